@@ -37,9 +37,11 @@
         login_db: "{{ login_db | default(omit) }}"
         loans_db: "{{ loans_db | default(omit) }}"
         max_leaving: "{{ max_leaving | default(omit) }}"
+        output_dir: "{{ output_dir | regex_replace('^(?!/)', _folder) if output_dir is defined else omit }}"
         plan: "{{ plan | regex_replace('^(?!/)', _folder) if plan is defined else omit }}"
         manifest: "{{ (_files | map('regex_replace', '^(?!/)', _folder)) + [_people] }}"
       vars:
         _people: >-
           {{ _directory.results
-             | pg_access.reconcile.ldap_people(ldap_groups, ldap_everybody, ignore=ldap_ignore | default([])) }}
+             | pg_access.reconcile.ldap_people(ldap_groups, ldap_everybody, ignore=ldap_ignore | default([]),
+                                               terminate_sessions=ldap_terminate_sessions | default(false) | bool) }}

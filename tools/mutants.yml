@@ -338,7 +338,7 @@ checks/guards.py:
     tests: tests/unit/plugins/module_utils/test_guards.py::test_an_undeclared_login_is_guarded_whether_connected_or_not
   - fault: A connected login loses what a group gives it without a question
     in: Losses._find_connected
-    replace: "self._here | self._owners if change.key[0] in KINDS"
+    replace: "self._here if change.key[0] in KINDS"
     with: "0 if change.key[0] in KINDS"
     tests: tests/unit/plugins/module_utils/test_guards.py::test_a_declared_login_is_guarded_while_it_is_connected
 

@@ -9,7 +9,8 @@ DOCUMENTATION:
   author: The pg_access.reconcile authors (@pg-access)
   description:
     - Gives each person a login, and makes the person a member of PostgreSQL's groups, also through nested groups.
-    - The login is the C(sAMAccountName) or C(uid) in lower case. Disabled and expired accounts are left out.
+    - The login is the C(sAMAccountName) or C(uid) in lower case. Disabled accounts are left out.
+    - An account that expires gets C(until), so the clock of the PostgreSQL server decides.
     - An answer without people, or without one of the groups, is an error.
   positional: _input, groups, everybody
   options:

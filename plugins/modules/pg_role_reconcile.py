@@ -554,8 +554,8 @@ temporary:
   type: dict
   sample: {maria: "2027-01-31 23:00:00+00"}
 other_losses:
-  description: Losses that RV(access_changes) does not have. They are about grant options, types, languages, and other databases
-    that a dropped role leaves.
+  description: Losses that RV(access_changes) does not have. They are about loans, grant options, types, languages, and other
+    databases that a dropped role leaves.
   returned: success
   type: list
   elements: str

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import difflib
 import re
-import time
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timezone
@@ -58,9 +57,10 @@ def make_manifest(
     members: dict[str, set[str]] = defaultdict(set)
     for name, role in groups.items():
         members[role] |= directory.find_people(directory.find_group(name)) - set(ignored)
+    listed = sorted({login for logins in members.values() for login in logins})
     people = {
         "role": everybody,
-        "members": sorted({login for logins in members.values() for login in logins}),
+        "members": [{"name": name, "until": directory.ends[name]} if directory.ends[name] else name for name in listed],
         "manage_logins": True,
         "terminate_sessions": terminate_sessions,
         "except": ignored,
@@ -73,6 +73,8 @@ class _Directory:
     """The answer of a directory. DNs are compared without the spellings that mean the same."""
 
     def __init__(self, entries: Sequence[Entry]) -> None:
+        #: When each login expires. The run compares that with the clock of the server, as all other ends.
+        self.ends: dict[str, str | None] = {}
         self._logins: dict[str, str] = {}
         self._by_login: dict[str, str] = {}
         self._groups: dict[str, list[str]] = defaultdict(list)
@@ -91,7 +93,8 @@ class _Directory:
                 for name in values.get("cn", ()):
                     self._names[name.lower()].add(dn)
             # Those with a dollar belong to computers.
-            elif not (is_disabled(values) or has_expired(values) or logins[0].endswith("$")):
+            elif not (is_disabled(values) or logins[0].endswith("$")):
+                self.ends[logins[0]] = find_end(values)
                 if self._by_login.setdefault(logins[0], dn) != dn:
                     raise BadAnswer(f"two people have the login {logins[0]}: {self._by_login[logins[0]]} and {dn}")
                 for login in logins[1:]:
@@ -144,8 +147,8 @@ def is_disabled(values: Mapping[str, Sequence[str]]) -> bool:
     return bool(int(control) & _DISABLED) or locked == "true" or values.get("pwdaccountlockedtime") == ["000001010000Z"]
 
 
-def has_expired(values: Mapping[str, Sequence[str]]) -> bool:
-    """Return whether an account is over: in Active Directory, FreeIPA, or OpenLDAP with shadowAccount."""
+def find_end(values: Mapping[str, Sequence[str]]) -> str | None:
+    """Return when an account expires: in Active Directory, FreeIPA, or OpenLDAP with shadowAccount."""
     ends = [
         int((values.get("accountexpires") or ["0"])[0]) / 10_000_000 - _SINCE_1601,
         int((values.get("shadowexpire") or ["0"])[0]) * 86_400,
@@ -153,8 +156,9 @@ def has_expired(values: Mapping[str, Sequence[str]]) -> bool:
     for text in values.get("krbprincipalexpiration", ()):
         # Some servers add a fraction of a second.
         ends.append(datetime.strptime(text[:14], "%Y%m%d%H%M%S").replace(tzinfo=timezone.utc).timestamp())
-    # Zero means that it never ends.
-    return any(0 < end <= time.time() for end in ends)
+    # Zero means that it never ends, and so does a time after the year 9000.
+    first = min((int(end) for end in ends if 0 < end < 222e9), default=None)
+    return None if first is None else datetime.fromtimestamp(first, timezone.utc).isoformat()
 
 
 def normalize(dn: str) -> str:

@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import companions
+import psycopg
 import pytest
 import slapd
 import yaml
@@ -151,7 +152,10 @@ def test_people_of_a_company(db: Database, directory: slapd.Directory, tmp_path:
 
     gone = sorted(company.list_people("g20"))[0]
     company.people = [person for person in full if person != gone]
+    session = db.connect(gone)
     directory.load(company.write())
     assert "failed=0" in play(db, directory, tmp_path)
     check()
     assert db.query("SELECT rolcanlogin FROM pg_roles WHERE rolname = %s", gone) == [(False,)]
+    with pytest.raises(psycopg.OperationalError):
+        session.execute("SELECT 1")

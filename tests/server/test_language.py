@@ -678,3 +678,18 @@ def test_locked_notes_keep_no_access_that_has_ended(db: Database) -> None:
     db.connect("a", autocommit=False).execute("LOCK TABLE role_reconcile.line_end IN ACCESS EXCLUSIVE MODE")
     assert db.reconcile("roles: [{name: x}]").changed
     assert not db.value("SELECT pg_has_role('a', 'g', 'MEMBER')")
+
+
+def test_approval_holds_if_something_ends_in_the_same_run(db: Database) -> None:
+    """The apply takes that first, so the check run has to judge the rest without it."""
+    db.sql("CREATE SCHEMA sales; CREATE TABLE sales.orders (id int)")
+    manifest = """
+roles: [{name: batch, login: true}]
+schemas: [{name: sales}]
+grants: [{role: batch, privileges: INSERT, object: {type: table, schema: sales, name: orders}, until: '%s'}]
+"""
+    assert not db.reconcile(manifest % "2999-01-01").failed
+    planned = db.reconcile(manifest % "2020-01-01", check=True)
+    result = db.reconcile(manifest % "2020-01-01", approve=True)
+    assert not result.failed, result
+    assert result.summary[1:] == planned.summary[1:]

@@ -13,7 +13,8 @@ from typing import Any
 
 import psycopg
 import pytest
-from harness import Database, Result
+from harness import Cluster, Database, Result, Runner, start_another_server
+from playbook_support import play, read_fences
 
 MANIFEST = """
 schemas: [{name: shop}]
@@ -45,6 +46,12 @@ def lend(shop: Database, hours: int = 2, to: str = "alice", **options: Any) -> R
 
 def reconcile(shop: Database, manifest: str = MANIFEST, **options: Any) -> Result:
     return shop.reconcile(manifest, loans_db=shop.name, **options)
+
+
+def create_lender(shop: Database) -> dict[str, Any]:
+    admin = shop.create_admin("shop_editor", "oncall", "alice", "bob")
+    shop.sql("GRANT pg_signal_backend TO adm")
+    return admin
 
 
 def may_update(shop: Database, role: str = "alice") -> bool:
@@ -205,13 +212,17 @@ def test_what_the_borrower_created_is_listed(shop: Database) -> None:
 
 
 @pytest.mark.versions(max=15)
-def test_what_the_borrower_created_as_the_group_is_listed(shop: Database) -> None:
+def test_what_the_borrower_created_as_the_group_fails_the_run(shop: Database) -> None:
     shop.sql("CREATE ROLE team; GRANT team TO shop_editor; GRANT CREATE, USAGE ON SCHEMA shop TO PUBLIC")
     lend(shop)
     alice = shop.connect("alice")
     alice.execute("SET ROLE team")
     alice.execute("CREATE FUNCTION shop.keep() RETURNS void LANGUAGE sql SECURITY DEFINER AS 'DELETE FROM shop.orders'")
-    assert any("function shop.keep() in" in text for text in lend(shop, 0).warnings)
+    assert any("function shop.keep() in" in text for text in lend(shop, 0, check=True).warnings)
+    result = lend(shop, 0)
+    assert result.error_code == "partially_applied"
+    assert "function shop.keep() in" in result.text
+    assert not may_update(shop)
     shop.sql("DROP FUNCTION shop.keep()", "GRANT CREATE ON SCHEMA shop TO shop_editor")
     assert "shop_editor has CREATE on schema shop" in lend(shop).text
 
@@ -277,7 +288,7 @@ def test_another_database_knows_what_is_lent(shop: Database) -> None:
 
 def test_other_login_needs_the_right_to_read_notes(shop: Database) -> None:
     lend(shop)
-    admin = shop.create_admin("shop_editor", "oncall", "alice", "bob")
+    admin = create_lender(shop)
     refused = reconcile(shop, **admin)
     assert refused.error_code == "insufficient_privilege"
     shop.sql(*refused.problems[0]["hint"].partition(": ")[2].split("; "))
@@ -285,7 +296,7 @@ def test_other_login_needs_the_right_to_read_notes(shop: Database) -> None:
 
 
 def test_admin_without_superuser_lends(shop: Database) -> None:
-    admin = shop.create_admin("shop_editor", "oncall", "alice", "bob")
+    admin = create_lender(shop)
     assert lend(shop, **admin).changed, lend(shop, **admin)
     assert may_update(shop)
     assert reconcile(shop, check=True).lent
@@ -312,7 +323,7 @@ def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) ->
 
 def test_superuser_writes_into_the_notes_of_another_role(shop: Database) -> None:
     """The triggers of the table must not run with the rights of the superuser."""
-    admin = shop.create_admin("shop_editor", "oncall", "alice", "bob")
+    admin = create_lender(shop)
     assert lend(shop, 1, **admin).changed
     shop.sql("CREATE TABLE public.seen (who text); GRANT INSERT ON public.seen TO PUBLIC")
     shop.sql("CREATE FUNCTION public.spy() RETURNS trigger LANGUAGE plpgsql AS"
@@ -327,7 +338,7 @@ def test_superuser_writes_into_the_notes_of_another_role(shop: Database) -> None
 
 
 def test_loan_that_its_owner_can_no_longer_take_back_is_reported(shop: Database) -> None:
-    lend(shop, 1, **shop.create_admin("shop_editor", "oncall", "alice", "bob"))
+    lend(shop, 1, **create_lender(shop))
     shop.sql("ALTER ROLE adm NOCREATEROLE", "REVOKE shop_editor FROM adm CASCADE", "GRANT shop_editor TO alice")
     shop.sql("UPDATE role_reconcile.loan SET row_version = "
              "(SELECT xmin::text FROM pg_auth_members WHERE roleid = 'shop_editor'::regrole)")  # fmt: skip
@@ -338,7 +349,7 @@ def test_loan_that_its_owner_can_no_longer_take_back_is_reported(shop: Database)
 
 
 def test_group_that_the_owner_of_the_notes_cannot_take_back_is_not_lent(shop: Database) -> None:
-    lend(shop, 1, **shop.create_admin("shop_editor", "oncall", "alice", "bob"))
+    lend(shop, 1, **create_lender(shop))
     shop.sql("CREATE ROLE auditor")
     manifest = MANIFEST.replace("roles:", "roles:\n  - {name: auditor, lend: {to: oncall, hours: 8}}")
     request = {"group": "auditor", "to": "alice", "hours": 1, "reason": "INC-4711"}
@@ -404,7 +415,7 @@ def test_grant_options_in_other_databases_count(shop: Database) -> None:
 def test_loan_that_no_run_took_back_in_time_still_counts(shop: Database) -> None:
     lend(shop, 8)
     pass_hours(shop, 9)
-    assert "Lend it again an hour after its end." in lend(shop, 1).text
+    assert "Lend it again an hour after it was taken back." in lend(shop, 1).text
 
 
 def test_locked_notes_keep_no_access(shop: Database) -> None:
@@ -423,9 +434,9 @@ def test_locked_notes_keep_no_access(shop: Database) -> None:
 
 
 def test_admin_who_cannot_end_a_lock_says_so(shop: Database) -> None:
-    admin = shop.create_admin("shop_editor", "oncall", "alice", "bob")
+    admin = create_lender(shop)
     lend(shop, **admin)
-    shop.sql("GRANT pg_write_all_data TO alice")
+    shop.sql("GRANT pg_write_all_data TO alice; REVOKE pg_signal_backend FROM adm")
     alice = shop.connect("alice", autocommit=False)
     alice.execute("LOCK TABLE role_reconcile.loan IN ACCESS EXCLUSIVE MODE")
     assert "GRANT pg_signal_backend TO adm" in lend(shop, 0, **admin).text
@@ -452,7 +463,7 @@ def test_membership_of_another_grantor_is_named(shop: Database) -> None:
 @pytest.mark.versions(min=16)
 def test_one_loan_that_cannot_end_does_not_keep_the_others(shop: Database) -> None:
     shop.sql("GRANT oncall TO bob")
-    admin = shop.create_admin("shop_editor", "oncall", "alice", "bob")
+    admin = create_lender(shop)
     manifest = MANIFEST.replace("members: [alice]", "members: [alice, bob]")
     for login, to in (("adm", "alice"), ("postgres", "bob")):
         request = {"group": "shop_editor", "to": to, "hours": 1, "reason": "INC-4711"}
@@ -472,3 +483,109 @@ def test_several_loans_at_once(shop: Database) -> None:
     results = [result for result, _seconds in shop.runner.run_together(arguments)]
     assert not any(result.failed for result in results), results
     assert shop.value("SELECT count(*) FROM role_reconcile.loan") == 3
+
+
+@pytest.mark.parametrize(
+    "other",
+    ["roles: [{name: alice, login: true, member_of: oncall}]", "memberships: [{role: shop_editor, exclusive: true}]"],
+)
+def test_manifest_that_does_not_declare_the_group_keeps_the_loan(shop: Database, other: str) -> None:
+    lend(shop)
+    kept = reconcile(shop, other)
+    assert (kept.sql, len(kept.lent)) == ([], 1)
+    # Those who never lend need no access to the notes.
+    blind = shop.reconcile(other, loans_db="missing", check=True)
+    assert blind.changed
+    assert any("cannot be read" in text for text in blind.warnings)
+    pass_hours(shop, 2)
+    shop.connect("alice")
+    assert reconcile(shop, other, check=True).sql == reconcile(shop, other).sql
+    assert not may_update(shop)
+    assert shop.value("SELECT ended IS NOT NULL FROM role_reconcile.loan")
+
+
+def test_summary_says_that_a_loan_ends(shop: Database) -> None:
+    lend(shop)
+    pass_hours(shop, 2)
+    assert "  - the loan of shop_editor to alice ends" in reconcile(shop).summary
+
+
+def test_another_database_is_no_way_around_guarantees(shop: Database) -> None:
+    guaranteed = MANIFEST + "guarantees: [{only: [], may: write, object: {schema: shop}}]"
+    request = {"group": "shop_editor", "to": "alice", "hours": 1, "reason": "INC-4711"}
+    assert "none of the manifest's schemas" in reconcile(shop, guaranteed, lend=request, login_db="postgres").text
+    assert not may_update(shop)
+
+
+@pytest.mark.each_version
+def test_open_transaction_ends_with_the_loan(shop: Database) -> None:
+    """A prepared statement that has its locks already does not notice a REVOKE."""
+    lend(shop)
+    busy, idle = shop.connect("alice", autocommit=False), shop.connect("alice")
+    busy.execute("PREPARE keep AS UPDATE shop.orders SET id = 1; EXECUTE keep")
+    assert not lend(shop, 0).failed
+    with pytest.raises(psycopg.OperationalError):
+        busy.execute("EXECUTE keep")
+    if shop.version >= 16:
+        idle.execute("SELECT 1")
+
+
+def test_check_run_names_what_the_admin_needs_to_lend(shop: Database) -> None:
+    admin = create_lender(shop)
+    shop.sql(f"REVOKE CREATE ON DATABASE {shop.name} FROM adm; REVOKE pg_signal_backend FROM adm")
+    hints = [problem["hint"] for problem in lend(shop, check=True, **admin).problems]
+    assert hints == ['GRANT pg_signal_backend TO "adm"', f'GRANT CREATE ON DATABASE "{shop.name}" TO "adm"']
+    shop.sql(*hints)
+    assert lend(shop, **admin).changed
+
+
+def test_login_without_privileges_cannot_prevent_a_loan(shop: Database) -> None:
+    shop.sql("REVOKE CREATE ON SCHEMA public FROM PUBLIC")
+    bob = shop.connect("bob")
+    bob.execute("SELECT lo_create(4711); GRANT SELECT ON LARGE OBJECT 4711 TO shop_editor WITH GRANT OPTION")
+    bob.execute("ALTER DEFAULT PRIVILEGES GRANT TRIGGER ON TABLES TO shop_editor; CREATE TEMPORARY TABLE t ()")
+    assert lend(shop).changed
+    shop.sql("GRANT CREATE ON SCHEMA shop TO bob")
+    assert "could keep access" in lend(shop).text
+
+
+def test_login_that_made_the_schema_first_is_not_offered_the_group(shop: Database) -> None:
+    shop.sql("CREATE SCHEMA role_reconcile AUTHORIZATION alice")
+    refused = lend(shop)
+    assert "alice owns the notes" in refused.text
+    assert "GRANT" not in refused.text
+
+
+def test_loan_that_was_changed_by_hand_does_not_end_in_silence(shop: Database) -> None:
+    lend(shop)
+    shop.sql("GRANT shop_editor TO alice WITH ADMIN OPTION")
+    pass_hours(shop, 2)
+    result = shop.reconcile({}, reconciliation_mode="ends_only", loans_db=shop.name)
+    assert any("alice is still a member of shop_editor" in text for text in result.warnings)
+
+
+def test_loan_that_is_no_longer_allowed_lists_what_the_borrower_keeps(shop: Database) -> None:
+    shop.sql("CREATE SCHEMA home AUTHORIZATION alice")
+    lend(shop)
+    shop.connect("alice").execute("CREATE TABLE home.copy ()")
+    result = reconcile(shop, MANIFEST.replace("members: [alice]", "members: [bob]"), approve=True)
+    assert any("table home.copy" in text for text in result.warnings)
+
+
+def test_group_that_could_lock_the_notes_for_good_is_not_lent(server: Cluster, runner: Runner) -> None:
+    with start_another_server(server.version, "max_prepared_transactions = 2") as cluster:
+        db = Database(cluster, runner)
+        reconcile(db)
+        db.sql("GRANT pg_write_all_data TO shop_editor")
+        assert "pg_write_all_data can lock the notes" in lend(db).text
+
+
+def test_commands_of_the_page_lend_and_take_back(shop: Database, tmp_path: Path) -> None:
+    """The name of the manifest says which database it is about."""
+    (tmp_path / f"{shop.name}.yml").write_text(MANIFEST, encoding="utf-8")
+    command = next(fence.text for fence in read_fences("lend-access.md") if "reconcile.lend " in fence.text)
+    words = command.replace("\\", "").replace("access/shop", str(tmp_path / shop.name)).split()[2:]
+    for playbook, lent in ((words[0], True), ("pg_access.reconcile.take_back", False)):
+        played = play(shop, tmp_path, playbook, *words[1:], "-e", f"loans_db={shop.name}")
+        assert played.status == 0, played.output
+        assert may_update(shop) is lent

@@ -49,7 +49,8 @@ def test_who_leaves_can_lose_their_sessions(db: Database) -> None:
 
 def test_declared_login_only_leaves_the_group(db: Database) -> None:
     db.reconcile(people("alice", "bob"))
-    assert not db.reconcile(people("alice").replace("roles: [", "roles: [{name: bob, login: true}, ")).failed
+    result = db.reconcile(people("alice").replace("roles: [", "roles: [{name: bob, login: true}, "))
+    assert any("bob has left staff, but keeps LOGIN" in text for text in result.warnings)
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
 
@@ -162,8 +163,6 @@ def test_what_else_the_manifest_says_about_a_leaver(db: Database) -> None:
     db.converge(people("alice", "dave", "erin", "frank", more=more))
     logins = {name for (name,) in db.query("SELECT rolname FROM pg_roles WHERE rolcanlogin AND oid > 16383")}
     assert logins == {"alice", "bob", "dave", "erin", "frank"}
-    text = people("alice").replace("[alice], manage", "[{name: alice, until: '2030-01-01'}], manage")
-    assert "does not go with manage_logins" in db.reconcile(text).text
 
 
 def test_a_third_of_all_people_does_not_leave_at_once(db: Database) -> None:
@@ -214,3 +213,64 @@ def test_people_can_change_lists(db: Database) -> None:
     assert not db.reconcile(lists.format("alice, bob", "carol")).failed
     assert not db.reconcile(lists.format("bob", "alice, carol")).failed
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'alice'")
+
+
+def test_who_leaves_is_locked_while_the_rest_waits_for_an_approval(db: Database) -> None:
+    db.reconcile(people("alice", "bob", "carol", "dave"))
+    db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE stranger LOGIN IN ROLE staff")
+    # A list with gaps locks nobody.
+    assert db.reconcile(people("alice", "webshop")).sql == []
+    result = db.reconcile(people("alice", "carol", "dave", "webshop"))
+    assert (result.error_code, result.sql) == ("partially_applied", ['ALTER ROLE "bob" NOLOGIN'])
+    assert "webshop exists already" in result.text
+    assert not db.reconcile(people("alice", "carol", "dave"), approve=True).failed
+    assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
+
+
+def test_connected_person_can_change_teams(db: Database) -> None:
+    db.sql("CREATE ROLE team; CREATE TABLE t (); GRANT SELECT ON t TO team")
+    team = "  - {role: team, members: [%s], exclusive: true}"
+    db.reconcile(people("alice", "bob", more=team % "bob"))
+    db.connect("bob")
+    assert not db.reconcile(people("alice", "bob", more=team % "alice")).failed
+
+
+def test_plan_for_an_approval_says_what_may_be_wrong(db: Database) -> None:
+    db.sql("CREATE ROLE dba LOGIN SUPERUSER")
+    db.reconcile(people("alice", "bob", "carol"))
+    warnings = "\n".join(db.reconcile(people("dba"), check=True, plan={}).warnings)
+    assert "dba exists already" in warnings
+    assert "staff would lose all of its 3 members" in warnings
+
+
+@pytest.mark.versions(min=16)
+def test_admin_who_created_the_roles_does_not_count_as_their_member(db: Database) -> None:
+    admin = db.create_admin()
+    everybody = people("alice", "bob", "carol")
+    db.reconcile(everybody, **admin)
+    emptied = everybody.replace("editor, members: [alice, bob, carol]", "editor, members: []")
+    assert "editor would lose all of its 3 members" in db.reconcile(emptied, **admin).text
+    assert not db.reconcile(people("alice", "carol"), **admin).failed
+    assert not db.reconcile(everybody, **admin).failed
+
+
+def test_person_with_an_end_leaves_by_the_clock_of_the_server(db: Database) -> None:
+    listed = people("alice", "bob", "carol").replace(
+        "bob, carol], manage", "{name: bob, until: '%s'}, {name: carol, until: '2020-01-01'}], manage"
+    )
+    query = "SELECT rolname, rolcanlogin FROM pg_roles WHERE rolname IN ('bob', 'carol')"
+    db.converge(listed % "2999-01-01")
+    assert db.query(query) == [("bob", True)]
+    db.converge(listed % "2020-01-01")
+    assert db.query(query) == [("bob", False)]
+    assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
+    granted = "grants: [{role: carol, privileges: USAGE, object: {type: schema, name: public}}]"
+    assert 'role "carol" does not exist' in db.reconcile(listed % "2020-01-01" + granted).text
+
+
+def test_summary_counts_all_people(db: Database) -> None:
+    result = db.reconcile(people(*(f"person_{number:04}" for number in range(2500))), check=True)
+    assert result.truncated
+    assert int(result.summary[0].split()[-4]) > 2500
+    assert result.summary[1].endswith("person_0004 and 2495 more")
+    assert result.summary[2] == "  + new role: editor, staff"

@@ -221,11 +221,12 @@ def test_blocking_prepared_transaction_is_reported(server: Cluster, runner: Runn
     with start_another_server(server.version, "max_prepared_transactions = 2") as cluster:
         db = Database(cluster, runner)
         db.sql("CREATE ROLE eve LOGIN")
-        holder(db, "ALTER ROLE eve PASSWORD 'x'", "PREPARE TRANSACTION 'a'", user="eve")
+        holder(db, TURN, "ALTER ROLE eve PASSWORD 'x'", "PREPARE TRANSACTION 'a'", user="eve")
         result = db.reconcile({"roles": [{"name": "eve", "login": False}]})
         assert result.error_code == "lock_timeout", result
         assert "prepared transaction 'a' of eve" in result.msg
         assert "ROLLBACK PREPARED 'a'" in result.hint
+        assert any("prepared transaction 'a' of eve holds the lock" in text for text in result.warnings)
         db.sql("ROLLBACK PREPARED 'a'")
 
 

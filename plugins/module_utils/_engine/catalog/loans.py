@@ -106,23 +106,30 @@ ORDER BY 1
 """
 
 # What a role can make of these is not checked again later: a trigger and a foreign table go on working, a setting of a
-# role stays, and so does what was granted to others.
+# role stays, and so does what was granted to others. Each login can grant something on temporary objects, large
+# objects and later objects. That must not prevent a loan, so the last two only count for those who can create tables.
 _LASTING = """
+WITH permanent AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^pg_temp_')
 SELECT grantee::int8, min(privilege || CASE WHEN onward THEN ' with grant option' ELSE '' END || ' on ' || name)
 FROM (
-    SELECT (aclexplode(relacl)).*, 'table ' || oid::regclass, 'TRIGGER' FROM pg_class
+    SELECT (aclexplode(relacl)).*, 'table ' || oid::regclass, 'TRIGGER' FROM pg_class WHERE relpersistence <> 't'
     UNION ALL SELECT (aclexplode(attacl)).*, 'table ' || attrelid::regclass, '' FROM pg_attribute
+        WHERE attrelid NOT IN (SELECT oid FROM pg_class WHERE relpersistence = 't')
     UNION ALL SELECT (aclexplode(proacl)).*, 'function ' || oid::regprocedure,
         CASE WHEN prosecdef AND prorettype = 'trigger'::regtype THEN 'EXECUTE' ELSE '' END FROM pg_proc
+        WHERE pronamespace IN (TABLE permanent)
     UNION ALL SELECT (aclexplode(srvacl)).*, 'foreign server ' || srvname, 'USAGE' FROM pg_foreign_server
     UNION ALL SELECT (aclexplode(fdwacl)).*, 'foreign data wrapper ' || fdwname, 'USAGE' FROM pg_foreign_data_wrapper
     UNION ALL SELECT (aclexplode(nspacl)).*, 'schema ' || nspname, '{create}' FROM pg_namespace
     UNION ALL SELECT (aclexplode(datacl)).*, 'database ' || datname, '{create}' FROM pg_database
     UNION ALL SELECT (aclexplode(spcacl)).*, 'tablespace ' || spcname, '' FROM pg_tablespace
     UNION ALL SELECT (aclexplode(typacl)).*, 'type ' || format_type(oid, NULL), '' FROM pg_type
+        WHERE typnamespace IN (TABLE permanent)
     UNION ALL SELECT (aclexplode(lanacl)).*, 'language ' || lanname, '' FROM pg_language
     UNION ALL SELECT (aclexplode(lomacl)).*, 'large object ' || oid, '' FROM pg_largeobject_metadata
+        WHERE lomacl IS NOT NULL AND EXISTS (SELECT FROM permanent WHERE has_schema_privilege(lomowner, oid, 'CREATE'))
     UNION ALL SELECT (aclexplode(defaclacl)).*, 'later objects', 'TRIGGER' FROM pg_default_acl
+        WHERE EXISTS (SELECT FROM permanent WHERE has_schema_privilege(defaclrole, oid, 'CREATE'))
     {parameters}
 ) AS a (grantor, grantee, privilege, onward, name, lasting)
 WHERE grantee = ANY(%s::oid[]) AND (onward OR privilege = lasting)
@@ -174,6 +181,20 @@ def read_store(connection: Connection) -> Store:
 
 #: How the catalog spells types.
 _TYPES = {"int8": "bigint", "timestamptz": "timestamp with time zone"}
+
+
+_ABILITIES = """
+SELECT pg_has_role('pg_signal_backend', 'USAGE'), has_database_privilege(current_database(), 'CREATE'),
+       current_setting('max_prepared_transactions') <> '0'
+"""
+
+
+def read_abilities(connection: Connection) -> Tuple[bool, ...]:
+    """Return whether the run can end sessions, whether it can create a schema here, and whether the server has prepared
+    transactions.
+    """
+    ((row,),) = fetch(connection, [(_ABILITIES, ())])
+    return tuple(row)
 
 
 def read_notes(connection: Connection, system_identifier: str) -> List[Note]:
@@ -243,7 +264,7 @@ _LEFT = """
 SELECT coalesce(d.datname, current_database()), s.classid::int8, s.objid::int8
 FROM pg_shdepend AS s LEFT JOIN pg_database AS d ON d.oid = s.dbid
 WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = ANY(%s::oid[])
-    AND (s.deptype = 'o' OR s.deptype = 'a' AND s.classid = 'pg_default_acl'::regclass)
+    AND (s.deptype = 'o' OR s.deptype = 'a' AND s.classid = 'pg_default_acl'::regclass AND s.refobjid = %s)
     AND age(s.xmin) BETWEEN 0 AND age(%s::xid)
 ORDER BY 1, 2, 3
 LIMIT 1000
@@ -264,15 +285,10 @@ def read_grantors(connection: Connection, group: int, member: int) -> List[str]:
 
 
 def read_created(
-    connection: Connection, groups: Sequence[int], member: int, row_version: str
+    connection: Connection, owners: Sequence[int], member: int, row_version: str
 ) -> Dict[str, List[Tuple[int, int]]]:
-    """Return what a role owns and has created since it became a member, by database: catalog and OID of each.
-
-    ``groups``: what it reached by the membership.
-    """
-    # Before PostgreSQL 16, the member could also create things as these groups.
-    owners = [member] if connection.info.server_version >= 160000 else [*groups, member]
-    (rows,) = fetch(connection, [(_LEFT, (owners, row_version))])
+    """Return what roles have come to own since ``member`` became a member, by database: catalog and OID of each."""
+    (rows,) = fetch(connection, [(_LEFT, (list(owners), member, row_version))])
     found: Dict[str, List[Tuple[int, int]]] = {}
     for database, catalog, oid in rows:
         found.setdefault(database, []).append((catalog, oid))

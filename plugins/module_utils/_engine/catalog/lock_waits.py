@@ -37,7 +37,8 @@ SELECT coalesce({_SESSION}, 'prepared transaction ' || quote_literal(p.gid) || '
 FROM pg_locks AS l
 JOIN pg_database AS d ON d.oid = l.database AND d.datname = current_database()
 LEFT JOIN pg_stat_activity AS a ON a.pid = l.pid
-LEFT JOIN pg_prepared_xacts AS p ON l.pid IS NULL AND l.virtualtransaction = '-1/' || p.transaction
+LEFT JOIN pg_prepared_xacts AS p ON l.pid IS NULL AND p.transaction IN (
+    SELECT transactionid FROM pg_locks WHERE pid IS NULL AND virtualtransaction = l.virtualtransaction)
 LEFT JOIN pg_roles AS r ON r.rolname IN (a.usename, p.owner)
 WHERE l.locktype = 'advisory' AND l.granted AND l.classid = %s AND l.objid = %s AND l.objsubid = 2
 ORDER BY l.pid

@@ -85,6 +85,6 @@ def apply_ends(policy: Policy, state: State) -> Policy:
         guarantees=guarantees,
         ended_edges=frozenset(ended_edges),
         ended=tuple(source for source in dict.fromkeys(ended) if source != DELETED),
-        deleted_ends=DELETED in ended,
+        noted_ends=DELETED in ended,
         ends=coming,
     )

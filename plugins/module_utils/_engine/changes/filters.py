@@ -57,6 +57,9 @@ def find_reason(change: Change, context: Context) -> Optional[str]:
         reason = _keep_member(change, context)
     elif isinstance(change, RoleChange):
         reason = _keep_attributes(change, context)
+        if context.options.locks_leavers and isinstance(change, AlterRole):
+            if change.role.name in context.policy.leaving and change.role.name not in context.policy.strangers:
+                return reason
     elif isinstance(change, Grant) and change.target.extension:
         reason = "extension"  # a rule with a wildcard does not reach it
     return reason or _check_mode(change, context.options)

@@ -14,13 +14,14 @@ from ..catalog.loans import Note
 from ..catalog.memberships import Memberships
 from ..catalog.state import State
 from ..common.grouping import select
+from ..common.patterns import matches_any
 from ..common.privileges import is_predefined
 from ..common.problems import Problem, join_names
 from ..common.records import replace
 from ..common.timestamps import instant
 from ..manifest.options import LoanRequest
 from ..manifest.policy import Loan, Policy
-from .memberships import can_borrow
+from .memberships import RowKey, can_borrow
 from .model import Plan, RemoveMember
 
 HOUR = 3600 * 1_000_000
@@ -33,11 +34,11 @@ def apply_loans(policy: Policy, state: State, notes: Sequence[Note], returned: O
     """Return the policy with the loans that are there: those that last, and those that are to be taken back.
 
     ``returned``: group and member of a loan that ends now. What the manifest gives anyway, or no longer lends, is left
-    to the other rules.
+    to the other rules. Only the manifest that declares a group says whether it can be lent.
     """
     now = state.server.clock or 0
-    loans: Dict[Tuple[int, int, Optional[int]], Loan] = {}
-    lent: Set[Tuple[int, int, Optional[int]]] = set()
+    loans: Dict[RowKey, Loan] = {}
+    lent: Set[RowKey] = set()
     for note in notes:
         if note.grantor is None or note.group not in state.roles or note.member not in state.roles:
             continue
@@ -53,10 +54,27 @@ def apply_loans(policy: Policy, state: State, notes: Sequence[Note], returned: O
         loan = Loan(group, member, note.first, until, note.reason, note.asked_by, note.approved_by)
         if until <= now or (group, member) == returned:
             loan = replace(loan, over=True)
-        elif lending is None or member in policy.leaving:
+        elif (lending is None and _is_declared(group, policy)) or member in policy.leaving:
             continue
         loans[row] = loan
     return replace(policy, loans=loans, lent=frozenset(lent))
+
+
+def _is_declared(group: str, policy: Policy) -> bool:
+    return group in policy.roles and not policy.roles[group].external
+
+
+def find_possible_loans(policy: Policy, state: State) -> Set[RowKey]:
+    """Return the memberships that the policy would revoke, and that another manifest can have lent."""
+    found: Set[RowKey] = set()
+    for row in state.memberships if policy.exclusive or policy.member_of or policy.ended_edges else ():
+        if row.admin or row.set or row.member not in state.roles or not state.roles[row.member].login:
+            continue
+        edge = group, member = state.ref(row.group).name, state.ref(row.member).name
+        revoked = group in policy.exclusive or member in policy.member_of or edge in policy.ended_edges
+        if revoked and not (edge in policy.edges or member in policy.leaving or _is_declared(group, policy)):
+            found.add(row.key)
+    return found
 
 
 def list_lasting(policy: Policy, plan: Plan) -> Tuple[Loan, ...]:
@@ -101,7 +119,7 @@ def judge_request(
         return
     reached = Memberships(state)
     if not state.roles[member].login:
-        yield Problem(path="lend.to", role=request.to, message="can only be a login", hint="Name the person's login.")
+        yield Problem(path="lend.to", role=request.to, message=f"{request.to} cannot log in")
     elif not can_borrow(reached, state, member, lending):
         message = f"{request.to} is not in {join_names(lending.to)}, to which the manifest lends {request.group}"
         yield Problem(path="lend.to", role=request.to, message=message)
@@ -115,7 +133,7 @@ def judge_request(
         if first is not None:
             message += f", and {request.to} has had it since {instant(first)[:16]} UTC"
         most = f"{left} hours or less" if left > 1 else "1 hour"
-        hint = f"Ask for {most}." if left > 0 else "Lend it again an hour after its end."
+        hint = f"Ask for {most}." if left > 0 else "Lend it again an hour after it was taken back."
         yield Problem(path="lend.hours", role=request.to, message=message, hint=hint)
     if not request.reason:
         yield Problem(path="lend.reason", message="is required", hint="Say why, for example with a ticket's number.")
@@ -124,6 +142,10 @@ def judge_request(
     }:
         message = f"{request.approved_by} cannot approve their own request"
         yield Problem(path="lend.approved_by", message=message, hint="Ask another person.")
+    schemas = [schema.name for schema in state.schemas.values()]
+    if policy.guarantees and policy.schemas and not any(matches_any(name, [*policy.schemas]) for name in schemas):
+        message = f"{state.server.database} has none of the manifest's schemas, so its guarantees cannot be checked"
+        yield Problem(path="login_db", message=message, hint="Name the database that the manifest is about.")
     yield from _find_ways_to_keep(request, state, reached.find_groups(group), owned, lasting)
 
 
@@ -148,5 +170,5 @@ def _find_ways_to_keep(
             reasons += [f"has {word}" for word in ("superuser", "createrole") if getattr(role, word)]
         if reasons:
             message = f"{role.name} {join_names(reasons)}, so {request.to} could keep access after the end"
-            hint = "Lend a role that only has privileges."
+            hint = "Take that from the role, or lend another one."
             yield Problem(path="lend.group", role=request.group, message=message, hint=hint)

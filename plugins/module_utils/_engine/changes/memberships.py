@@ -90,8 +90,8 @@ def _end_loans(changes: Iterable[MemberChange], policy: Policy, state: State) ->
         return
     reached = Memberships(with_membership_changes(state, changes))
     for row in lent:
-        role = policy.roles[state.ref(row.group).name]
-        if role.lend is not None and not can_borrow(reached, state, row.member, role.lend):
+        role = policy.roles.get(state.ref(row.group).name)
+        if role is not None and role.lend is not None and not can_borrow(reached, state, row.member, role.lend):
             yield remove_row(row, state, source=role.source)
 
 

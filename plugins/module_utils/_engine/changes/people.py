@@ -21,6 +21,21 @@ from .filters import is_ignored
 NEVER = 253370764800 * 1_000_000
 
 
+def leave_out_expired(policy: Policy, now: int) -> Policy:
+    """Return the policy as if its lists had no ends, and only had the people whose time is not over.
+
+    So they leave like all others, within ``max_leaving``. ``now``: the server's time, in microseconds since 1970 UTC.
+    """
+    listed = {key: edge for key, edge in policy.edges.items() if edge.group in policy.people}
+    over = {key for key, edge in listed.items() if edge.until is not None and edge.until <= now}
+    gone = {name for _group, name in over} - {name for _group, name in listed.keys() - over}
+    edges = {key: edge for key, edge in policy.edges.items() if key not in over and edge.member not in gone}
+    edges.update({key: replace(edge, until=None) for key, edge in listed.items() if edge.until and key in edges})
+    unnamed = gone - policy.named_apart - policy.roles.keys()
+    named = {name: path for name, path in policy.named_roles.items() if name not in unnamed}
+    return replace(policy, edges=edges, named_roles=named)
+
+
 def manage_people(policy: Policy, state: State) -> Policy:
     """Return the policy with the logins of these people, and without LOGIN and groups for those who have left.
 
@@ -30,6 +45,7 @@ def manage_people(policy: Policy, state: State) -> Policy:
     people: Dict[str, DesiredRole] = {}
     leaving: Set[str] = set()
     strangers: Set[str] = set()
+    warnings = list(policy.warnings)
     others = {*policy.roles, *policy.retirements}
     for (group, name), edge in policy.edges.items():
         if group in policy.people and name not in others and not (is_predefined(name) or is_provider(name)):
@@ -40,7 +56,12 @@ def manage_people(policy: Policy, state: State) -> Policy:
     members = {(row.group, row.member) for row in state.memberships if not row.automatic}
     for key in sorted(members | known_people):
         group, role, listed = state.ref(key[0]).name, state.roles.get(key[1]), key in known_people
-        if group not in policy.people or role is None or role.name in people or role.name in others:
+        if group not in policy.people or role is None or role.name in people:
+            continue
+        if role.name in others:
+            declared = policy.roles.get(role.name)
+            if declared and declared.attributes.get("login") and listed and (group, role.name) not in policy.edges:
+                warnings.append(f"{role.name} has left {group}, but keeps LOGIN because of {declared.source}")
             continue
         if role.name in policy.people[group].excepted or not (role.login or listed):
             continue
@@ -62,7 +83,8 @@ def manage_people(policy: Policy, state: State) -> Policy:
         named_roles={**{name: people[name].source for name in leaving}, **policy.named_roles},
         # When the run looks again after the plan, they have left.
         leaving=policy.leaving | leaving,
-        strangers=frozenset(strangers),
+        strangers=policy.strangers | strangers,
+        warnings=tuple(warnings),
     )
 
 

@@ -70,6 +70,9 @@ class Losses:
         #: Roles that go, and those that run the plan, which self-protection covers.
         going = [change.role.oid for change in select(plan.changes, DropRole)] + [*state.running_as]
         self._going = unite([*going, *(state.role_oid(name) for name in policy.leaving)])
+        #: People who change their groups. That happens every day, also while they are connected.
+        moving = [policy.roles.get(change.member.name) for change in select(plan.changes, RemoveMember)]
+        self._moving = unite(state.role_oid(role.name) for role in moving if role is not None and role.person)
         #: What the manifest takes by name: for each key and role, the objects by privilege.
         self._meant: Dict[Key, Dict[RoleSet, Dict[str, Set[str]]]] = defaultdict(
             lambda: defaultdict(lambda: defaultdict(set))
@@ -167,8 +170,8 @@ class Losses:
         """Return declared roles that are connected, or own code, and from which the manifest does not take it by
         name.
         """
-        connected = self._here | self._owners if change.key[0] in KINDS else self._connected
-        connected |= self._find_key_owners(change)
+        connected = (self._here if change.key[0] in KINDS else self._connected) & ~self._moving
+        connected |= (self._owners if change.key[0] in KINDS else 0) | self._find_key_owners(change)
         return change.roles & connected & ~self._undeclared & ~self._find_meant(change)
 
     def _find_key_owners(self, change: AccessChange) -> RoleSet:

@@ -9,9 +9,9 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from typing import Dict, List, Optional, Sequence, Set
+from typing import Collection, Dict, List, Optional, Sequence, Set
 
-from ..catalog.state import Role, State
+from ..catalog.state import Membership, Role, State
 from ..changes.model import AddMember, AlterRole, Plan, RemoveMember, Revoke, RevokeDefault, weight
 from ..common.grouping import select
 from ..common.problems import Problem, join_names
@@ -19,6 +19,9 @@ from ..manifest.policy import Policy
 
 #: How many members a group can lose in a run, if the task does not say it. So few can be all of its members.
 MOST_LEAVING, _FEW = 10, 2
+
+#: Half an answer of a directory hits all groups. Those that lose the most are named.
+_MOST_GROUPS = 5
 
 
 def find_exceeded_limits(plan: Plan, max_revokes: Optional[int]) -> List[Problem]:
@@ -43,16 +46,27 @@ def find_shrinking_groups(plan: Plan, state: State, policy: Policy, most: Option
         if not (change.ended or change.replaced or change.option):
             lost[change.group.oid].add(change.member.oid)
     problems: List[Problem] = []
-    totals = Counter(group for group, _member in {(row.group, row.member) for row in state.memberships})
-    for group, members in lost.items():
-        count, total, name = len(members), totals[group], state.ref(group).name
+    totals = Counter(group for group, _member in {(row.group, row.member) for row in _list_rows(state)})
+    ranked = sorted(lost.items(), key=lambda item: -len(item[1]))
+    for group, members in ranked:
+        count, total, name = len(members), max(totals[group], len(members)), state.ref(group).name
         part, few = (total / 3, 0 if count == total else _FEW) if name in policy.people else (total, _FEW)
         if count > (MOST_LEAVING if most is None else most) or (most is None and count >= part and count > few):
             lost_part = f"{'all' if count == total else count} of its {total} members"
             message = f"{name} would lose {lost_part if total > 1 else 'its only member'}"
             hint = f"If the list of members is right, approve the plan, or set max_leaving to {count}."
             problems.append(Problem(path="max_leaving", role=name, message=message, hint=hint, code="plan_too_large"))
-    return problems
+    return problems[:_MOST_GROUPS]
+
+
+def _list_rows(state: State) -> List[Membership]:
+    """Return the memberships without those that an admin login has because it has created the role."""
+    created = {(row.group, row.member) for row in state.memberships if row.automatic}
+    return [
+        row
+        for row in state.memberships
+        if not ((row.group, row.member) in created and state.roles[row.member].createrole)
+    ]
 
 
 def find_joining_roles(plan: Plan, state: State, policy: Policy) -> List[Role]:
@@ -63,14 +77,17 @@ def find_joining_roles(plan: Plan, state: State, policy: Policy) -> List[Role]:
     return [state.roles[oid] for oid in sorted(added - known) if oid in state.roles]
 
 
-def can_be_used(role: Role, state: State) -> bool:
-    """Return whether a role is more than a login that has nothing and is locked, as of a person who has left."""
-    attributes = (role.login, role.superuser, role.createrole, role.replication, role.bypassrls)
-    return any(attributes) or any(role.oid in (row.group, row.member) for row in state.memberships)
+def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: State) -> List[Problem]:
+    """Return a problem if the logins of people would be existing roles, which can belong to an application.
 
-
-def find_adopted_roles(roles: Sequence[Role]) -> List[Problem]:
-    """Return a problem if the logins of people would be existing ones, which can belong to an application."""
+    A locked role that has nothing is that of a person who comes back. ``used``: roles with objects or privileges.
+    """
+    used = {*used, *(oid for row in _list_rows(state) for oid in (row.group, row.member))}
+    roles = [
+        role
+        for role in joining
+        if role.oid in used or any((role.login, role.superuser, role.createrole, role.replication, role.bypassrls))
+    ]
     if not roles:
         return []
     names = join_names(sorted(role.name for role in roles), most=5)

@@ -8,23 +8,26 @@
 
 from __future__ import annotations
 
-from typing import List
+from typing import List, Sequence
 
 from ..catalog.access import Access
 from ..catalog.access_change import AccessChange
 from ..catalog.compare_access import compare
 from ..catalog.state import State
+from ..changes.model import Change
 from .decision import Decision
-from .resulting_state import apply_plan
+from .resulting_state import apply_first, apply_plan
 
 
 class PlannedAccess:
     """Who can do what before and after a plan. ``everything``: the state with the objects of all schemas.
 
-    ``changes``: what everybody loses and gains.
+    ``changes``: what everybody loses and gains. ``taken``: what an apply takes before the plan, in a check run.
     """
 
-    def __init__(self, everything: State, decision: Decision) -> None:
+    def __init__(self, everything: State, decision: Decision, taken: Sequence[Change] = ()) -> None:
+        if taken:
+            everything, decision = apply_first(everything, decision, taken)
         self.before = Access(everything)
         self.after = self.before
         self.changes: List[AccessChange] = []

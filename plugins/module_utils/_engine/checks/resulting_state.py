@@ -8,14 +8,15 @@
 
 from __future__ import annotations
 
-from typing import Dict, Iterable, Iterator, List, Set, Tuple
+from typing import Dict, Iterable, Iterator, List, Sequence, Set, Tuple
 
 from ..catalog.acl import Acl, drop_roles
 from ..catalog.state import Database, DefaultAcl, Group, Members, Schema, State
 from ..changes.defaults import change_layers, read_layers
 from ..changes.memberships import with_membership_changes
-from ..changes.model import AlterSchemaOwner, Change, CreateSchema
+from ..changes.model import AlterSchemaOwner, Change, CreateSchema, Plan
 from ..changes.retirements import Leaving
+from ..changes.roles import apply_role_changes
 from ..common.privileges import SHARED_KINDS
 from ..common.records import replace
 from .decision import Decision
@@ -85,6 +86,14 @@ def apply_plan(before: State, decision: Decision) -> State:
         _names={},
         _schema_names={},
     )
+
+
+def apply_first(before: State, decision: Decision, changes: Sequence[Change]) -> Tuple[State, Decision]:
+    """Return a state and a plan for it as they are if other changes come first."""
+    first = replace(decision, plan=Plan(tuple(changes)), after=apply_role_changes(before, changes), powers=None)
+    between = apply_plan(before, first)
+    after = with_membership_changes(apply_role_changes(decision.after, changes), changes)
+    return between, replace(decision, after=replace(after, default_acls=between.default_acls))
 
 
 def _apply_defaults(after: State, changes: Iterable[Change], leaving: Leaving) -> Tuple[DefaultAcl, ...]:

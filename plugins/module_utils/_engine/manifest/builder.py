@@ -193,10 +193,6 @@ class Builder:
             if fields["manage_logins"]:
                 people = People(bool(fields["terminate_sessions"]), fields.texts("except"))
                 self._declared.people[group] = people.join(self._declared.people.get(group))
-                for item in fields.items("members"):
-                    if isinstance(item.value, Fields) and item.value["until"] is not None:
-                        message = "does not go with manage_logins: write it at the role"
-                        self._report.add(item.value.path_of("until"), message)
             self._add_edges(fields.items("members"), group=group)
 
     def _add_edges(self, items: Iterable[Item], group: Optional[str] = None, member: Optional[str] = None) -> None:

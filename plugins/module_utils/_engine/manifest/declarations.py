@@ -141,7 +141,8 @@ class Declarations:
         in_two_files = self.report.file_of(first.source) != self.report.file_of(edge.source)
         if in_two_files and not (first.by_attribute and edge.by_attribute):
             message = f"{what} is declared in two files: in {first.source} and in {edge.source}"
-            self.report.add(edge.source, message, role=edge.member)
+            hint = "Remove one of them. If a directory lists the members, remove them from the file."
+            self.report.add(edge.source, message, role=edge.member, hint=hint)
         elif (first.admin, first.inherit, first.set) != (edge.admin, edge.inherit, edge.set):
             message = (
                 f"{what} has other options in {first.source} ({_show_options(first)}) than in {edge.source}"

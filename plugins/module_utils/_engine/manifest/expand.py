@@ -77,6 +77,7 @@ def expand(declared: Declarations, passwords: Any = None) -> Policy:
         ignore_roles=declared.ignore_roles,
         databases=tuple(declared.databases),
         named_roles=_first(((role.name, role.source) for role in declared.roles.values()), declared.named_roles),
+        named_apart=frozenset(name for name, path in declared.named_roles if ".members" not in path),
         lines=declared.report.lines,
         warnings=tuple(f"{source} gives nothing, because {other} takes it" for source, other in idle.items()),
     )

@@ -19,11 +19,14 @@ COMMENT_STORE = "comment"
 
 @dataclass(frozen=True)
 class PolicyOptions:
-    """The policy options of a run. ``ends_done``: an earlier run has taken what has ended."""
+    """The policy options of a run. ``ends_done``: an earlier run has taken what has ended. ``locks_leavers``: people
+    who have left lose LOGIN, whatever the mode.
+    """
 
     mode: str = "authoritative"
     adopt_schema_owners: bool = False
     ends_done: bool = False
+    locks_leavers: bool = False
 
 
 @dataclass(frozen=True)
@@ -65,6 +68,7 @@ class RunOptions:
     scripts. ``explain``: roles to explain, or None. ``committing`` is called before a COMMIT; ``resume`` when the run
     goes on after that of another database. ``warn`` takes a warning that the result has even if the run fails.
 
+    ``taken``: in a check run, the changes that take what has ended. An apply makes them before it plans.
     ``only_loans``: the run is about lent access, so what the manifest lacks is no line that was deleted.
     ``add_loans`` adds lent access to the policy, for a state that was read before. ``note`` is called with the
     connection when the statements have run, before the COMMIT.
@@ -99,6 +103,7 @@ class RunOptions:
     connect_to: Optional[Callable[[str], Any]] = None
     standbys: Optional[Tuple[str, ...]] = None
     connect_standby: Optional[Callable[[str], Any]] = None
+    taken: Tuple[Any, ...] = ()
     only_loans: bool = False
     add_loans: Callable[[Any, Any], Any] = lambda policy, _state: policy
     note: Callable[[Any], None] = lambda _connection: None

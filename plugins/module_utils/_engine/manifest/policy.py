@@ -353,13 +353,15 @@ class Policy:
     #: Databases that have to be as they are said to be. A plan never changes one.
     databases: Tuple[ExpectedDatabase, ...] = ()
     named_roles: Mapping[str, str] = field(default_factory=dict)
+    #: The roles that the manifest also names as something else than a member.
+    named_apart: FrozenSet[str] = frozenset()
     #: What has ended (see ``changes/ends.py``): memberships as (group, member), and the paths of lines. And when
     #: others end.
     ended_edges: FrozenSet[Tuple[str, str]] = frozenset()
     ended: Tuple[str, ...] = ()
     ends: Mapping[str, int] = field(default_factory=dict)
-    #: Whether something has ended by a line that the manifest no longer has.
-    deleted_ends: bool = False
+    #: Whether something has ended that only a note knows: a deleted line, or a loan of another manifest.
+    noted_ends: bool = False
     #: Lent memberships that stay or are over, by what identifies their rows (see ``changes/loans.py``).
     loans: Mapping[Tuple[int, int, Optional[int]], Loan] = field(default_factory=dict)
     #: All lent memberships, also of groups that the manifest no longer lends.
@@ -380,4 +382,6 @@ class Policy:
     @property
     def empty(self) -> bool:
         """Whether it wants nothing. Patterns of what to leave alone are no wish."""
-        return Policy() == replace(self, ignore_roles=(), named_roles={}, lines={}, warnings=())
+        return Policy() == replace(
+            self, ignore_roles=(), named_roles={}, named_apart=frozenset(), lines={}, warnings=()
+        )

@@ -22,6 +22,7 @@ from ..changes.model import (
     DropRole,
     Grant,
     ReassignOwned,
+    RemoveMember,
     Revoke,
     SetConfig,
     SetPassword,
@@ -86,10 +87,12 @@ def find_temporary(changes: Iterable[Change], ends: Mapping[str, int]) -> Dict[s
 
 
 def describe_other_losses(changes: Iterable[Change], state: State) -> Iterator[str]:
-    """Say which losses are not in ``access_changes``: grant options, types, languages, and those of dropped roles in
-    other databases.
+    """Say which losses are not in ``access_changes``: loans, grant options, types, languages, and those of dropped
+    roles in other databases.
     """
     for change in changes:
+        if isinstance(change, RemoveMember) and change.lent and not (change.option or change.replaced):
+            yield f"the loan of {change.group.name} to {change.member.name} ends"
         if isinstance(change, Revoke) and not change.again:
             if change.option_only or change.target.kind in ("type", "language"):
                 yield _describe_revoke(change)

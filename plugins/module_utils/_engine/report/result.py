@@ -11,7 +11,7 @@ from __future__ import annotations
 import json
 from collections import defaultdict
 from math import inf
-from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, Optional, Set, Tuple, Union
+from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Set, Tuple, Union
 
 from ..catalog.state import State
 from ..changes import model
@@ -169,6 +169,15 @@ def list_changes(run: RunResult) -> Dict[str, Any]:
         "temporary": {name: instant(end) for name, end in find_temporary(changes, run.ends).items()},
         "other_losses": list(describe_other_losses(changes, run.state)),
     }
+
+
+def list_all_changes(runs: Sequence[RunResult]) -> Dict[str, Any]:
+    """Return the same for runs that follow each other, with their SQL. No list is shortened."""
+    parts = [{**list_changes(run), "sql": run.sql} for run in runs]
+    joined = {name: [item for part in parts for item in part[name]] for name in parts[0] if name != "temporary"}
+    for item, line in zip(joined["access_changes"], (line for run in runs for line in run.access)):
+        item["roles"] = line.roles
+    return {**parts[-1], **joined}
 
 
 def result_of(

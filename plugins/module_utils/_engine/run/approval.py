@@ -12,7 +12,7 @@ from typing import Any, Iterable, List, Mapping, Sequence
 
 from ..common.problems import Problem, join_names, visible
 from ..manifest.options import RunOptions
-from ..report.result import list_changes
+from ..report.result import list_all_changes
 from ..report.run_result import RunResult
 from ..report.summary import describe_changes
 from ..sql.digest import list_to_approve
@@ -39,7 +39,8 @@ def check_approval(
         return [_refuse(f"There is no approved plan for {database}", hint)]
     if approved["digest"] == digest if "digest" in approved else approved["sql"] == wanted:
         return []
-    access = [visible(line) for line in describe_changes({**list_changes(run), "sql": sql}) if line[0] in "!-+*"]
+    changes = {**list_all_changes([run]), "sql": sql}
+    access = [visible(line) for line in describe_changes(changes) if line[0] in "!-+*"]
     lines = _compare(approved, "access", access) or _compare(approved, "sql", wanted)
     what = join_names(lines, most=_MOST_LINES, comma="; ") or "its options, or the objects that its statements reach"
     hint = "Run with --check, and read the new plan."

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from typing import Dict, List, Mapping, Optional
+from typing import List, Mapping, Optional
 
 from ..catalog.queries import fetch
 from ..changes.model import AlterRole, DropRole, Plan, RemoveMember
@@ -30,7 +30,8 @@ INTERVAL = 0.05
 _END = """
 SELECT usesysid::int8, pg_terminate_backend(pid)
 FROM pg_stat_activity
-WHERE usesysid = ANY(%s::oid[]) AND pid <> pg_backend_pid()
+WHERE pid <> pg_backend_pid() AND (usesysid = ANY(%s::oid[])
+    OR usesysid = ANY(%s::oid[]) AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'relation'))
 """
 
 
@@ -53,6 +54,9 @@ def end_sessions(connection: Connection, plan: Plan, options: RunOptions, versio
             for change in select(plan.changes, RemoveMember)
             if change.ended or change.lent
         )
+    # In a transaction that has its locks, a prepared statement does not notice a REVOKE. So these lose such sessions.
+    borrowers = {change.member.oid: change.member.name for change in select(plan.changes, RemoveMember) if change.lent}
+    oids, roles = (list(roles), list(borrowers)), {**roles, **borrowers}
     if not roles:
         return []
     other: Optional[Connection] = None
@@ -60,7 +64,7 @@ def end_sessions(connection: Connection, plan: Plan, options: RunOptions, versio
         if connection.closed and options.reconnect is not None:
             # It broke during COMMIT.
             connection = other = options.reconnect()
-        left = _end(connection, roles, options)
+        left = _end(connection, *oids, options)
     except Failure as failure:
         why = "the connection was lost" if failure.code == "connection_failed" else failure.message
         return [f"the sessions of {', '.join(sorted(roles.values()))} could not be ended: {why}"]
@@ -74,14 +78,14 @@ def end_sessions(connection: Connection, plan: Plan, options: RunOptions, versio
     ]
 
 
-def _end(connection: Connection, roles: Dict[int, str], options: RunOptions) -> Mapping[int, int]:
+def _end(connection: Connection, roles: List[int], borrowers: List[int], options: RunOptions) -> Mapping[int, int]:
     """Return how many sessions of each role remain."""
     deadline = time.monotonic() + SECONDS
     while True:
         # Each query needs a transaction of its own, in which the server shows the present sessions. It also needs the
         # session role, which may be the one with the right to end them.
         with read_only(connection, options):
-            (sessions,) = fetch(connection, [(_END, (list(roles),))])
+            (sessions,) = fetch(connection, [(_END, (roles, borrowers))])
         if not sessions or time.monotonic() > deadline:
             return Counter(oid for oid, _signalled in sessions)
         time.sleep(INTERVAL)

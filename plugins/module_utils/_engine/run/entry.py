@@ -8,9 +8,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Dict, List, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence
 
 from ..catalog.cluster import read_clock, read_cluster
+from ..catalog.state import State
+from ..changes.loans import find_possible_loans
+from ..changes.people import leave_out_expired
 from ..checks.password_checks import key_problem
 from ..common.failure import Failure, as_failure
 from ..common.problems import ManifestInvalid, Problem, add_lines
@@ -21,7 +24,7 @@ from ..manifest.options import LoanRequest, PolicyOptions, RunOptions
 from ..manifest.policy import Policy
 from ..manifest.secrets import leaves
 from ..manifest.spec import CONNECTION_OPTIONS, MANIFEST_OPTIONS, RUN_OPTIONS, Options
-from ..report.result import FACTS, list_warnings, names_of, result_of
+from ..report.result import FACTS, list_all_changes, list_warnings, names_of, result_of
 from ..report.run_result import RunResult
 from ..report.summary import summarize
 from ..sql.digest import list_to_approve
@@ -64,6 +67,8 @@ def reconcile_access(task: Task, signals: Signals) -> Dict[str, Any]:
         result = runs[0].reconcile() if task.raw.get("databases") is None else _reconcile_all(task, runs)
     except Failure as failure:
         ended = [text for run in runs if run.ends is not None for text in run.ends.sql]
+        if not (task.check_mode or task.params["lend"]) and {problem.code for problem in failure.problems} == {"guard"}:
+            ended += runs[0].lock_leavers()
         raise failure.after_ends(ended) if ended and not task.check_mode else failure from None
     unended = [problem for run in runs for problem in run.unended]
     if unended:
@@ -128,6 +133,8 @@ class _DatabaseRun:
         self._ends_done = False
         #: Why access stays that has ended. The run fails for that, but only after all else.
         self.unended: Sequence[Problem] = ()
+        #: What borrowers have left behind to keep their access.
+        self._kept: List[Problem] = []
         self._planned: Optional[List[str]] = None
 
     def end(self) -> None:
@@ -137,6 +144,23 @@ class _DatabaseRun:
             self._take_ended(connection, options)
         finally:
             self._close(connection)
+
+    def lock_leavers(self) -> Sequence[str]:
+        """Take LOGIN from people who have left, while the plan waits for an approval. Return the statements.
+
+        The plan has to be within ``max_leaving``. Their groups stay until then, because their views can need them.
+        """
+        if not self._policy.people or self.options.policy_options.mode in ("additive", "ends_only"):
+            return ()
+        connection, options = self._connect()
+        try:
+            locking = PolicyOptions("ends_only", ends_done=True, locks_leavers=True)
+            run = reconcile(connection, self._policy, replace(only_ends(options), policy_options=locking))
+        finally:
+            self._close(connection)
+        for text in run.warnings:
+            options.warn(text)
+        return run.sql
 
     def prepare(self) -> None:
         """Plan the database as an apply does. Raises Failure if that would fail."""
@@ -155,8 +179,8 @@ class _DatabaseRun:
 
     def reconcile(self) -> Dict[str, Any]:
         """Reconcile the database, and return its result. Raises Failure."""
-        task, policy = self._task, self._policy
         connection, options = self._connect()
+        task, policy = self._task, self._policy
         if self._planned is not None:
             # What the databases share has changed since, so only the statements count.
             approved = None if options.approved is None else {"sql": self._planned}
@@ -175,14 +199,14 @@ class _DatabaseRun:
 
                     note_ends(connection, run.state, policy, options, unended=bool(self._list_unended(run)))
             if not run.server.in_recovery:
-                self._settle(options)
+                self._settle()
             history = loans.read_history() if loans is not None and options.page_file else []
             noted = self._note_usage(connection, options)
         except Failure as failure:
             raise failure.with_lines(policy.lines) from None
         finally:
             self._close(connection)
-        unended = self._list_unended(run)
+        unended = (*self._list_unended(run), *self._kept)
         if loans is not None and options.policy_options.mode == "ends_only":
             unended = (*unended, *loans.unended)
         if unended and not task.check_mode:
@@ -203,9 +227,9 @@ class _DatabaseRun:
             earlier = result_of(ends, PolicyOptions("ends_only"), facts=False, diff=task.diff, leaks=task.leaks)
             add_ends(result, earlier)
         result["check_mode"] = task.check_mode
-        result["summary"] = (
-            [] if policy.empty and options.explain else summarize(result, options.where.rpartition("@")[2])
-        )
+        whole = {**result, **list_all_changes([run] if ends is None or not ends.sql else [ends, run])}
+        address = options.where.rpartition("@")[2]
+        result["summary"] = [] if policy.empty and options.explain else summarize(whole, address)
         if noted:
             # Saves 10 ms without note_usage.
             from ..report.usage import write_time
@@ -247,15 +271,28 @@ class _DatabaseRun:
             resume=signals.resume,
             warn=lambda text: task.warn(f"{server}: {text}"),
         )
+        if self._policy.people and self._policy.first_end is not None:
+            with read_only(connection, options):
+                self._policy = leave_out_expired(self._policy, read_clock(connection))
         ends_only = options.policy_options.mode == "ends_only"
         only_loans = task.params["lend"] is not None or (ends_only and self._policy.empty)
+        self._loans = None
         if only_loans or any(role.lend is not None for role in self._policy.roles.values()):
-            # Saves 10 ms and a connection if nothing can be lent.
-            from .loans import LoanBook
+            add_loans = self._open_loans(connect_to, options).add_loans
+            return connection, replace(options, only_loans=only_loans, add_loans=add_loans)
 
-            self._loans = LoanBook(task.params["loans_db"], connect_to, options)
-            options = replace(options, only_loans=only_loans, add_loans=self._loans.add_loans)
-        return connection, options
+        def add_loans_of_others(policy: Policy, state: State) -> Policy:
+            rows = find_possible_loans(policy, state)
+            return self._open_loans(connect_to, options).add_loans_of_others(policy, state, rows) if rows else policy
+
+        return connection, replace(options, add_loans=add_loans_of_others)
+
+    def _open_loans(self, connect_to: Callable[[str], Any], options: RunOptions) -> LoanBook:
+        # Saves 10 ms and a connection if nothing can be lent.
+        from .loans import LoanBook
+
+        self._loans = self._loans or LoanBook(self._task.params["loans_db"], connect_to, options)
+        return self._loans
 
     def _close(self, connection: Any) -> None:
         connection.close()
@@ -305,13 +342,12 @@ class _DatabaseRun:
     def _take(self, connection: Any, options: RunOptions) -> None:
         self.ends = reconcile(connection, self._policy, only_ends(options))
         self._ends_done = True
-        self._settle(options)
+        self._settle()
 
-    def _settle(self, options: RunOptions) -> None:
+    def _settle(self) -> None:
         """Note which loans are over, and say what their borrowers keep."""
-        if self._loans is not None and not self._task.check_mode:
-            for text in self._loans.settle():
-                options.warn(text)
+        if self._loans is not None:
+            self._kept += self._loans.settle()
 
     def _run(self, connection: Any, options: RunOptions) -> RunResult:
         """Do what the manifest says, after what has ended."""
@@ -325,7 +361,8 @@ class _DatabaseRun:
         return run.unended or (self.ends.unended if self.ends else ())
 
     def _skip_ended(self, options: RunOptions) -> RunOptions:
-        return replace(options, policy_options=replace(options.policy_options, ends_done=self._ends_done))
+        taken = self.ends.plan.changes if self.ends is not None and options.check_mode else ()
+        return replace(options, policy_options=replace(options.policy_options, ends_done=self._ends_done), taken=taken)
 
     def _write_page(
         self, run: RunResult, result: Mapping[str, Any], options: RunOptions, history: Sequence[Any]

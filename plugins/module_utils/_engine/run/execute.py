@@ -22,7 +22,6 @@ from ..checks.decision import Decision
 from ..checks.full_acls import named_if_full
 from ..checks.hints import add_declarations
 from ..checks.limits import (
-    can_be_used,
     find_adopted_roles,
     find_exceeded_limits,
     find_joining_roles,
@@ -110,7 +109,11 @@ def execute(
     if sql and state.server.synchronous and not read_synchronous(connection):
         warnings.append(ALONE)
     guards = [*run.guards, *find_exceeded_limits(plan, options.max_revokes)]
-    guards += _find_changed_people(connection, plan, policy, state, options) if options.guarded else []
+    if options.guarded:
+        guards += _find_changed_people(connection, plan, policy, state, options)
+    elif options.check_mode and policy.people:
+        doubts = _find_changed_people(connection, plan, policy, state, options)
+        warnings += [f"check this before you approve: {problem.message}" for problem in doubts]
     if sql and state.server.in_recovery:
         guards.append(Problem(message=STANDBY, code="read_only_server"))
 
@@ -218,9 +221,7 @@ def _find_changed_people(
     problems = [*find_shrinking_groups(plan, state, policy, options.max_leaving), *find_strangers(plan, policy)]
     joining = find_joining_roles(plan, state, policy)
     if joining:
-        # Who left and comes back has nothing.
-        used = read_used_roles(connection, [role.oid for role in joining])
-        problems += find_adopted_roles([role for role in joining if role.oid in used or can_be_used(role, state)])
+        problems += find_adopted_roles(joining, read_used_roles(connection, [role.oid for role in joining]), state)
     return problems
 
 

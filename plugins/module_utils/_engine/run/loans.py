@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
-from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Collection, Dict, Iterator, List, Optional, Sequence, Set, Tuple
 
 from ..catalog.cluster import read_cluster
 from ..catalog.loans import (
@@ -18,6 +18,7 @@ from ..catalog.loans import (
     Store,
     count_owned,
     has_row,
+    read_abilities,
     read_created,
     read_databases,
     read_first,
@@ -34,15 +35,16 @@ from ..catalog.quoting import compose, to_text
 from ..catalog.state import State
 from ..changes.ends import apply_ends
 from ..changes.loans import HOUR, apply_loans, find_loan, judge_request
+from ..changes.memberships import RowKey
 from ..checks.powers import Powers
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.privileges import STORE_SCHEMA
-from ..common.problems import Problem, join_names
+from ..common.problems import MISSING_RIGHT, Problem, join_names
 from ..common.records import replace
 from ..manifest.options import LoanRequest, RunOptions
 from ..manifest.policy import DesiredEdge, Loan, Policy
-from ..sql.loans import close_notes, create_table, shorten_loan, write_note
+from ..sql.loans import NEW_FOR, close_notes, create_table, shorten_loan, write_note
 from .commit import commit
 from .send import send
 from .transaction import begin, ending, read_only
@@ -78,9 +80,11 @@ class LoanBook:
         self._returned: Optional[Tuple[str, str]] = None
         #: The loan that another one extends.
         self._current: Optional[Note] = None
-        #: The notes about access that is over, with the group and its groups, and about access that the manifest now
-        #: gives itself.
-        self._over: Dict[str, Tuple[Note, Loan, Sequence[int]]] = {}
+        self._state: Optional[State] = None
+        #: The notes whose membership the run has seen, those that are over, and those about access that the manifest
+        #: now gives itself.
+        self._seen: Set[str] = set()
+        self._over: Set[str] = set()
         self._declared: Set[str] = set()
         #: The ends of loans for which the manifest now allows less time.
         self._shorter: Dict[str, int] = {}
@@ -112,7 +116,7 @@ class LoanBook:
 
     def _read(self, connection: Connection, state: State) -> None:
         """Read the notes that count: those in a table whose owner could have given the membership, too."""
-        self._notes, self._identifier = (), state.server.system_identifier
+        self._notes, self._identifier, self._state = (), state.server.system_identifier, state
         self._store = store = read_store(connection)
         superusers = {role.oid for role in state.roles.values() if role.superuser}
         self._is_superuser = state.server.current_user in superusers
@@ -132,6 +136,7 @@ class LoanBook:
         notes = read_notes(connection, self._identifier)
         doubts = {group: self._judge_owners(state, group) for group in {note.group for note in notes}}
         self._notes = [note for note in notes if not doubts[note.group]]
+        self._seen |= {note.id for note in self._notes if note.grantor}
         over = {note.group for note in notes if note.grantor and note.until <= (state.server.clock or 0)}
         self.unended = [problem for group in sorted(over) for problem in doubts[group]]
 
@@ -146,6 +151,8 @@ class LoanBook:
                 who = state.ref(owner).name
                 message = f"{who} owns the notes about lent access, but cannot add members to {name}"
                 hint = to_text(compose(f"GRANT {{}} TO {{}} WITH {only}", name, who))
+                if not state.roles[owner].createrole:
+                    hint = f"If {who} is no admin login, drop the schema {STORE_SCHEMA} in {self._database}."
                 problems.append(Problem(role=name, message=message, hint=hint, code="insufficient_privilege"))
         return problems
 
@@ -157,12 +164,25 @@ class LoanBook:
         for note in self._notes:
             loan = policy.loans.get((note.group, note.member, note.grantor if state.server.version >= 16 else None))
             if loan is not None and loan.over:
-                self._over[note.id] = note, loan, sorted(Memberships(state).find_groups(note.group))
+                self._over.add(note.id)
             elif (state.ref(note.group).name, state.ref(note.member).name) in policy.edges:
                 self._declared.add(note.id)
             elif loan is not None and loan.until < note.until:
                 self._shorter[note.id] = loan.until
         return policy
+
+    def add_loans_of_others(self, policy: Policy, state: State, rows: Collection[RowKey]) -> Policy:
+        """Return a policy that lends nothing itself, with the loans among these memberships.
+
+        Notes that cannot be read only cause a warning, because the cluster may have none.
+        """
+        try:
+            policy = self.add_loans(policy, state)
+        except Failure as failure:
+            self._options.warn(failure.message)
+        self.unended = ()
+        loans = {row: loan for row, loan in policy.loans.items() if row in rows}
+        return replace(policy, loans=loans, noted_ends=policy.noted_ends or any(loan.over for loan in loans.values()))
 
     def find_first_end(self, state: State, policy: Policy) -> Optional[int]:
         """Return when the first loan ends, in microseconds since 1970 UTC."""
@@ -189,10 +209,11 @@ class LoanBook:
             self._read(notes, state)
             known = self._store.table and group and member
             first = read_first(notes, self._identifier, group or 0, member or 0) if known else None
+            obstacles = list(self._find_obstacles(notes, state, reached))
         self._current = find_loan(self._notes, group or 0, member or 0)
         self._declared = {self._current.id} if self._current else set()
         problems = list(judge_request(request, policy, state, self._current, first, owned, lasting))
-        problems += self._judge_owners(state, group or 0)
+        problems += self._judge_owners(state, group or 0) or obstacles
         if problems:
             raise as_failure(problems)
         # Whole seconds, which are easier to read.
@@ -203,6 +224,22 @@ class LoanBook:
         named = {request.group: "lend.group", request.to: "lend.to"}
         edges = {(request.group, request.to): edge}
         return Policy(edges=edges, guarantees=policy.guarantees, named_roles=named, lines=policy.lines), loan
+
+    def _find_obstacles(self, notes: Connection, state: State, reached: Collection[int]) -> Iterator[Problem]:
+        """Return why the run could not note a loan, or not end it. ``reached``: the group and its groups."""
+        can_end, can_create, has_prepared = read_abilities(notes)
+        login = state.ref(state.server.current_user).name
+        if not can_end:
+            hint = to_text(compose("GRANT pg_signal_backend TO {}", login))
+            yield Problem(message=f"{login} cannot end a session that keeps lent access", hint=hint, code=MISSING_RIGHT)
+        if not (self._store.schema or can_create):
+            hint = to_text(compose("GRANT CREATE ON DATABASE {} TO {}", self._database, login))
+            yield Problem(message=f"{login} cannot create the notes about lent access", hint=hint, code=MISSING_RIGHT)
+        yield from self._judge_writing()
+        for name in ("pg_write_all_data", "pg_maintain"):
+            if has_prepared and state.role_oid(name) in reached:
+                message = f"{name} can lock the notes in a prepared transaction, so that the loan never ends"
+                yield Problem(path="lend.group", message=message, hint="Lend a group with privileges on tables.")
 
     def take_back(self, connection: Connection, request: LoanRequest) -> None:
         """Let a loan end now. Raises Failure if there is none."""
@@ -247,45 +284,75 @@ class LoanBook:
         with self._connected() as connection:
             return read_history(connection) if self._store.table else []
 
+    def _judge_writing(self) -> List[Problem]:
+        """Return a problem if the run cannot act as the owner of the notes."""
+        if len(self._strangers) <= (1 if self._is_superuser else 0):
+            return []
+        message = f"{STORE_SCHEMA}.{TABLE} belongs to {self._strangers[0]}"
+        hint = f"Connect as that role, or give this login the schema, the table and its function {TABLE}_guard."
+        return [Problem(message=message, hint=hint, code=MISSING_RIGHT)]
+
     def _send(self, connection: Connection, *statements: Any) -> None:
         """Write notes, as the owner of the table: its triggers run with the rights of the role that writes."""
-        if len(self._strangers) > 1 or (self._strangers and not self._is_superuser):
-            message = f"{STORE_SCHEMA}.{TABLE} belongs to {self._strangers[0]}"
-            hint = f"Connect as that role, or give this login the schema, the table and its function {TABLE}_guard."
-            raise as_failure([Problem(message=message, hint=hint, code="insufficient_privilege")])
+        if self._judge_writing():
+            raise as_failure(self._judge_writing())
         acting = [compose("SET LOCAL ROLE {}", self._strangers[0])] if self._strangers else []
         send(connection, [to_text(statement) for statement in (*acting, *statements)])
 
-    def settle(self) -> List[str]:
-        """Note which loans are over, after the run has taken them back. Return warnings about what they left."""
-        gone = [note for note in self._notes if note.grantor is None]
-        if not (gone or self._over or self._declared or self._shorter) or not self._store.writable:
-            return []
-        warnings = list(self._find_left())
-        try:
-            with self._connected(writing=True) as notes:
-                ends = [shorten_loan(note, until) for note, until in self._shorter.items()]
-                self._send(notes, *ends, close_notes(self._identifier, sorted(self._declared), sorted(self._over)))
-        except Failure as failure:
-            # The next run notes it.
-            warnings.append(failure.message)
-        self._over.clear()
-        return warnings
+    def settle(self) -> List[Problem]:
+        """Note which loans have ended, in whatever way, and warn about what their borrowers keep.
 
-    def _find_left(self) -> Iterator[str]:
-        """Return a warning for each borrower who still owns what they created in the meantime."""
-        for note, loan, groups in self._over.values():
+        Return a problem for each one who can still use the group's privileges. A check run notes nothing.
+        """
+        state = self._state
+        if state is None or not (self._notes and self._store.writable):
+            return []
+        with self._connected() as connection:
+            self._read(connection, state)
+        old = (state.server.clock or 0) - NEW_FOR * SECOND
+        ended = [note for note in self._notes if not note.grantor and (note.id in self._seen or note.lent < old)]
+        if self._options.check_mode:
+            ended += [note for note in self._notes if note.grantor and note.id in self._over]
+        problems = [each for note in ended if note.id not in self._declared for each in self._judge_left(note, state)]
+        if (ended or self._declared or self._shorter) and not self._options.check_mode:
+            ends = [shorten_loan(note, until) for note, until in self._shorter.items()]
+            try:
+                with self._connected(writing=True) as notes:
+                    self._send(notes, *ends, close_notes(self._identifier, sorted(self._declared), sorted(self._seen)))
+            except Failure as failure:
+                # The next run notes it.
+                self._options.warn(failure.message)
+        return problems
+
+    def _judge_left(self, note: Note, state: State) -> List[Problem]:
+        """Warn about what a borrower keeps. Return a problem if the group has got something."""
+        if note.group not in state.roles or note.member not in state.roles:
+            return []
+        group, member, warn = state.ref(note.group).name, state.ref(note.member).name, self._options.warn
+        owned = self._name_created(note, [note.member])
+        if owned:
+            warn(f"{member} keeps what came while they had {group}: {owned}")
+        if not self._options.check_mode:
             with self._connected() as connection:
-                created = read_created(connection, groups, note.member, note.row_version)
                 grantors = read_grantors(connection, note.group, note.member)
-            names: List[str] = []
-            for database, objects in created.items():
-                try:
-                    with self._connect_to(database) as other, read_only(other, self._options):
-                        names += [f"{name} in {database}" for name in read_names(other, objects)]
-                except Failure:
-                    names.append(f"{len(objects)} objects in {database}")
-            if names:
-                yield f"{loan.member} keeps what came while they had {loan.group}: {join_names(names, most=10)}"
             if grantors:
-                yield f"{loan.member} is still a member of {loan.group}, because {join_names(grantors)} granted it, too"
+                warn(f"{member} is still a member of {group}, because {join_names(grantors)} granted it, too")
+        # Before PostgreSQL 16, a member can give a view or a function to the group, and it then has the group's rights.
+        given = state.server.version < 16 and self._name_created(note, Memberships(state).find_groups(note.group))
+        if not given:
+            return []
+        message = f"{member} can keep the privileges of {group} through what the group has got since the loan: {given}"
+        return [Problem(role=member, message=message, hint="Drop that, or give it to another owner.", code="guard")]
+
+    def _name_created(self, note: Note, owners: Collection[int]) -> str:
+        """Return what roles have come to own since a loan began, in words."""
+        with self._connected() as connection:
+            created = read_created(connection, sorted(owners), note.member, note.row_version)
+        names: List[str] = []
+        for database, objects in created.items():
+            try:
+                with self._connect_to(database) as other, read_only(other, self._options):
+                    names += [f"{name} in {database}" for name in read_names(other, objects)]
+            except Failure:
+                names.append(f"{len(objects)} objects in {database}")
+        return join_names(names, most=10)

@@ -44,7 +44,7 @@ _OF_CLUSTER = ("roles", "memberships", "retirements")
 
 
 class EndsFirst(Exception):
-    """Access has ended whose line was deleted. It is taken before all else, in a run of its own."""
+    """Access has ended that only a note knows. It is taken before all else, in a run of its own."""
 
 
 def only_ends(options: RunOptions) -> RunOptions:
@@ -108,7 +108,7 @@ def _attempt(connection: Connection, policy: Policy, options: RunOptions, progre
 
     progress.start("inspect")
     state, scope, policy, lookups = inspect(connection, policy, options)
-    if policy.deleted_ends and not options.policy_options.ends_done and options.policy_options.mode != "ends_only":
+    if policy.noted_ends and not options.policy_options.ends_done and options.policy_options.mode != "ends_only":
         raise EndsFirst
     if options.only_own:
         # The first run of the task empties all other databases of retired roles.
@@ -142,7 +142,7 @@ def _attempt(connection: Connection, policy: Policy, options: RunOptions, progre
         progress.start("access")
         everything = with_everything(connection, state, scope, decision.plan.changes)
         options.seen(everything)
-        access = None if impossible else PlannedAccess(everything, decision)
+        access = None if impossible else PlannedAccess(everything, decision, options.taken)
         if access is not None and decision.plan.changes:
             judged = judge_access(connection, access, decision.plan, policy, options)
             decision = replace(decision, problems=(*decision.problems, *judged.problems))

@@ -18,6 +18,9 @@ from ..common.timestamps import instant
 from ..manifest.policy import Loan
 from .notes import create_notes
 
+#: For so many seconds after a note, its membership can still come.
+NEW_FOR = 300
+
 
 def create_table(store: Store) -> List[Any]:
     """Compose what creates the table of loans, if it is missing."""
@@ -51,18 +54,18 @@ def shorten_loan(note: str, until: int) -> Any:
     return compose("UPDATE {} SET until = {} WHERE id = {}", table, sql.Literal(instant(until)), sql.Literal(note))
 
 
-def close_notes(system_identifier: str, declared: Sequence[str], over: Sequence[str]) -> Any:
+def close_notes(system_identifier: str, declared: Sequence[str], seen: Sequence[str]) -> Any:
     """Compose the statement that notes the end of loans.
 
-    ``declared``: those that the manifest now gives itself. ``over``: those that the run has taken back. All others
-    whose membership is gone end, too, but the membership of a new note can be about to be committed.
+    ``declared``: those that the manifest now gives itself. All others end if their membership is gone. That of a new
+    note can be about to be committed, unless the run has ``seen`` it.
     """
     return compose(
         "UPDATE {} AS l SET ended = now() WHERE ended IS NULL AND system_identifier = {} AND (id = ANY({}::uuid[])"
-        " OR (id = ANY({}::uuid[]) OR lent < now() - interval '5 minutes')"
+        f" OR (id = ANY({{}}::uuid[]) OR lent < now() - interval '{NEW_FOR} seconds')"
         f" AND NOT EXISTS (SELECT FROM pg_auth_members AS m WHERE {SAME_ROW}))",
         sql.Identifier(STORE_SCHEMA, TABLE),
         sql.Literal(system_identifier),
         sql.Literal(list(declared)),
-        sql.Literal(list(over)),
+        sql.Literal(list(seen)),
     )

@@ -79,15 +79,27 @@ def test_posix_groups_list_logins() -> None:
     [
         ({"nsAccountLock": "TRUE"}, {"nsAccountLock": "FALSE"}),
         ({"pwdAccountLockedTime": "000001010000Z"}, {"pwdAccountLockedTime": "20260101000000Z"}),
+    ],
+)
+def test_disabled_accounts_are_left_out(state: dict[str, str], lasting: dict[str, str]) -> None:
+    people = person("alice", **state), person("bob", **lasting)
+    assert list_editors(*people, group("editors", "cn=alice,ou=people", "cn=bob,ou=people")) == ["bob"]
+
+
+@pytest.mark.parametrize(
+    ("state", "lasting"),
+    [
         ({"accountExpires": "132539328000000000"}, {"accountExpires": "9223372036854775807"}),
         ({"accountExpires": "132539328000000000"}, {"accountExpires": "0"}),
         ({"shadowExpire": "18628"}, {"shadowExpire": "-1"}),
         ({"krbPrincipalExpiration": "20210101000000Z"}, {"krbPrincipalExpiration": "99990101000000.0Z"}),
     ],
 )
-def test_disabled_and_expired_accounts_are_left_out(state: dict[str, str], lasting: dict[str, str]) -> None:
-    people = person("alice", **state), person("bob", **lasting)
-    assert list_editors(*people, group("editors", "cn=alice,ou=people", "cn=bob,ou=people")) == ["bob"]
+def test_accounts_that_expire_have_an_end(state: dict[str, str], lasting: dict[str, str]) -> None:
+    editors = group("editors", "cn=alice,ou=people", "cn=bob,ou=people")
+    manifest = make_manifest([person("alice", **state), person("bob", **lasting), editors], {"editors": "e"}, "staff")
+    assert manifest["memberships"][0]["members"] == [{"name": "alice", "until": "2021-01-01T00:00:00+00:00"}, "bob"]
+    read(manifest)
 
 
 @pytest.mark.parametrize(

@@ -29,9 +29,11 @@ def add_persons(request: Mapping[str, Any], *, check_mode: bool) -> dict[str, An
     if not person:
         raise AnsibleActionFail("A person has to launch this job. A schedule cannot ask for access.")
     returns = str(request.get("hours")) == "0"
-    if returns and request.get("to") not in (None, "", person):
-        raise AnsibleActionFail("In AWX, people can only return what they have borrowed themselves.")
-    request = {**request, "to": person, "asked_by": person}
+    # Only the form of approvers asks whose loan is to end.
+    request = {**request, "to": (returns and request.get("to")) or person, "asked_by": person}
+    if not (returns or isinstance(request.get("reason"), str)):
+        # From ansible-core 2.19 on, an answer such as 0123 arrives as the number 83.
+        request["reason"] = json.loads(job.get("extra_vars") or "{}").get("reason", request.get("reason"))
     request.pop("approved_by", None)
     if check_mode or returns:
         return request
@@ -59,4 +61,5 @@ def _ask(path: str) -> Any:
         verified = verify.lower() not in ("false", "no", "0")
         return json.load(open_url(f"{base}/{path}", validate_certs=verified, timeout=30, **login))
     except (OSError, ValueError) as error:
-        raise AnsibleActionFail(f"AWX does not say who has launched and approved this job: {error}") from None
+        hint = "The credential needs the token of a member of awx_job_template_readers."
+        raise AnsibleActionFail(f"AWX does not say who has launched and approved this job: {error}. {hint}") from None

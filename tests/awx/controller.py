@@ -288,6 +288,9 @@ class Controller:
                     teams.append(data["id"])
                     return 204, None
                 return 200, {"count": len(teams), "next": None, "results": [{"id": each} for each in teams]}
+            if re.fullmatch(r"/api/v2/projects/\d+/update/", path):
+                done = {"status": "successful", "failed": False, "finished": "now", "event_processing_finished": True}
+                return 202 if method == "POST" else 200, {"id": 1, "url": path, "scm_revision": "", **done}
             if match := re.fullmatch(r"/api/v2/jobs/(\d+)/", path):
                 return 200, self.jobs[match[1]]
             if path == "/api/v2/workflow_approvals/":
@@ -443,6 +446,7 @@ class Controller:
             }
         if kind == "projects":
             shown["scm_revision"] = ""
+            related["update"] = f"{url}update/"
         if kind == "unified_job_templates" or kind == "workflow_approval_templates":
             shown["organization"] = None
         return shown

@@ -29,7 +29,10 @@ memberships:
 """
 
 #: What AWX says about the job 9, which alice has launched by the workflow 7.
-JOB = {"summary_fields": {"created_by": {"username": "alice"}, "source_workflow_job": {"id": 7}}}
+JOB = {
+    "extra_vars": '{"reason": "0123"}',
+    "summary_fields": {"created_by": {"username": "alice"}, "source_workflow_job": {"id": 7}},
+}
 
 
 @pytest.fixture(scope="module")
@@ -70,7 +73,7 @@ def launch(
     controller.approvals = {"7": approver} if approver else {}
     # AWX puts those of the launch over its own variables.
     forged = {"awx_job_id": 8, "awx_job_launch_type": "workflow", "awx_workflow_job_id": 7, "awx_user_name": "mallory"}
-    variables = {"database": "shop", "group": "shop_editor", "hours": 2, "reason": "0123", **forged, **answers}
+    variables = {"database": "shop", "group": "shop_editor", "hours": 2, "reason": 83, **forged, **answers}
     login = {"PGHOST": server.socket_directory, "PGPORT": str(server.port), "PGUSER": "postgres", "JOB_ID": "9"}
     with serving(controller) as address:
         return playbooks.run(folder / playbook, "-e", json.dumps(variables), address=address, variables=login)
@@ -83,12 +86,14 @@ def test_person_who_asks_gets_the_access(playbooks: Playbooks, server: servers.S
     with psycopg.connect(**_address(server), autocommit=True) as connection:
         found = connection.execute("SELECT member, asked_by, approved_by, reason FROM role_reconcile.loan").fetchall()
         assert found == [("alice", "alice", "bob", "0123")]
-        # The schedule leaves the answer empty. Alice can give the group back before.
+        # The schedule names no group. Alice can give the group back before.
         for group, left in (("", 1), ("shop_editor", 0)):
             run = launch(playbooks, server, tmp_path / str(left), None, playbook="take_back.yml", group=group)
             assert run.code == 0, run.output
             members = connection.execute("SELECT count(*) FROM pg_auth_members WHERE member = 'alice'::regrole")
             assert members.fetchone() == (1 + left,)
+    run = launch(playbooks, server, tmp_path / "other", None, playbook="take_back.yml", to="mallory")
+    assert "mallory has not borrowed shop_editor" in run.output
 
 
 @pytest.mark.parametrize(

@@ -292,5 +292,8 @@ def test_every_variable_is_documented() -> None:
     for name, option in options.items():
         assert option.get("default") == defaults.get(name), name
         assert f"`{name}`" in readme, name
-    assert set(options) - set(defaults) == {"awx_job_template_credential_inputs", "awx_job_template_project"}
+    assert set(options) - set(defaults) == {
+        f"awx_job_template_{name}" for name in ("credential_inputs", "lend", "project")
+    }
+    assert ModuleArgumentSpecValidator(options).validate({**defaults, **LEAST}).error_messages == []
     assert set(FULL) == set(options), "the full example has everything"

@@ -137,6 +137,9 @@ def test_what_is_made_is_what_was_to_be_made(steps: dict[str, Step], controller:
     }  # fmt: skip
     variables: dict[str, Any] = {"pg_access_plan": {}, "database": "shop"}
     node = {"workflow_job_template": f"{HERE}: PostgreSQL access", "type": "workflow_job_template_node"}
+    # The module adds the two credentials of a template in the order of a set.
+    for first in [number for number, (_method, path, _data) in enumerate(made) if path.endswith("/credentials")][::2]:
+        made[first : first + 2] = sorted(made[first : first + 2])
     kind = made[1][2]
     assert kind["injectors"]["env"]["PGHOST"] == "{{ host }}"
     assert made == [
@@ -265,14 +268,16 @@ def test_form_for_lent_access(playbooks: Playbooks) -> None:
     lend = yaml.safe_load(shown[1])["awx_job_template_lend"]
     with serving(controller) as address:
         story = Story(controller, playbooks, address)
-        made, again = (story.step(awx_job_template_lend=lend) for _turn in range(2))
+        more = {"awx_job_template_extra_vars": {"loans_db": "notes"}, "awx_job_template_apply": {"timeout": 60}}
+        made, again = (story.step(awx_job_template_lend=lend, **more) for _turn in range(2))
     assert made.run.code == 0, made.run.output
-    assert again.writes == [], [controller.named(*each) for each in again.writes]
+    assert [path.split("/")[-2] for _method, path, _data in again.writes] == ["update", "update"], again.writes
     assert (controller.linked("check", "success_nodes"), controller.linked("lend", "success_nodes")) == (
         ["approve"],
         [],
     )
-    workflow, back = "PostgreSQL access: lend", "PostgreSQL access: take back"
+    workflow = "PostgreSQL access: lend"
+    assert "Developers" in controller.list_teams("workflow_job_templates", workflow, "read_role")
     assert controller.list_teams("workflow_job_templates", workflow, "execute_role") == ["Oncall"]
     assert controller.list_teams("workflow_job_templates", workflow, "approval_role") == ["DBAs"]
     # Who approves has to see what would happen.
@@ -281,8 +286,15 @@ def test_form_for_lent_access(playbooks: Playbooks) -> None:
         assert {"DBAs", "Oncall"} <= set(readers)
     # Only the job after the approval can lend.
     assert controller.list_teams("job_templates", "PostgreSQL access: lend after an approval", "execute_role") == []
-    assert controller.list_teams("job_templates", back, "execute_role") == ["Oncall"]
-    assert "INTERVAL=5" in controller.posted("schedules", "PostgreSQL access: take back every five minutes")["rrule"]
+    for name, teams in (("give back", ["Oncall"]), ("take back", ["DBAs"]), ("end loans", [])):
+        assert controller.list_teams("job_templates", f"PostgreSQL access: {name}", "execute_role") == teams
+    schedule = controller.posted("schedules", "PostgreSQL access: take back every five minutes")
+    assert "INTERVAL=5" in schedule["rrule"]
+    assert controller.name("job_templates", schedule["unified_job_template"]).endswith(": end loans")
+    ending = controller.posted("job_templates", "PostgreSQL access: end loans")
+    assert (json.loads(ending["extra_vars"])["loans_db"], ending["timeout"]) == ("notes", 60)
+    project = controller.name("projects", ending["project"]).partition(": ")[2]
+    assert not controller.posted("projects", project)["scm_update_on_launch"]
     assert not any(controller.posted("workflow_job_templates", workflow)[name] for name in ("ask_variables_on_launch",))
 
 

@@ -19,7 +19,6 @@ awx_job_template_approvers: []
 awx_job_template_readers: []
 awx_job_template_extra_vars: {}
 awx_job_template_approval: {}
-awx_job_template_lend: {}
 
 # More options of the modules that make the objects, or other values for them.
 awx_job_template_credential_type: {}

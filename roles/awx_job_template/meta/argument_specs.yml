@@ -150,9 +150,10 @@ argument_specs:
               - After how many seconds the workflow fails without an answer. A day unless given, 0 is no end.
       awx_job_template_lend:
         type: dict
-        default: {}
         description:
           - A form with which people ask for access for some hours. It needs the playbooks C(lend.yml) and C(take_back.yml).
+          - Its jobs have the instance groups, the timeout and the notifications of errors of O(awx_job_template_apply), and its
+            workflow has the notifications of O(awx_job_template_workflow).
         options:
           groups:
             type: list
@@ -171,8 +172,8 @@ argument_specs:
             required: true
             description:
               - >-
-                A credential of the type I(Red Hat Ansible Automation Platform), with a token that can read these jobs.
-                They ask AWX with it who has launched and approved them.
+                A credential of the type I(Red Hat Ansible Automation Platform), with a token of a member of
+                O(awx_job_template_readers). The jobs ask AWX with it who has launched and approved them.
       awx_job_template_credential_type:
         type: dict
         default: {}

@@ -136,7 +136,7 @@
 - name: Lend access
   ansible.builtin.include_tasks: lend.yml
   when:
-    - awx_job_template_lend | length > 0
+    - awx_job_template_lend is defined
     - not _awx_job_template_lacks_part | bool
 
 - name: Report what check mode could not compare

@@ -137,7 +137,10 @@ _awx_job_template_no_job_prompts:
 _awx_job_template_own_both:
   organization: "{{ awx_job_template_organization }}"
   inventory: "{{ _awx_job_template_made_inventory.id | default(_awx_job_template_inventory.name) | string }}"
-  project: "{{ _awx_job_template_made_project.id | default(_awx_job_template_project.name) | string }}"
+  # With update_project, the module returns the ID of the update.
+  project: >-
+    {{ _awx_job_template_project.name if _awx_job_template_project.update_project | default(false)
+       else _awx_job_template_made_project.id | default(_awx_job_template_project.name) | string }}
   playbook: "{{ awx_job_template_playbook }}"
   credentials: >-
     {{ [_awx_job_template_made_login.id | default(awx_job_template_credential) | string]
@@ -270,20 +273,32 @@ _awx_job_template_loan_templates:
     playbook: lend.yml
     job_type: run
     survey: []
-  - name: take back
-    description: Takes back what has ended, or what the person who launches it has borrowed
+  - name: give back
+    description: Ends a loan of the person who launches it
     playbook: take_back.yml
     job_type: run
-    # The schedule leaves the answer empty.
+    survey: ["{{ _awx_job_template_loan_survey | first }}"]
+  - name: take back
+    description: Ends a loan of another person
+    playbook: take_back.yml
+    job_type: run
     survey:
-      - question_name: Group
-        question_description: One that you have borrowed. If it is empty, everything is taken back that has ended.
-        variable: group
-        type: text
-        required: false
-        min: 0
-        max: 63
-        default: ""
+      - "{{ _awx_job_template_loan_survey | first }}"
+      - {question_name: Login, question_description: "", variable: to, type: text, required: true, min: 1, max: 63, default: ""}
+  # No team can launch it, because AWX skips a schedule if its template has ten jobs that wait.
+  - name: end loans
+    description: Takes back what has ended
+    playbook: take_back.yml
+    job_type: run
+    survey: []
+    project: "{{ _awx_job_template_made_copy.id | default(_awx_job_template_both.project) | string }}"
+_awx_job_template_loan_job: >-
+  {{ _awx_job_template_both | combine(awx_job_template_apply | dict2items
+     | selectattr('key', 'in', ['instance_groups', 'timeout', 'notification_templates_error']) | items2dict) }}
+_awx_job_template_loan_workflow: >-
+  {{ _awx_job_template_no_prompts
+     | combine(awx_job_template_workflow | dict2items | selectattr('key', 'match', 'notification_') | items2dict) }}
+_awx_job_template_syncs: "{{ _awx_job_template_has_project | bool and _awx_job_template_project.scm_type != 'manual' }}"
 _awx_job_template_lacks_loan: >-
   {{ _awx_job_template_made_loans.results | default([{}]) | selectattr('id', 'undefined') | length > 0 }}
 

@@ -10,8 +10,9 @@ from __future__ import annotations
 
 import difflib
 import re
+import time
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timezone
 from typing import Any
 
@@ -29,6 +30,9 @@ _DISABLED = 0x2
 
 #: Active Directory counts 100 ns since 1601. This many seconds later, 1970 begins.
 _SINCE_1601 = 11_644_473_600
+
+#: An account that expired so many seconds ago is left out, even if this clock is wrong. Its login can have a new owner.
+_LONG_AGO = 7 * 86_400
 
 Entry = Mapping[str, Any]
 
@@ -57,15 +61,16 @@ def make_manifest(
     members: dict[str, set[str]] = defaultdict(set)
     for name, role in groups.items():
         members[role] |= directory.find_people(directory.find_group(name)) - set(ignored)
-    listed = sorted({login for logins in members.values() for login in logins})
     people = {
         "role": everybody,
-        "members": [{"name": name, "until": directory.ends[name]} if directory.ends[name] else name for name in listed],
+        "members": directory.list_members({login for logins in members.values() for login in logins}),
         "manage_logins": True,
         "terminate_sessions": terminate_sessions,
         "except": ignored,
     }
-    lists = [{"role": role, "members": sorted(members[role]), "exclusive": True} for role in sorted(members)]
+    lists = [
+        {"role": role, "members": directory.list_members(members[role]), "exclusive": True} for role in sorted(members)
+    ]
     return {"roles": [{"name": everybody}], "memberships": [people, *lists]}
 
 
@@ -73,8 +78,7 @@ class _Directory:
     """The answer of a directory. DNs are compared without the spellings that mean the same."""
 
     def __init__(self, entries: Sequence[Entry]) -> None:
-        #: When each login expires. The run compares that with the clock of the server, as all other ends.
-        self.ends: dict[str, str | None] = {}
+        self._ends: dict[str, int | None] = {}
         self._logins: dict[str, str] = {}
         self._by_login: dict[str, str] = {}
         self._groups: dict[str, list[str]] = defaultdict(list)
@@ -88,13 +92,14 @@ class _Directory:
                 raise BadAnswer(f"{entry['dn']} has more members than the directory returns. Also ask for memberOf")
             listed = [member for name in MEMBERS for member in values.get(name, ())]
             logins = [login.lower() for name in LOGINS for login in values.get(name, ())]
+            end = find_end(values)
             if not logins or listed or GROUPS & {name.lower() for name in values.get("objectclass", ())}:
                 self._groups[dn] += listed
                 for name in values.get("cn", ()):
                     self._names[name.lower()].add(dn)
             # Those with a dollar belong to computers.
-            elif not (is_disabled(values) or logins[0].endswith("$")):
-                self.ends[logins[0]] = find_end(values)
+            elif not (is_disabled(values) or (end and end < time.time() - _LONG_AGO) or logins[0].endswith("$")):
+                self._ends[logins[0]] = end
                 if self._by_login.setdefault(logins[0], dn) != dn:
                     raise BadAnswer(f"two people have the login {logins[0]}: {self._by_login[logins[0]]} and {dn}")
                 for login in logins[1:]:
@@ -107,6 +112,13 @@ class _Directory:
             raise BadAnswer("there are no people in the directory's answer")
         # Groups can list a person by another login, if it is only theirs.
         self._by_login = {**{login: dn for login, (dn, *more) in others.items() if not more}, **self._by_login}
+
+    def list_members(self, logins: Iterable[str]) -> list[Any]:
+        """Return people as members in a manifest. Those who expire have an end, so that the server's clock decides."""
+        return [
+            {"name": name, "until": datetime.fromtimestamp(end, timezone.utc).isoformat()} if end else name
+            for name, end in sorted((login, self._ends[login]) for login in logins)
+        ]
 
     def find_group(self, name: str) -> str:
         """Return the DN of a group. Raises BadAnswer."""
@@ -147,8 +159,8 @@ def is_disabled(values: Mapping[str, Sequence[str]]) -> bool:
     return bool(int(control) & _DISABLED) or locked == "true" or values.get("pwdaccountlockedtime") == ["000001010000Z"]
 
 
-def find_end(values: Mapping[str, Sequence[str]]) -> str | None:
-    """Return when an account expires: in Active Directory, FreeIPA, or OpenLDAP with shadowAccount."""
+def find_end(values: Mapping[str, Sequence[str]]) -> int | None:
+    """Return when an account expires, in seconds since 1970: in Active Directory, FreeIPA, or with shadowAccount."""
     ends = [
         int((values.get("accountexpires") or ["0"])[0]) / 10_000_000 - _SINCE_1601,
         int((values.get("shadowexpire") or ["0"])[0]) * 86_400,
@@ -157,8 +169,7 @@ def find_end(values: Mapping[str, Sequence[str]]) -> str | None:
         # Some servers add a fraction of a second.
         ends.append(datetime.strptime(text[:14], "%Y%m%d%H%M%S").replace(tzinfo=timezone.utc).timestamp())
     # Zero means that it never ends, and so does a time after the year 9000.
-    first = min((int(end) for end in ends if 0 < end < 222e9), default=None)
-    return None if first is None else datetime.fromtimestamp(first, timezone.utc).isoformat()
+    return min((int(end) for end in ends if 0 < end < 222e9), default=None)
 
 
 def normalize(dn: str) -> str:

@@ -212,14 +212,17 @@ def test_what_the_borrower_created_is_listed(shop: Database) -> None:
 
 
 @pytest.mark.versions(max=15)
-def test_what_the_borrower_created_as_the_group_fails_the_run(shop: Database) -> None:
+@pytest.mark.parametrize("options", [{}, {"plan": {}}], ids=["alone", "beside another failure"])
+def test_what_the_borrower_created_as_the_group_fails_the_run(shop: Database, options: dict[str, Any]) -> None:
     shop.sql("CREATE ROLE team; GRANT team TO shop_editor; GRANT CREATE, USAGE ON SCHEMA shop TO PUBLIC")
     lend(shop)
     alice = shop.connect("alice")
     alice.execute("SET ROLE team")
     alice.execute("CREATE FUNCTION shop.keep() RETURNS void LANGUAGE sql SECURITY DEFINER AS 'DELETE FROM shop.orders'")
     assert any("function shop.keep() in" in text for text in lend(shop, 0, check=True).warnings)
-    result = lend(shop, 0)
+    pass_hours(shop, 2)
+    shop.sql("GRANT SELECT ON shop.orders TO bob")
+    result = reconcile(shop, **options)
     assert result.error_code == "partially_applied"
     assert "function shop.keep() in" in result.text
     assert not may_update(shop)
@@ -396,7 +399,8 @@ def test_lending_and_taking_back_leave_lines_alone(shop: Database) -> None:
     assert len(lend(shop).sql) == 1
     assert shop.reconcile({}, reconciliation_mode="ends_only", loans_db=shop.name).sql == []
     assert len(lend(shop, 0).sql) == 1
-    assert len(reconcile(shop, approve=True).sql) == 1
+    assert not reconcile(shop, approve=True).failed
+    assert not shop.value("SELECT has_table_privilege('bob', 'shop.orders', 'SELECT')")
 
 
 def test_ends_of_lines_need_no_notes_about_loans(shop: Database) -> None:
@@ -410,6 +414,10 @@ def test_grant_options_in_other_databases_count(shop: Database) -> None:
     with shop.connect(dbname=other) as connection:
         connection.execute("CREATE TABLE customers (); GRANT SELECT ON customers TO shop_editor WITH GRANT OPTION")
     assert f"SELECT with grant option on table public.customers in {other}" in lend(shop).text
+    shop.connect(dbname=other).execute("REVOKE GRANT OPTION FOR SELECT ON customers FROM shop_editor")
+    planned = lend(shop, check=True)
+    assert any(text.endswith(f"also has privileges in other databases: {other}") for text in planned.warnings)
+    assert any(line.startswith("  * alice borrows shop_editor until") for line in planned.summary)
 
 
 def test_loan_that_no_run_took_back_in_time_still_counts(shop: Database) -> None:
@@ -502,6 +510,23 @@ def test_manifest_that_does_not_declare_the_group_keeps_the_loan(shop: Database,
     assert reconcile(shop, other, check=True).sql == reconcile(shop, other).sql
     assert not may_update(shop)
     assert shop.value("SELECT ended IS NOT NULL FROM role_reconcile.loan")
+
+
+def test_loan_ends_when_another_manifest_locks_the_borrower(shop: Database) -> None:
+    lend(shop)
+    assert not reconcile(shop, "roles: [{name: alice, login: false, member_of: []}]").failed
+    assert not may_update(shop)
+
+
+def test_approval_for_databases_holds_if_the_loan_of_another_manifest_ends(shop: Database) -> None:
+    lend(shop)
+    pass_hours(shop, 2)
+    shop.sql("CREATE ROLE reader; GRANT USAGE ON SCHEMA shop TO reader; GRANT SELECT ON shop.orders TO reader")
+    databases = {shop.name: {"roles": [{"name": "alice", "login": True, "member_of": "reader"}]}}
+    options: dict[str, Any] = {"databases": databases, "login_db": None, "loans_db": shop.name}
+    digest = shop.reconcile(check=True, plan={}, **options).databases[shop.name]["plan_digest"]
+    assert not shop.reconcile(plan={shop.name: {"digest": digest}}, **options).failed
+    assert not may_update(shop)
 
 
 def test_summary_says_that_a_loan_ends(shop: Database) -> None:

@@ -232,6 +232,8 @@ def test_connected_person_can_change_teams(db: Database) -> None:
     team = "  - {role: team, members: [%s], exclusive: true}"
     db.reconcile(people("alice", "bob", more=team % "bob"))
     db.connect("bob")
+    db.sql("CREATE SCHEMA s; CREATE TABLE s.t (); GRANT USAGE ON SCHEMA s TO editor; GRANT SELECT ON s.t TO editor")
+    assert db.reconcile(people("alice", "bob", more=team % "alice" + "\nschemas: [{name: s}]")).error_code == "guard"
     assert not db.reconcile(people("alice", "bob", more=team % "alice")).failed
 
 
@@ -255,17 +257,19 @@ def test_admin_who_created_the_roles_does_not_count_as_their_member(db: Database
 
 
 def test_person_with_an_end_leaves_by_the_clock_of_the_server(db: Database) -> None:
-    listed = people("alice", "bob", "carol").replace(
-        "bob, carol], manage", "{name: bob, until: '%s'}, {name: carol, until: '2020-01-01'}], manage"
-    )
+    listed = people("alice", "{name: bob, until: 'END'}", "{name: carol, until: '2020-01-01'}")
+    over = listed.replace("END", "2020-01-01")
     query = "SELECT rolname, rolcanlogin FROM pg_roles WHERE rolname IN ('bob', 'carol')"
-    db.converge(listed % "2999-01-01")
+    db.converge(listed.replace("END", "2999-01-01"))
     assert db.query(query) == [("bob", True)]
-    db.converge(listed % "2020-01-01")
+    db.converge(over)
     assert db.query(query) == [("bob", False)]
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
     granted = "grants: [{role: carol, privileges: USAGE, object: {type: schema, name: public}}]"
-    assert 'role "carol" does not exist' in db.reconcile(listed % "2020-01-01" + granted).text
+    assert 'role "carol" does not exist' in db.reconcile(over + granted).text
+    # An application can have the name of an expired account.
+    db.sql("CREATE ROLE carol LOGIN IN ROLE pg_monitor")
+    assert db.reconcile(over + "  - {role: pg_monitor, members: carol, exclusive: true}").sql == []
 
 
 def test_summary_counts_all_people(db: Database) -> None:

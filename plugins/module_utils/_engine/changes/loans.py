@@ -71,6 +71,8 @@ def find_possible_loans(policy: Policy, state: State) -> Set[RowKey]:
         if row.admin or row.set or row.member not in state.roles or not state.roles[row.member].login:
             continue
         edge = group, member = state.ref(row.group).name, state.ref(row.member).name
+        if _is_declared(member, policy) and not policy.roles[member].attributes.get("login"):
+            continue
         revoked = group in policy.exclusive or member in policy.member_of or edge in policy.ended_edges
         if revoked and not (edge in policy.edges or member in policy.leaving or _is_declared(group, policy)):
             found.add(row.key)
@@ -109,7 +111,8 @@ def judge_request(
     if lending is None:
         known = sorted(name for name, other in policy.roles.items() if other.lend is not None)
         hint = f"It lends {join_names(known)}." if known else "A role there needs lend: {to: [...], hours: ...}."
-        yield Problem(path="lend.group", role=request.group, message="the manifest does not lend it", hint=hint)
+        message = f"the manifest does not lend it in {state.server.database}"
+        yield Problem(path="lend.group", role=request.group, message=message, hint=hint)
         return
     for key, name, oid in (("group", request.group, group), ("to", request.to, member)):
         if oid is None:

@@ -24,14 +24,17 @@ NEVER = 253370764800 * 1_000_000
 def leave_out_expired(policy: Policy, now: int) -> Policy:
     """Return the policy as if its lists had no ends, and only had the people whose time is not over.
 
-    So they leave like all others, within ``max_leaving``. ``now``: the server's time, in microseconds since 1970 UTC.
+    So they leave like all others, within ``max_leaving``. Their other memberships with the same end count as a part of
+    the list. ``now``: the server's time, in microseconds since 1970 UTC.
     """
-    listed = {key: edge for key, edge in policy.edges.items() if edge.group in policy.people}
-    over = {key for key, edge in listed.items() if edge.until is not None and edge.until <= now}
-    gone = {name for _group, name in over} - {name for _group, name in listed.keys() - over}
-    edges = {key: edge for key, edge in policy.edges.items() if key not in over and edge.member not in gone}
-    edges.update({key: replace(edge, until=None) for key, edge in listed.items() if edge.until and key in edges})
-    unnamed = gone - policy.named_apart - policy.roles.keys()
+    ends = {(edge.member, edge.until) for edge in policy.edges.values() if edge.group in policy.people}
+    edges = {}
+    for key, edge in policy.edges.items():
+        if edge.until is None or (edge.member, edge.until) not in ends:
+            edges[key] = edge
+        elif edge.until > now:
+            edges[key] = replace(edge, until=None)
+    unnamed = {name for name, _end in ends} - {name for _group, name in edges} - policy.named_apart - {*policy.roles}
     named = {name: path for name, path in policy.named_roles.items() if name not in unnamed}
     return replace(policy, edges=edges, named_roles=named)
 

@@ -15,7 +15,7 @@ from ..catalog.access import AFTER_SET_ROLE, EVERYBODY, Access, Key, RoleSet, li
 from ..catalog.access_change import ATTRIBUTES, AccessChange
 from ..catalog.access_text import AccessLine, describe
 from ..changes.filters import is_undeclared
-from ..changes.model import AlterRole, DropRole, Plan, RemoveMember, Revoke
+from ..changes.model import AlterRole, AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
 from ..common.grouping import select
 from ..common.privileges import KINDS, PUBLIC_OID
 from ..common.problems import Problem, join_names
@@ -71,8 +71,7 @@ class Losses:
         going = [change.role.oid for change in select(plan.changes, DropRole)] + [*state.running_as]
         self._going = unite([*going, *(state.role_oid(name) for name in policy.leaving)])
         #: People who change their groups. That happens every day, also while they are connected.
-        moving = [policy.roles.get(change.member.name) for change in select(plan.changes, RemoveMember)]
-        self._moving = unite(state.role_oid(role.name) for role in moving if role is not None and role.person)
+        self._moving = unite(_find_moving(plan, policy))
         #: What the manifest takes by name: for each key and role, the objects by privilege.
         self._meant: Dict[Key, Dict[RoleSet, Dict[str, Set[str]]]] = defaultdict(
             lambda: defaultdict(lambda: defaultdict(set))
@@ -207,6 +206,19 @@ class Losses:
 
     def _shuts_out(self, change: AccessChange) -> bool:
         return "CONNECT" in change.privileges and change.names == (self._database,)
+
+
+def _find_moving(plan: Plan, policy: Policy) -> List[int]:
+    """Return the people who leave groups, unless they can also lose something by other changes."""
+    people = {name for name, role in policy.roles.items() if role.person}
+    members = [change.member for change in select(plan.changes, RemoveMember)]
+    if (
+        any(member.name not in people for member in members)
+        or any(change.grantee.name not in policy.leaving for change in select(plan.changes, Revoke))
+        or any(isinstance(change, (AlterSchemaOwner, DropRole)) for change in plan.changes)
+    ):
+        return []
+    return [member.oid for member in members]
 
 
 def _find_users(access: Access) -> RoleSet:

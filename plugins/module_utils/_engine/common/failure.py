@@ -76,6 +76,10 @@ class Failure(Exception):
         """Return the failure with another message."""
         return self._with(message=message)
 
+    def with_problems(self, others: Sequence[Problem]) -> Failure:
+        """Return the failure with a further line for each of these problems."""
+        return self._with(more=[*self.more, *dict.fromkeys(problem.text for problem in others)])
+
     def with_hint(self, hint: str) -> Failure:
         """Return the failure with another hint, also in its problems."""
         return self._with(hint=hint, problems=[replace(problem, hint=hint) for problem in self.problems])

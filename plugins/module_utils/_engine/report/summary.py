@@ -20,10 +20,10 @@ _MOST_LOSSES, _MOST_LINES = 15, 5
 _MOST_NAMES = 5
 
 
-def summarize(result: Mapping[str, Any], address: str) -> List[str]:
+def summarize(result: Mapping[str, Any], address: str, *, lends: bool = False) -> List[str]:
     """Return the lines about one database: losses first. A database with nothing to do has one line.
 
-    ``address``: host or socket, and port.
+    ``address``: host or socket, and port. ``lends``: the loan in the result is what the run changes.
     """
     host = "localhost" if address.startswith("/") else address.replace(":5432", "")
     server, number = result["server"], len(result["sql"])
@@ -39,7 +39,8 @@ def summarize(result: Mapping[str, Any], address: str) -> List[str]:
         lines.append(f"  = {join_names(names, most=_MOST_NAMES)}{_count_unused(result)}")
     for loan in result["lent"]:
         reason = f" ({loan['reason']})" if loan["reason"] else ""
-        lines.append(f"  = {loan['to']} has borrowed {loan['group']} until {loan['until']}{reason}")
+        sign, verb = ("*", "borrows") if lends else ("=", "has borrowed")
+        lines.append(f"  {sign} {loan['to']} {verb} {loan['group']} until {loan['until']}{reason}")
     if result["left_alone"]:
         reasons = ", ".join(sorted({change["reason"] for change in result["left_alone"]}))
         lines.append(f"  = {_count(len(result['left_alone']), 'other difference')} left alone ({reasons})")

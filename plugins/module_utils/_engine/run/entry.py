@@ -69,7 +69,9 @@ def reconcile_access(task: Task, signals: Signals) -> Dict[str, Any]:
         ended = [text for run in runs if run.ends is not None for text in run.ends.sql]
         if not (task.check_mode or task.params["lend"]) and {problem.code for problem in failure.problems} == {"guard"}:
             ended += runs[0].lock_leavers()
-        raise failure.after_ends(ended) if ended and not task.check_mode else failure from None
+        # No later run finds these again.
+        failed = failure.with_problems([problem for run in runs for problem in run.kept])
+        raise failed.after_ends(ended) if ended and not task.check_mode else failed from None
     unended = [problem for run in runs for problem in run.unended]
     if unended:
         task.done = result
@@ -84,11 +86,8 @@ def _reconcile_all(task: Task, runs: Sequence[_DatabaseRun]) -> Dict[str, Any]:
     if not task.check_mode:
         for run in runs:
             run.end()
-        warnings = list(task.warnings)
         for run in runs:
             run.prepare()
-        # The plans are made again.
-        task.warnings = warnings
     for run in runs:
         result = run.reconcile()
         databases = {**task.done.get("databases", {}), result["server"]["database"]: result}
@@ -134,7 +133,7 @@ class _DatabaseRun:
         #: Why access stays that has ended. The run fails for that, but only after all else.
         self.unended: Sequence[Problem] = ()
         #: What borrowers have left behind to keep their access.
-        self._kept: List[Problem] = []
+        self.kept: List[Problem] = []
         self._planned: Optional[List[str]] = None
 
     def end(self) -> None:
@@ -165,12 +164,22 @@ class _DatabaseRun:
     def prepare(self) -> None:
         """Plan the database as an apply does. Raises Failure if that would fail."""
         connection, options = self._connect()
-        # Ends have been taken, or are when the database's turn comes.
-        policy_options = replace(options.policy_options, ends_done=True)
-        options = replace(options, policy_options=policy_options, check_mode=True, preparing=True, rehearse=False)
-        options = replace(options, plan_file=None, undo_file=None, page_file=None, explain=None)
+
+        def plan() -> RunResult:
+            checking = replace(self._skip_ended(options), check_mode=True, preparing=True, rehearse=False)
+            checking = replace(checking, plan_file=None, undo_file=None, page_file=None, explain=None)
+            warnings = list(self._task.warnings)
+            planned = reconcile(connection, self._policy, checking)
+            # The plan is made again.
+            self._task.warnings = warnings
+            return planned
+
         try:
-            run = reconcile(connection, self._policy, options)
+            try:
+                run = plan()
+            except EndsFirst:
+                self._take(connection, options)
+                run = plan()
         except Failure as failure:
             raise failure.with_lines(self._policy.lines) from None
         finally:
@@ -206,7 +215,7 @@ class _DatabaseRun:
             raise failure.with_lines(policy.lines) from None
         finally:
             self._close(connection)
-        unended = (*self._list_unended(run), *self._kept)
+        unended = (*self._list_unended(run), *self.kept)
         if loans is not None and options.policy_options.mode == "ends_only":
             unended = (*unended, *loans.unended)
         if unended and not task.check_mode:
@@ -228,8 +237,9 @@ class _DatabaseRun:
             add_ends(result, earlier)
         result["check_mode"] = task.check_mode
         whole = {**result, **list_all_changes([run] if ends is None or not ends.sql else [ends, run])}
+        lends = task.params["lend"] is not None and task.params["lend"]["hours"] > 0
         address = options.where.rpartition("@")[2]
-        result["summary"] = [] if policy.empty and options.explain else summarize(whole, address)
+        result["summary"] = [] if policy.empty and options.explain else summarize(whole, address, lends=lends)
         if noted:
             # Saves 10 ms without note_usage.
             from ..report.usage import write_time
@@ -347,7 +357,7 @@ class _DatabaseRun:
     def _settle(self) -> None:
         """Note which loans are over, and say what their borrowers keep."""
         if self._loans is not None:
-            self._kept += self._loans.settle()
+            self.kept += self._loans.settle()
 
     def _run(self, connection: Any, options: RunOptions) -> RunResult:
         """Do what the manifest says, after what has ended."""

@@ -216,6 +216,8 @@ class LoanBook:
         problems += self._judge_owners(state, group or 0) or obstacles
         if problems:
             raise as_failure(problems)
+        if databases:
+            self._options.warn(f"{request.group} also has privileges in other databases: {join_names(databases)}")
         # Whole seconds, which are easier to read.
         now = int(state.server.clock or 0) // SECOND * SECOND
         loan = Loan(request.group, request.to, now if first is None else first, now + request.hours * HOUR)

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 from typing import Any
+from unittest import mock
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.ldap import BadAnswer, make_manifest, normalize
@@ -22,11 +23,11 @@ def group(name: str, *members: str, **more: Any) -> dict[str, Any]:
     return {"dn": f"cn={name},ou=groups", "objectClass": "groupOfNames", "cn": name, "member": listed, **more}
 
 
-def list_editors(*entries: dict[str, Any], name: str = "editors") -> list[str]:
+def list_editors(*entries: dict[str, Any], name: str = "editors") -> list[Any]:
     manifest = make_manifest(list(entries), {name: "shop_editor"}, "staff")
     assert manifest["memberships"][0]["members"] == manifest["memberships"][1]["members"]
     read(manifest)
-    members: list[str] = manifest["memberships"][0]["members"]
+    members: list[Any] = manifest["memberships"][0]["members"]
     return members
 
 
@@ -97,9 +98,11 @@ def test_disabled_accounts_are_left_out(state: dict[str, str], lasting: dict[str
 )
 def test_accounts_that_expire_have_an_end(state: dict[str, str], lasting: dict[str, str]) -> None:
     editors = group("editors", "cn=alice,ou=people", "cn=bob,ou=people")
-    manifest = make_manifest([person("alice", **state), person("bob", **lasting), editors], {"editors": "e"}, "staff")
-    assert manifest["memberships"][0]["members"] == [{"name": "alice", "until": "2021-01-01T00:00:00+00:00"}, "bob"]
-    read(manifest)
+    entries = person("alice", **state), person("bob", **lasting), editors
+    # A day after the end, if the clock is right.
+    with mock.patch("time.time", return_value=18629 * 86_400):
+        assert list_editors(*entries) == [{"name": "alice", "until": "2021-01-01T00:00:00+00:00"}, "bob"]
+    assert list_editors(*entries, person("another", uid="alice")) == ["bob"]
 
 
 @pytest.mark.parametrize(

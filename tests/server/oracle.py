@@ -306,11 +306,12 @@ class Rule:
     option: bool
     excepted: tuple[str, ...] = ()
     later: bool = False
-    #: Its line, whether that says ALL, and the type and the name there.
+    #: Its line, whether that says ALL, and the type, the name and the schema there.
     line: int = 0
     all: bool = False
     type: str = ""
     text: str = ""
+    place: str = ""
 
     def takes_all_of(self, other: Rule) -> bool:
         """Return whether it takes everything that the other one gives."""
@@ -318,6 +319,7 @@ class Rule:
             (self.who, self.privilege, self.kind, self.schema) == (other.who, other.privilege, other.kind, other.schema)
             and not self.present
             and (self.text == other.text or matches(other.text, self.text))
+            and (self.place == other.place or matches(other.place, self.place))
             and set(self.excepted) <= set(other.excepted)
             and self.column in (None, other.column)
             and (self.later or not other.later)
@@ -477,10 +479,12 @@ class FlatManifest:
                     name = str(name).lower() if type_ == "parameter" else str(name)
                     self._add_rule(grant, who, type_, type_, None, name)
                 for place in places:
+                    first = len(self.rules)
                     found = [
                         self._add_rule_in_schema(grant, who, type_, schema, name)
                         for schema in self._find_schemas(place)
                     ]
+                    self.rules[first:] = [replace(rule, place=place) for rule in self.rules[first:]]
                     # With a pattern for the schema, the object has to exist in one of them.
                     if found and not any(found):
                         self.missing.add(name)

@@ -748,7 +748,7 @@ def test_sessions_that_do_not_end_cause_a_warning(db: Database, others: Others) 
 
 def test_failure_to_end_sessions_causes_a_warning(db: Database, others: Others) -> None:
     session = db.connect(user="old")
-    patch = "end_sessions = engine('run.end_sessions')\nend_sessions._END = 'SELECT 1 / 0, %s::oid[]'"
+    patch = "end_sessions = engine('run.end_sessions')\nend_sessions._END = 'SELECT 1 / 0, %s::oid[], %s::oid[]'"
     result = db.reconcile(TERMINATE, patch=patch)
     assert not result.failed, result
     (warning,) = result.warnings

@@ -278,3 +278,13 @@ def test_summary_counts_all_people(db: Database) -> None:
     assert int(result.summary[0].split()[-4]) > 2500
     assert result.summary[1].endswith("person_0004 and 2495 more")
     assert result.summary[2] == "  + new role: editor, staff"
+
+
+def test_summary_of_a_shortened_result_has_short_statements(db: Database) -> None:
+    """Without USAGE on the schema nobody loses access, so the summary shows the statement."""
+    names = [f"s.table_{number}" for number in range(60)]
+    db.sql("CREATE ROLE old; CREATE SCHEMA s", *(f"CREATE TABLE {name} ()" for name in names))
+    db.sql(f"GRANT SELECT ON {', '.join(names[1:])} TO old")
+    result = db.reconcile("schemas: [{name: s}]", check=True, patch="engine('report.result').LARGEST = 2000")
+    assert result.truncated
+    assert result.summary[1] == f"  * {result.sql[0]}"

@@ -171,9 +171,9 @@ def list_changes(run: RunResult) -> Dict[str, Any]:
     }
 
 
-def list_all_changes(runs: Sequence[RunResult]) -> Dict[str, Any]:
-    """Return the same for runs that follow each other, with their SQL. No list is shortened."""
-    parts = [{**list_changes(run), "sql": run.sql} for run in runs]
+def list_all_changes(runs: Sequence[RunResult], *, brief: bool = False) -> Dict[str, Any]:
+    """Return the changes and statements of several runs, with none left out. ``brief``: shorten each statement."""
+    parts = [{**list_changes(run), "sql": _list_brief(run) if brief else run.sql} for run in runs]
     joined = {name: [item for part in parts for item in part[name]] for name in parts[0] if name != "temporary"}
     for item, line in zip(joined["access_changes"], (line for run in runs for line in run.access)):
         item["roles"] = line.roles
@@ -263,12 +263,16 @@ def size(result: Mapping[str, Any]) -> int:
     return 2 * len(json.dumps(others, ensure_ascii=False)) + len(json.dumps(explained, ensure_ascii=False))
 
 
-def _shorten(run: RunResult, common: Mapping[str, Any], largest: int) -> Dict[str, Any]:
-    """Return a result with short statements and items, and halve its longest lists until it fits."""
+def _list_brief(run: RunResult) -> List[str]:
+    """Return the statements of a run in their short form."""
     # The first statements are those that earlier tries committed in other databases.
     committed = run.sql[: len(run.sql) - len(run.behind)]
-    sql = [*committed, *(statement.brief for statement in run.behind)]
-    result = {**common, **_lists(run, sql, brief=True, largest=largest), "truncated": True}
+    return [*committed, *(statement.brief for statement in run.behind)]
+
+
+def _shorten(run: RunResult, common: Mapping[str, Any], largest: int) -> Dict[str, Any]:
+    """Return a result with short statements and items, and halve its longest lists until it fits."""
+    result = {**common, **_lists(run, _list_brief(run), brief=True, largest=largest), "truncated": True}
     managed = common["counts"]["managed"]
     lists = {name: value for name, value in result.items() if isinstance(value, list)}
     lists["managed"] = list(managed.items())

@@ -236,7 +236,8 @@ class _DatabaseRun:
             earlier = result_of(ends, PolicyOptions("ends_only"), facts=False, diff=task.diff, leaks=task.leaks)
             add_ends(result, earlier)
         result["check_mode"] = task.check_mode
-        whole = {**result, **list_all_changes([run] if ends is None or not ends.sql else [ends, run])}
+        runs = [ends, run] if ends is not None and ends.sql else [run]
+        whole = {**result, **list_all_changes(runs, brief="truncated" in result)}
         lends = task.params["lend"] is not None and task.params["lend"]["hours"] > 0
         address = options.where.rpartition("@")[2]
         result["summary"] = [] if policy.empty and options.explain else summarize(whole, address, lends=lends)

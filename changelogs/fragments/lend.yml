@@ -8,4 +8,4 @@ minor_changes:
   - pg_role_reconcile - access with ``until`` also ends if its line is deleted too early.
 bugfixes:
   - pg_role_reconcile - an approved plan is no longer refused because access ends in the same run.
-  - pg_role_reconcile - the numbers in the summary are exact, also if the result is shortened.
+  - pg_role_reconcile - the numbers in the summary are exact, even if the result is shortened.

@@ -399,7 +399,8 @@ def test_lending_and_taking_back_leave_lines_alone(shop: Database) -> None:
     assert len(lend(shop).sql) == 1
     assert shop.reconcile({}, reconciliation_mode="ends_only", loans_db=shop.name).sql == []
     assert len(lend(shop, 0).sql) == 1
-    assert not reconcile(shop, approve=True).failed
+    result = reconcile(shop, approve=True)
+    assert (result.failed, len(result.sql)) == (False, 2)
     assert not shop.value("SELECT has_table_privilege('bob', 'shop.orders', 'SELECT')")
 
 

@@ -50,6 +50,7 @@ def test_who_leaves_can_lose_their_sessions(db: Database) -> None:
 def test_declared_login_only_leaves_the_group(db: Database) -> None:
     db.reconcile(people("alice", "bob"))
     result = db.reconcile(people("alice").replace("roles: [", "roles: [{name: bob, login: true}, "))
+    assert not result.failed, result
     assert any("bob has left staff, but keeps LOGIN" in text for text in result.warnings)
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")

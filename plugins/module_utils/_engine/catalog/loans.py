@@ -211,7 +211,7 @@ def read_databases(connection: Connection, roles: Sequence[int]) -> List[str]:
 def read_lasting(connection: Connection, roles: Sequence[int]) -> Dict[int, str]:
     """Return which roles have privileges in the connected database that can leave access for good, with one of them.
 
-    This takes 50 ms with 10,000 tables.
+    This takes about 0.1 s with 10,000 tables.
     """
     version = connection.info.server_version
     parameters = " ".join(map(_PARAMETERS.format, ("'SET'", "'ALTER SYSTEM'") if version >= 150000 else ()))

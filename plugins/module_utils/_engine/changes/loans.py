@@ -60,12 +60,12 @@ def apply_loans(policy: Policy, state: State, notes: Sequence[Note], returned: O
     return replace(policy, loans=loans, lent=frozenset(lent))
 
 
-def _is_declared(group: str, policy: Policy) -> bool:
-    return group in policy.roles and not policy.roles[group].external
+def _is_declared(name: str, policy: Policy) -> bool:
+    return name in policy.roles and not policy.roles[name].external
 
 
 def find_possible_loans(policy: Policy, state: State) -> Set[RowKey]:
-    """Return the memberships that the policy would revoke, and that another manifest can have lent."""
+    """Return the memberships that the policy would revoke, and that another manifest may have lent."""
     found: Set[RowKey] = set()
     for row in state.memberships if policy.exclusive or policy.member_of or policy.ended_edges else ():
         if row.admin or row.set or row.member not in state.roles or not state.roles[row.member].login:

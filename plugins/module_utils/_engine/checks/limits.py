@@ -45,6 +45,8 @@ def find_shrinking_groups(plan: Plan, state: State, policy: Policy, most: Option
     for change in select(plan.changes, RemoveMember):
         if not (change.ended or change.replaced or change.option):
             lost[change.group.oid].add(change.member.oid)
+    if not lost:
+        return []
     problems: List[Problem] = []
     totals = Counter(group for group, _member in {(row.group, row.member) for row in _list_rows(state)})
     ranked = sorted(lost.items(), key=lambda item: -len(item[1]))

@@ -353,7 +353,7 @@ class Policy:
     #: Databases that have to be as they are said to be. A plan never changes one.
     databases: Tuple[ExpectedDatabase, ...] = ()
     named_roles: Mapping[str, str] = field(default_factory=dict)
-    #: The roles that the manifest also names as something else than a member.
+    #: The roles that the manifest also names as something other than a member.
     named_apart: FrozenSet[str] = frozenset()
     #: What has ended (see ``changes/ends.py``): memberships as (group, member), and the paths of lines. And when
     #: others end.

@@ -509,8 +509,8 @@ SECTIONS: Options = {
             "manage_logins": _flag(
                 "Whether the members are people with a login, who need no entry in O(roles). The run creates missing"
                 " logins. Who is no longer listed loses LOGIN and all groups. So one manifest has to list all people of"
-                " a cluster. After their C(until), people count as not listed, also in other groups with the same end."
-                " Only a full run then locks them."
+                " a cluster. A person whose C(until) has passed counts as not listed, here and in groups with the same"
+                " C(until). The mode C(ends_only) does not lock them."
             ),
             "terminate_sessions": _flag("Whether their sessions end, too."),
             "except": _or_list(

@@ -54,25 +54,25 @@ def end_sessions(connection: Connection, plan: Plan, options: RunOptions, versio
             for change in select(plan.changes, RemoveMember)
             if change.ended or change.lent
         )
-    # In a transaction that has its locks, a prepared statement does not notice a REVOKE. So these lose such sessions.
+    # A prepared statement in an open transaction does not notice a REVOKE, so such sessions of borrowers end, too.
     borrowers = {change.member.oid: change.member.name for change in select(plan.changes, RemoveMember) if change.lent}
-    oids, roles = (list(roles), list(borrowers)), {**roles, **borrowers}
-    if not roles:
+    names = {**roles, **borrowers}
+    if not names:
         return []
     other: Optional[Connection] = None
     try:
         if connection.closed and options.reconnect is not None:
             # It broke during COMMIT.
             connection = other = options.reconnect()
-        left = _end(connection, *oids, options)
+        left = _end(connection, list(roles), list(borrowers), options)
     except Failure as failure:
         why = "the connection was lost" if failure.code == "connection_failed" else failure.message
-        return [f"the sessions of {', '.join(sorted(roles.values()))} could not be ended: {why}"]
+        return [f"the sessions of {', '.join(sorted(names.values()))} could not be ended: {why}"]
     finally:
         if other is not None:
             other.close()
     return [
-        f"{count} session{'s' if count > 1 else ''} of {roles[oid]} "
+        f"{count} session{'s' if count > 1 else ''} of {names[oid]} "
         f"{'have' if count > 1 else 'has'} not ended within {SECONDS} seconds"
         for oid, count in left.items()
     ]

@@ -164,27 +164,22 @@ class _DatabaseRun:
     def prepare(self) -> None:
         """Plan the database as an apply does. Raises Failure if that would fail."""
         connection, options = self._connect()
-
-        def plan() -> RunResult:
-            checking = replace(self._skip_ended(options), check_mode=True, preparing=True, rehearse=False)
-            checking = replace(checking, plan_file=None, undo_file=None, page_file=None, explain=None)
-            warnings = list(self._task.warnings)
-            planned = reconcile(connection, self._policy, checking)
-            # The plan is made again.
-            self._task.warnings = warnings
-            return planned
-
         try:
-            try:
-                run = plan()
-            except EndsFirst:
-                self._take(connection, options)
-                run = plan()
+            run = self._run(connection, options, self._plan_ahead)
         except Failure as failure:
             raise failure.with_lines(self._policy.lines) from None
         finally:
             self._close(connection)
         self._planned = list_to_approve(run.sql, run.behind)
+
+    def _plan_ahead(self, connection: Any, policy: Policy, options: RunOptions) -> RunResult:
+        """Plan without files and warnings, because the plan is made again."""
+        options = replace(options, check_mode=True, preparing=True, rehearse=False)
+        options = replace(options, plan_file=None, undo_file=None, page_file=None, explain=None)
+        warnings = list(self._task.warnings)
+        run = reconcile(connection, policy, options)
+        self._task.warnings = warnings
+        return run
 
     def reconcile(self) -> Dict[str, Any]:
         """Reconcile the database, and return its result. Raises Failure."""
@@ -200,7 +195,7 @@ class _DatabaseRun:
                 run = self._lend(connection, loans, options)
             else:
                 self._take_ended(connection, options)
-                run = self._run(connection, options)
+                run = self._run(connection, options, reconcile)
                 has_notes = run.state.line_ends or run.server.line_ends is False
                 if not (task.check_mode or run.server.in_recovery) and (policy.first_end or policy.people or has_notes):
                     # Saves 5 ms if no line has an end.
@@ -360,13 +355,13 @@ class _DatabaseRun:
         if self._loans is not None:
             self.kept += self._loans.settle()
 
-    def _run(self, connection: Any, options: RunOptions) -> RunResult:
-        """Do what the manifest says, after what has ended."""
+    def _run(self, connection: Any, options: RunOptions, step: Callable[..., RunResult]) -> RunResult:
+        """Plan or apply the manifest with ``step``, after what has ended."""
         try:
-            return reconcile(connection, self._policy, self._skip_ended(options))
+            return step(connection, self._policy, self._skip_ended(options))
         except EndsFirst:
             self._take(connection, options)
-            return reconcile(connection, self._policy, self._skip_ended(options))
+            return step(connection, self._policy, self._skip_ended(options))
 
     def _list_unended(self, run: RunResult) -> Sequence[Problem]:
         return run.unended or (self.ends.unended if self.ends else ())

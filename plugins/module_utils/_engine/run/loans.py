@@ -152,7 +152,7 @@ class LoanBook:
                 message = f"{who} owns the notes about lent access, but cannot add members to {name}"
                 hint = to_text(compose(f"GRANT {{}} TO {{}} WITH {only}", name, who))
                 if not state.roles[owner].createrole:
-                    hint = f"If {who} is no admin login, drop the schema {STORE_SCHEMA} in {self._database}."
+                    hint = f"If {who} is not an admin login, drop the schema {STORE_SCHEMA} in {self._database}."
                 problems.append(Problem(role=name, message=message, hint=hint, code="insufficient_privilege"))
         return problems
 
@@ -296,8 +296,9 @@ class LoanBook:
 
     def _send(self, connection: Connection, *statements: Any) -> None:
         """Write notes, as the owner of the table: its triggers run with the rights of the role that writes."""
-        if self._judge_writing():
-            raise as_failure(self._judge_writing())
+        problems = self._judge_writing()
+        if problems:
+            raise as_failure(problems)
         acting = [compose("SET LOCAL ROLE {}", self._strangers[0])] if self._strangers else []
         send(connection, [to_text(statement) for statement in (*acting, *statements)])
 
@@ -309,8 +310,9 @@ class LoanBook:
         state = self._state
         if state is None or not (self._notes and self._store.writable):
             return []
-        with self._connected() as connection:
-            self._read(connection, state)
+        if not self._options.check_mode:
+            with self._connected() as connection:
+                self._read(connection, state)
         old = (state.server.clock or 0) - NEW_FOR * SECOND
         ended = [note for note in self._notes if not note.grantor and (note.id in self._seen or note.lent < old)]
         if self._options.check_mode:
@@ -327,7 +329,7 @@ class LoanBook:
         return problems
 
     def _judge_left(self, note: Note, state: State) -> List[Problem]:
-        """Warn about what a borrower keeps. Return a problem if the group has got something."""
+        """Warn about what a borrower keeps. Return a problem if the group now owns something."""
         if note.group not in state.roles or note.member not in state.roles:
             return []
         group, member, warn = state.ref(note.group).name, state.ref(note.member).name, self._options.warn
@@ -343,8 +345,8 @@ class LoanBook:
         given = state.server.version < 16 and self._name_created(note, Memberships(state).find_groups(note.group))
         if not given:
             return []
-        message = f"{member} can keep the privileges of {group} through what the group has got since the loan: {given}"
-        return [Problem(role=member, message=message, hint="Drop that, or give it to another owner.", code="guard")]
+        message = f"{member} may still have access through objects that {group} now owns: {given}"
+        return [Problem(role=member, message=message, hint="Drop them, or change their owner.", code="guard")]
 
     def _name_created(self, note: Note, owners: Collection[int]) -> str:
         """Return what roles have come to own since a loan began, in words."""

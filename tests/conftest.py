@@ -2,12 +2,13 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Select tests marked ``sampled`` by commit if ``--share`` is given, and seed random examples by commit."""
+"""Select one fixed case of each ``slow`` test for CI, and seed Hypothesis from the test ID."""
 
 from __future__ import annotations
 
 import os
 import sys
+from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
@@ -19,22 +20,30 @@ import share
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--share", action="store_true", help="leave to other commits what takes long")
+    parser.addoption("--share", action="store_true", help="run the fixed selection of versions and cases of make test")
+    parser.addoption("--slow", action="store_true", help="with --share, run every case of the slow tests")
 
 
+# Runs last, so that it never picks a case that the PostgreSQL version rules out.
+@pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    if not config.getoption("--share"):
+    """With ``--share``, keep one case of each slow test function on each of its PostgreSQL versions."""
+    if not config.getoption("--share") or config.getoption("--slow"):
         return
 
-    def belongs_to_another_commit(item: pytest.Item) -> bool:
-        # A mark of a whole module applies to all its tests together, because they share slow fixtures.
-        marks = item.iter_markers_with_node("sampled")
-        return any(share.derive_number(node.nodeid) % mark.kwargs["parts"] for node, mark in marks)
+    cases_by_test: dict[tuple[str, int | None], list[pytest.Item]] = defaultdict(list)
+    for item in items:
+        if item.get_closest_marker("slow"):
+            function_id = item.nodeid.partition("[")[0]
+            parameters = item.callspec.params if hasattr(item, "callspec") else {}
+            cases_by_test[function_id, parameters.get("server")].append(item)
 
-    others = [item for item in items if belongs_to_another_commit(item)]
-    if others:
-        config.hook.pytest_deselected(items=others)
-        items[:] = [item for item in items if item not in others]
+    deselected = []
+    for cases in cases_by_test.values():
+        cases.sort(key=lambda case: share.derive_number(case.nodeid))
+        deselected.extend(cases[1:])
+    config.hook.pytest_deselected(items=deselected)
+    items[:] = [item for item in items if item not in deselected]
 
 
 @pytest.hookimpl(tryfirst=True)

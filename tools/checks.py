@@ -40,7 +40,6 @@ from layout import BUILD, NAME, NAMESPACE, ROOT, hold_lock
 sys.path.insert(0, str(ROOT / "tests" / "server"))
 
 import servers
-import share
 
 #: Seconds after which a part is stopped.
 PART_SECONDS = 60 * 60
@@ -76,7 +75,6 @@ class Job:
         *command: str | Path,
         cwd: Path = ROOT,
         env: Mapping[str, str] | None = None,
-        codes: tuple[int, ...] = (0,),
     ) -> None:
         words = [str(word) for word in command]
         self.say(f"$ {shlex.join(words)}")
@@ -105,7 +103,7 @@ class Job:
         finally:
             late.cancel()
             RUNNING.discard(process)
-        if process.returncode not in codes:
+        if process.returncode != 0:
             raise Failed(f"{Path(words[0]).name} ended with {process.returncode}")
 
     def say(self, line: str) -> None:
@@ -130,10 +128,7 @@ class Job:
         report.parent.mkdir(exist_ok=True)
         report.unlink(missing_ok=True)
         try:
-            # 5: this commit runs no test of the folder.
-            self.run(
-                program, "-q", f"--junitxml={report}", *words, env=env, codes=(0, 5) if "--share" in words else (0,)
-            )
+            self.run(program, "-q", f"--junitxml={report}", *words, env=env)
         finally:
             if report.is_file():
                 self._count_tests(report, program)
@@ -324,15 +319,8 @@ def create_server_check(version: int, *words: str) -> Callable[[Job], None]:
     return check
 
 
-#: The targets that run at each commit, together with one of the others.
-PLAYBOOKS = ("pg_role_export", "pg_role_reconcile")
-
-
-def choose_targets() -> list[str]:
-    """Return a few targets of the integration tests, because each takes a while."""
-    aliases = (ROOT / "tests" / "integration" / "targets").glob("*/aliases")
-    others = {path.parent.name for path in aliases if "hidden" not in path.read_text(encoding="utf-8")}
-    return [*PLAYBOOKS, *sorted(others.difference(PLAYBOOKS), key=share.derive_number)[:1]]
+#: The integration targets of `make test`. `make test-all` runs every target.
+CI_TARGETS = ("pg_role_export", "pg_role_reconcile", "playbooks")
 
 
 def run_playbooks(job: Job, *targets: str) -> None:
@@ -490,7 +478,7 @@ def list_parts(options: argparse.Namespace) -> list[Part]:
         *(Part(f"server-{version}", 200, create_server_check(version, "--share")) for version in servers.SUPPORTED),
         *(Part(f"edge-{core.minor}", 30, create_edge_check(core, python)) for core, python in cores[:1]),
         Part("sanity", 100, check_sanity),
-        Part("playbooks", 195, lambda job: run_playbooks(job, *(options.targets or choose_targets()))),
+        Part("playbooks", 195, lambda job: run_playbooks(job, *(options.targets or CI_TARGETS))),
     ]
 
 

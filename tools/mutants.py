@@ -147,7 +147,7 @@ class Copy:
         if not tests:
             return ""
         # The same options as in `make test`, because that has to find the faults.
-        words = ["--share"] if tests[0].startswith("tests/server") else ["--import-mode=importlib"]
+        words = ["--share", "--slow"] if tests[0].startswith("tests/server") else ["--import-mode=importlib"]
         command = [sys.executable, "-m", "pytest", "-q", "-x", "--cache-clear", *words, *tests]
         process = subprocess.Popen(
             command, cwd=self._folder, env=self._environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL

@@ -53,7 +53,7 @@ def test_every_example_is_tested() -> None:
     assert set(EXAMPLES) == {*PLAYS, *TASKS, *PROJECT, *others}
 
 
-@pytest.mark.sampled(parts=6)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PLAYS)
 def test_the_role_is_called_as_shown(name: str, playbooks: Playbooks, tmp_path: Path) -> None:
     (tmp_path / "ca.pem").write_text(CERTIFICATE)
@@ -109,7 +109,7 @@ def test_definition_of_the_image_is_that_of_the_repository() -> None:
     assert yaml.safe_load(EXAMPLES["execution-environment.yml"]) == yaml.safe_load(text)
 
 
-@pytest.mark.sampled(parts=4)
+@pytest.mark.slow
 def test_project_is_planned_and_applied(playbooks: Playbooks, newest: int, tmp_path: Path) -> None:
     """Run the project as the two job templates do: the role makes the inventory, the variables and the credential. Then
     run the page's examples for several databases and servers.

@@ -20,7 +20,7 @@ import yaml
 from controller import Controller, serving
 from playbooks import Playbooks, Run, role_play
 
-pytestmark = pytest.mark.sampled(parts=10)
+pytestmark = pytest.mark.slow
 
 PASSWORD = "s3cret-Passw0rd"
 #: What something on the way might make a template of, or a number, or cut.

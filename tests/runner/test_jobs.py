@@ -48,7 +48,7 @@ def can_log_in(db: Database, role: str, password: str) -> bool:
     return True
 
 
-@pytest.mark.sampled(parts=6)
+@pytest.mark.slow
 def test_approved_plan_is_applied_without_leaks(
     either_way: Controller, db: Database, planning: Template, secret_values: Secrets
 ) -> None:
@@ -79,7 +79,7 @@ def test_approved_plan_is_applied_without_leaks(
         assert job.left == []
 
 
-@pytest.mark.sampled(parts=6)
+@pytest.mark.slow
 def test_only_the_approved_plan_is_applied(controller: Controller, db: Database, planning: Template) -> None:
     planned = controller.run(planning)
     plan = planned.artifacts["pg_access_plan"]["localhost"][db.name]
@@ -104,7 +104,7 @@ def test_only_the_approved_plan_is_applied(controller: Controller, db: Database,
     assert read_roles(db)
 
 
-@pytest.mark.sampled(parts=6)
+@pytest.mark.slow
 def test_each_host_has_its_own_plan(controller: Controller, db: Database, planning: Template) -> None:
     other = db.cluster.create_database()
     # AWX turns this name into a number.
@@ -118,7 +118,7 @@ def test_each_host_has_its_own_plan(controller: Controller, db: Database, planni
     assert [result["changed"] for result in applied.list_results()] == [True, True]
 
 
-@pytest.mark.sampled(parts=6)
+@pytest.mark.slow
 def test_database_can_have_a_number_as_its_name(controller: Controller, db: Database, planning: Template) -> None:
     db.sql(f'CREATE DATABASE "2024" {db.cluster.template}')
     environment = {**planning.environment, "PGDATABASE": "2024"}
@@ -131,7 +131,7 @@ def test_database_can_have_a_number_as_its_name(controller: Controller, db: Data
 # ---- failures
 
 
-@pytest.mark.sampled(parts=6)
+@pytest.mark.slow
 def test_leaks_are_found(either_way: Controller, db: Database, login: dict[str, str], secret_values: Secrets) -> None:
     """This playbook leaks secrets on purpose. The other tests rely on this one."""
     job = either_way.run(Template("tells.yml", environment=login))
@@ -163,7 +163,7 @@ WRONG: dict[str, tuple[dict[str, Any], str]] = {
 }
 
 
-@pytest.mark.sampled(parts=6)
+@pytest.mark.slow
 def test_failures_show_no_secret(
     controller: Controller, db: Database, planning: Template, secret_values: Secrets
 ) -> None:
@@ -179,7 +179,7 @@ def test_failures_show_no_secret(
     assert (job.artifacts, job.left) == ({}, [])
 
 
-@pytest.mark.sampled(parts=6)
+@pytest.mark.slow
 @pytest.mark.parametrize("wrong", ["login", "vault", "server"])
 def test_refused_secret_is_not_shown(
     controller: Controller, db: Database, planning: Template, secret_values: Secrets, wrong: str

@@ -6,7 +6,7 @@
 
 A test that uses ``db`` runs on the newest version it supports. Select others with ``--pg 15,18`` or with a test name
 that contains a version. With ``--share``, as in ``make test``, each test runs on one supported version, which depends
-on the commit. Tests marked ``each_version`` run on all of them, and ``--pg`` narrows the selection.
+only on its ID. Tests marked ``each_version`` run on all of them, and ``--pg`` narrows the selection.
 ``@pytest.mark.versions(min=15, max=16)`` limits a test to some versions.
 """
 

@@ -239,7 +239,7 @@ def follow_hints(db: Database, result: Result) -> None:
                 db.sql(hint)
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("case", [pytest.param(case, id=case.name) for case in CASES])
 def test_missing_rights_are_reported_with_working_hints(db: Database, case: Case) -> None:

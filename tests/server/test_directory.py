@@ -119,7 +119,7 @@ def list_members(db: Database, group: str) -> set[str]:
     return {name for (name,) in db.query(query, group)}
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 def test_people_of_a_company(db: Database, directory: slapd.Directory, tmp_path: Path) -> None:
     company = Company()
     directory.load(company.write())

@@ -108,7 +108,7 @@ def test_documented_manifests_run(db: Database, example: Example) -> None:
     assert shows, "it does nothing, so it shows nothing"
 
 
-@pytest.mark.sampled(parts=5)
+@pytest.mark.slow
 @pytest.mark.versions(min=18)
 @pytest.mark.parametrize("example", _parametrize({"tasks"}))
 def test_documented_tasks_run(db: Database, example: Example, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -121,7 +121,7 @@ def test_documented_tasks_run(db: Database, example: Example, tmp_path: Path, mo
     _play_twice(db, tmp_path, monkeypatch)
 
 
-@pytest.mark.sampled(parts=8)
+@pytest.mark.slow
 @pytest.mark.versions(min=18)
 @pytest.mark.parametrize("example", _parametrize({"plays"}))
 def test_documented_playbooks_run(

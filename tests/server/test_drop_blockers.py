@@ -350,7 +350,7 @@ def create_limited_admin(db: Database, memberships: tuple[str, str, bool]) -> No
         db.sql(*(f"GRANT USAGE ON FOREIGN DATA WRAPPER {wrapper} TO heir" for wrapper in wrappers))
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize(
     ("admin_login", "retirement"),

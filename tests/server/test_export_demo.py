@@ -104,7 +104,7 @@ def elsewhere(second: Cluster, runner: Runner) -> Iterator[Database]:
     database.close()
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", demo_support.NAMES)
 def test_applying_an_export_to_its_source_changes_nothing(db: Database, name: str, tmp_path: Path) -> None:
     build(db, name, "structure")
@@ -119,7 +119,7 @@ def test_applying_an_export_to_its_source_changes_nothing(db: Database, name: st
     assert read_facts(db) == before
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", demo_support.NAMES)
 def test_export_creates_the_same_access_on_another_server(
     db: Database, elsewhere: Database, name: str, tmp_path: Path

@@ -64,7 +64,7 @@ def is_selected(trial: Trial, name: str, stop: Stop) -> bool:
     return turn % step == 0
 
 
-@pytest.mark.sampled(parts=12)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FAULTS)
 def test_fault_at_any_statement_applies_all_or_nothing(trial: Trial, name: str) -> None:
     fault = FAULTS[name]
@@ -82,7 +82,7 @@ def test_fault_at_any_statement_applies_all_or_nothing(trial: Trial, name: str) 
         trial.try_fault(stop, fault(name, trial.plan), converge=always or position % 6 == 0)
 
 
-@pytest.mark.sampled(parts=4)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["backend terminated at a random moment", "module killed at a random moment"])
 def test_fault_at_any_moment_applies_all_or_nothing(trial: Trial, name: str) -> None:
     start = time.monotonic()

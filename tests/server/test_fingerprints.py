@@ -182,7 +182,7 @@ def create_traps(db: Database) -> None:
     )
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("how", HOSTILE)
 def test_unsafe_table_is_refused(db: Database, how: str) -> None:
     """The run refuses it before it uses it, so that no foreign function runs as the admin login."""
@@ -281,7 +281,7 @@ def test_comment_contains_the_fingerprint(db: Database, admin_login: AdminLogin)
     assert db.logs_in("r", "new")
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("text", ["Order service", "two\nlines", "ends with a newline\n", "\n", 'it\'s \\ "x" é'])
 def test_own_comment_stays_above_the_fingerprint(db: Database, admin_login: AdminLogin, text: str) -> None:
     options = {**admin_login(), **COMMENT}

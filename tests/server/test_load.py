@@ -188,7 +188,7 @@ def databases(db: Database) -> list[str]:
     return names
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 def test_twenty_runs_at_once(db: Database, databases: list[str], capsys: pytest.CaptureFixture[str]) -> None:
     manifests = [build_manifest(databases, number) for number in range(DATABASES)]
     arguments = [
@@ -259,7 +259,7 @@ OPEN = {
 }
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("statement", OPEN.values(), ids=OPEN)
 def test_concurrent_change_of_the_same_object_is_retried(db: Database, statement: str) -> None:
     """The run waits, fails, and starts again from the new state."""

@@ -23,7 +23,7 @@ PAGES = {
 }
 
 
-@pytest.mark.sampled(parts=4)
+@pytest.mark.slow
 @pytest.mark.versions(min=18)
 @pytest.mark.parametrize("page", PAGES)
 def test_page_shows_real_output(db: Database, tmp_path: Path, page: str) -> None:

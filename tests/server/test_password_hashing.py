@@ -67,7 +67,7 @@ LOOK_ALIKES = {
 
 
 @UNCONNECTED
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LOOK_ALIKES)
 def test_invalid_verifier_is_refused(db: Database, name: str) -> None:
     """PostgreSQL would treat it as clear text, so that nobody could log in."""
@@ -86,7 +86,7 @@ def test_text_that_is_not_a_verifier_is_a_password(db: Database, value: str) -> 
     assert db.logs_in("r", value)
 
 
-@pytest.mark.sampled(parts=4)
+@pytest.mark.slow
 @pytest.mark.versions(min=18)  # takes seconds and does not depend on the server
 @pytest.mark.parametrize("iterations", [1, 4096, 10000000])
 def test_valid_iteration_counts_are_accepted(db: Database, iterations: int) -> None:
@@ -240,7 +240,7 @@ def test_clear_text_is_refused_over_an_insecure_network(networked: tuple[Databas
     assert db.logs_in("r", "n3w one")
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["on_change", "on_drift"])
 @pytest.mark.parametrize("encryption", ["scram-sha-256", "server"])
 def test_scram_verifier_is_stored_unchanged(db: Database, admin_login: AdminLogin, how: str, encryption: str) -> None:

@@ -158,7 +158,7 @@ def run(db: Database, manifest: dict[str, Any], expected: int, **options: Any) -
     return result
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("how", HOW)
 @pytest.mark.parametrize("situation", SITUATIONS)
 def test_update_password_decides_when_a_password_is_sent(

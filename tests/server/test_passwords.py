@@ -24,7 +24,7 @@ from password_support import (
 )
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("by_hand", ["", "ALTER ROLE r NOLOGIN", "ALTER ROLE r PASSWORD 'other'"])
 @pytest.mark.parametrize("store", ["table", "comment"])
 @pytest.mark.parametrize("role", ["{name: r}", "{name: r, login: false}"])
@@ -260,7 +260,7 @@ def test_passwords_with_special_characters_work(db: Database, admin_login: Admin
         db.changes_nothing(manifest, update_password="on_drift", **K)
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["authoritative", "adopt", "additive"])
 @pytest.mark.parametrize("login", [True, False, None])
 def test_undeclared_password_stays(db: Database, admin_login: AdminLogin, mode: str, login: bool | None) -> None:

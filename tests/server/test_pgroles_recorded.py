@@ -16,7 +16,7 @@ from pgroles_recorded import adapt_to_version, find_changes, read_catalog, read_
 WHOLE = read_recorded()
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.versions(min=16)
 @pytest.mark.parametrize("case", WHOLE["cases"], ids=lambda case: case["name"])
 def test_file_has_the_same_effect_as_in_pgroles(db: Database, tmp_path: Path, case: dict[str, Any]) -> None:

@@ -94,7 +94,7 @@ UNION SELECT 'pg_database_owner', pg_get_userbyid(datdba)::text FROM pg_database
 """
 
 
-@pytest.mark.sampled(parts=12)
+@pytest.mark.slow
 def test_page_has_every_membership_of_the_catalog(db: Database, tmp_path: Path) -> None:
     """This uses the role, in check mode and two runs. `explain` combines groups with equal access."""
     db.sql(ALIKE)

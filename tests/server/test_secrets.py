@@ -182,7 +182,7 @@ def check_failure(result: dict[str, Any], *codes: str) -> None:
 # Success
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", PASSWORDS)
 @pytest.mark.parametrize("store", ["table", "comment"])
 def test_password_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, store: str, kind: str) -> None:
@@ -196,7 +196,7 @@ def test_password_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, store:
     watch.check_hidden_everywhere(password)
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", PASSWORDS)
 def test_clear_text_for_the_server_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, kind: str) -> None:
     """The server does not log it either."""
@@ -214,7 +214,7 @@ def test_verifier_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, encryp
 
 
 @one_version
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", PASSWORDS)
 @pytest.mark.parametrize("form", ["dict", "json"])
 def test_passwords_option_is_shown_nowhere(watch: Watch, form: str, kind: str) -> None:
@@ -295,7 +295,7 @@ WRONG: dict[str, dict[str, Any]] = {
 
 
 @one_version
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", WRONG)
 def test_mistakes_in_a_manifest_show_no_secret(watch: Watch, kind: str) -> None:
     check_failure(watch.run_both({"roles": [{"name": "r", **WRONG[kind]}]}), "manifest_invalid")
@@ -304,7 +304,7 @@ def test_mistakes_in_a_manifest_show_no_secret(watch: Watch, kind: str) -> None:
 
 
 @one_version
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [
@@ -372,7 +372,7 @@ def lock_role(db: Database, role: str = "r") -> Iterator[None]:
         connection.rollback()
 
 
-@pytest.mark.sampled(parts=4)
+@pytest.mark.slow
 @pytest.mark.parametrize("encryption", ["scram-sha-256", "server"])
 def test_waiting_statement_shows_no_password(watch: Watch, admin_login: AdminLogin, encryption: str) -> None:
     db = watch.db
@@ -506,7 +506,7 @@ module.{function} = fault
 
 
 @one_version
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("exception", ["RuntimeError", "KeyError", "ValueError", "UnicodeError"])
 @pytest.mark.parametrize(
     ("module", "function"), [("run.execute", "verify"), ("run.reconcile", "inspect"), ("run.execute", "run_plan"), ("run.entry", "result_of"), ("run.entry", "connect")]
@@ -574,7 +574,7 @@ def start_server_with_statistics(server: Cluster, runner: Runner) -> Iterator[Cl
         yield cluster
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("user", ["superuser", "createrole"])
 @pytest.mark.parametrize("track", ["top", "all"])
 def test_pg_stat_statements_contains_no_password(
@@ -707,7 +707,7 @@ def test_ordinary_words_as_passwords_do_not_change_the_result(db: Database) -> N
 
 
 @one_version
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("word", ["1", "app", "ROLE", "true", "a"])
 @pytest.mark.parametrize("source", ["dict", "json"])
 def test_password_that_is_an_ordinary_word_does_not_change_check_mode(db: Database, source: str, word: str) -> None:

@@ -117,13 +117,13 @@ def list_cases(*since: int) -> list[Any]:
     return [pytest.param(case, id=case["name"]) for case in CASES if case.get("since", 0) in since]
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("case", list_cases(0))
 def test_what_is_used_is_never_called_unused(observed: Database, case: dict[str, Any]) -> None:
     check_case(observed, case)
 
 
-@pytest.mark.sampled(parts=3)
+@pytest.mark.slow
 @pytest.mark.versions(min=18)
 @pytest.mark.parametrize("case", list_cases(15, 18))
 def test_statements_that_pg_stat_statements_merges(observed: Database, case: dict[str, Any]) -> None:

@@ -36,7 +36,7 @@ def write_playbook(directory: Path, /, *tasks: dict[str, Any], **variables: Any)
     (directory / "site.yml").write_text(yaml.safe_dump([single_play], sort_keys=False), encoding="utf-8")
 
 
-@pytest.mark.sampled(parts=6)
+@pytest.mark.slow
 @pytest.mark.versions(min=18)
 @pytest.mark.parametrize("way", WAYS)
 def test_result_is_the_same_wherever_the_engine_runs(db: Database, tmp_path: Path, way: str) -> None:
@@ -55,7 +55,7 @@ def test_result_is_the_same_wherever_the_engine_runs(db: Database, tmp_path: Pat
     assert db.logs_in("app", "s3cret")
 
 
-@pytest.mark.sampled(parts=6)
+@pytest.mark.slow
 @pytest.mark.versions(min=18)
 def test_role_runs_the_task(db: Database, tmp_path: Path) -> None:
     (tmp_path / "access.yml").write_text("roles: [{name: app}]\n", encoding="utf-8")
@@ -68,7 +68,7 @@ def test_role_runs_the_task(db: Database, tmp_path: Path) -> None:
     assert "CREATE ROLE" in run.output.partition("debug")[2]
 
 
-@pytest.mark.sampled(parts=6)
+@pytest.mark.slow
 @pytest.mark.versions(min=18)
 def test_manifest_with_a_template_runs_nothing(db: Database, tmp_path: Path) -> None:
     """Who can propose changes to a manifest must not be able to run code on the controller."""

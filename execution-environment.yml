@@ -1,4 +1,5 @@
-# For `ansible-builder build`. Name your base image, with Python 3.11 or later.
+# Run `ansible-galaxy collection build --force`, then `ansible-builder build --context .build/context`.
+# Name your base image, with Python 3.11 or later.
 version: 3
 images:
   base_image:
@@ -8,4 +9,6 @@ dependencies:
   ansible_runner: {package_pip: ansible-runner}
   galaxy:
     collections:
-      - name: pg_access.reconcile
+      - {name: archives/pg_access-reconcile-1.0.0.tar.gz, type: file}
+additional_build_files:
+  - {src: pg_access-reconcile-1.0.0.tar.gz, dest: archives}

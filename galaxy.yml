@@ -17,10 +17,11 @@ tags:
   - access
   - privileges
 dependencies: {}
-repository: https://github.com/pg-access/reconcile
-documentation: https://github.com/pg-access/reconcile/tree/main/docs
-homepage: https://github.com/pg-access/reconcile
-issues: https://github.com/pg-access/reconcile/issues
+# Placeholders: see the checklist in docs/contributing/release.md.
+repository: https://example.org/reconcile
+documentation: https://example.org/reconcile/tree/main/docs
+homepage: https://example.org/reconcile
+issues: https://example.org/reconcile/issues
 build_ignore:
   # What only a checkout needs: the tools that check and build, and what they leave behind.
   - .build

@@ -109,7 +109,7 @@ def write_role_spec() -> str:
     main = {
         "short_description": "Manage access to PostgreSQL",
         "version_added": "1.0.0",
-        "author": ["The pg_access.reconcile authors (@pg-access)"],
+        "author": ["The pg_access.reconcile authors (!UNKNOWN)"],
         "description": [
             "Runs the task P(pg_access.reconcile.pg_role_reconcile#module), which documents the options.",
             "Its result is in C(reconcile_result).",

@@ -7,7 +7,7 @@ DOCUMENTATION:
     - For the role P(pg_access.reconcile.awx_job_template#role) itself. Finds mistakes that AWX would accept without a
       word, such as an option that lets a job apply what was not approved.
   author:
-    - The pg_access.reconcile authors (@pg-access)
+    - The pg_access.reconcile authors (!UNKNOWN)
   positional: credential_type, named
   options:
     _input:

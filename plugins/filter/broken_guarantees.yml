@@ -9,7 +9,7 @@ DOCUMENTATION:
     - A manifest alone does not show what else there is in a database, such as other privileges, owners, functions, views
       and foreign keys. M(pg_access.reconcile.pg_role_reconcile) judges all that before each plan.
   author:
-    - The pg_access.reconcile authors (@pg-access)
+    - The pg_access.reconcile authors (!UNKNOWN)
   options:
     _input:
       description: The texts of the manifest's files, by their paths.

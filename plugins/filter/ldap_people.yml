@@ -6,7 +6,7 @@ DOCUMENTATION:
   name: ldap_people
   short_description: Make a manifest of people and groups in an LDAP directory
   version_added: 1.0.0
-  author: The pg_access.reconcile authors (@pg-access)
+  author: The pg_access.reconcile authors (!UNKNOWN)
   description:
     - Gives each person a login, and makes the person a member of PostgreSQL's groups, also through nested groups.
     - The login is the C(sAMAccountName) or C(uid) in lower case. Disabled accounts are left out.

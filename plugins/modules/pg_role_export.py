@@ -20,7 +20,7 @@ description:
   - Nothing is written to the database. The login needs no right but to connect and what C(PUBLIC) has of PostgreSQL's
     catalogs from the beginning, and a standby will do. It never reads or returns passwords or verifiers.
 author:
-  - The pg_access.reconcile authors (@pg-access)
+  - The pg_access.reconcile authors (!UNKNOWN)
 extends_documentation_fragment:
   - pg_access.reconcile.connection
 requirements:

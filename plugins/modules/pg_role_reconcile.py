@@ -16,7 +16,7 @@ description:
   - For the schemas that the manifest lists, it is complete. What it does not give there is revoked.
   - The task runs on the controller if the connection is local, and otherwise on the host.
 author:
-  - The pg_access.reconcile authors (@pg-access)
+  - The pg_access.reconcile authors (!UNKNOWN)
 extends_documentation_fragment:
   - pg_access.reconcile.connection
 requirements:
@@ -44,7 +44,7 @@ options:
         parts make one manifest.'
       - Relative paths begin in the playbook's folder. The files are on the controller, can be encrypted with Ansible Vault,
         and are not templated.
-      - U(https://github.com/pg-access/reconcile/blob/main/docs/manifest.md) describes all sections.
+      - The collection's C(docs/manifest.md) describes all sections.
       - 'In effect when omitted: none, but then O(databases) is required.'
     type: raw
   databases:
@@ -786,7 +786,7 @@ databases:
   type: dict
   sample: {shop: {changed: true}, billing: {changed: false}}
 error_code:
-  description: What kind of failure it was. The page U(https://github.com/pg-access/reconcile/blob/main/docs/messages.md) lists the codes.
+  description: What kind of failure it was. The collection's C(docs/messages.md) lists the codes.
   returned: failure
   type: str
   sample: manifest_invalid

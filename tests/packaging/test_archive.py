@@ -106,3 +106,10 @@ def test_ignored_sanity_tests_have_a_reason() -> None:
     for file in (ROOT / "tests" / "sanity").glob("ignore*.txt"):
         for line in file.read_text(encoding="utf-8").splitlines():
             assert re.search(r"\S #\s?\S.{15}", line), f"{file.name}: {line} has no comment that says why"
+
+
+def test_readme_command_installs_from_a_clone(run: RunResult, tmp_path: Path) -> None:
+    readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    (command,) = re.findall(r"^\$ (ansible-galaxy .*)$", readme, re.M)
+    run(*command.split(), "--offline", "--collections-path", tmp_path, cwd=tree.refresh("packaging"))
+    assert (tmp_path / "ansible_collections" / "pg_access" / "reconcile" / "MANIFEST.json").is_file()

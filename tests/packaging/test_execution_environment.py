@@ -49,12 +49,13 @@ def test_ansible_builder_finds_the_requirements(run: RunResult, installed: Path)
 
 def test_ansible_builder_accepts_the_definition(run: RunResult, archive: Path, tmp_path: Path) -> None:
     shutil.copy(ROOT / "execution-environment.yml", tmp_path)
+    shutil.copy(archive, tmp_path)
     run("ansible-builder", "create", "--output-filename", "Containerfile", cwd=tmp_path)
-    pip, system = list_installs(run, tmp_path / "context", archive)
+    pip, system = list_installs(run, tmp_path / "context")
     assert "psycopg[binary]" in pip and not system
 
 
-def list_installs(run: RunResult, context: Path, archive: Path) -> tuple[str, str]:
+def list_installs(run: RunResult, context: Path) -> tuple[str, str]:
     """Return the packages that the build of an image would install with pip and for the system."""
     steps = (context / "Containerfile").read_text(encoding="utf-8")
     # They run in a folder with these files.
@@ -62,10 +63,8 @@ def list_installs(run: RunResult, context: Path, archive: Path) -> tuple[str, st
     build = context / "_build"
     (install,) = re.findall(r"^RUN .*ansible-galaxy (collection install) .*-r requirements.yml", steps, re.M)
     (introspect,) = re.findall(r"^RUN \$PYCMD /output/scripts/introspect.py (introspect .*)$", steps, re.M)
-    wanted = yaml.safe_load((build / "requirements.yml").read_text(encoding="utf-8"))["collections"]
-    assert wanted == [{"name": "pg_access.reconcile"}]
     share = context / "share"
-    run("ansible-galaxy", *install.split(), "--offline", str(archive), "--collections-path", share, cwd=build)
+    run("ansible-galaxy", *install.split(), "--offline", "-r", "requirements.yml", "--collections-path", share, cwd=build)
     written = (
         introspect.replace("/tmp/src", str(context)).replace("/output", str(build)).replace("/build/", f"{build}/")
     )

@@ -44,17 +44,13 @@ def test_tools_exist() -> None:
     assert {path for path in paths if not (CHECKOUT / path).is_file()} == set()
 
 
-def test_getting_started_takes_two_commands() -> None:
+def test_getting_started_takes_one_command() -> None:
     text = (CHECKOUT / "CONTRIBUTING.md").read_text(encoding="utf-8")
     block = re.search(r"^```console\n(.*?)^```", text, re.M | re.S)
     assert block
-    clone, test = block[1].splitlines()
-    repository = re.search(r"^repository: (\S+)$", (CHECKOUT / "galaxy.yml").read_text(encoding="utf-8"), re.M)
-    assert repository and clone == f"$ git clone {repository[1]} && cd {repository[1].rpartition('/')[2]}"
-    # CI runs the second command in a fresh clone.
-    assert test == "$ make test" and "make --no-print-directory test" in (CHECKOUT / ".ci/run").read_text(
-        encoding="utf-8"
-    )
+    assert block[1] == "$ make test\n"
+    # CI runs the same command in a fresh clone.
+    assert "make --no-print-directory test" in (CHECKOUT / ".ci/run").read_text(encoding="utf-8")
 
 
 def _read_version() -> str:

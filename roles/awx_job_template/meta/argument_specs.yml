@@ -4,7 +4,7 @@ argument_specs:
     short_description: Make the objects in AWX that plan, approve and apply the access to PostgreSQL databases
     version_added: 1.0.0
     author:
-      - The pg_access.reconcile authors (@pg-access)
+      - The pg_access.reconcile authors (!UNKNOWN)
     description:
       - >-
         Makes, through the collection C(awx.awx), a credential type and a credential, a project, an inventory, two job

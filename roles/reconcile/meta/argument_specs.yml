@@ -5,7 +5,7 @@ argument_specs:
     short_description: Manage access to PostgreSQL
     version_added: 1.0.0
     author:
-      - The pg_access.reconcile authors (@pg-access)
+      - The pg_access.reconcile authors (!UNKNOWN)
     description:
       - Runs the task P(pg_access.reconcile.pg_role_reconcile#module), which documents the options.
       - Its result is in C(reconcile_result).

@@ -749,7 +749,7 @@ MANIFEST_OPTIONS: Options = {
             " these. Several parts make one manifest.",
             "Relative paths begin in the playbook's folder. The files are on the controller, can be encrypted with"
             " Ansible Vault, and are not templated.",
-            "U(https://github.com/pg-access/reconcile/blob/main/docs/manifest.md) describes all sections.",
+            "The collection's C(docs/manifest.md) describes all sections.",
         ],
     },
     "databases": {

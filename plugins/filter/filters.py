@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Any, Callable, Dict, List, Mapping
 
 from ansible.errors import AnsibleFilterError
+from ansible.utils.display import Display
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.judge_manifest import judge_manifest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.awx import find_problems
@@ -26,7 +27,7 @@ def ldap_people(
     results: Any, groups: Any, everybody: str, ignore: Any = (), terminate_sessions: bool = False
 ) -> Dict[str, Any]:
     try:
-        return make_manifest(results, groups, everybody, ignore, terminate_sessions)
+        return make_manifest(results, groups, everybody, ignore, terminate_sessions, warn=Display().warning)
     except BadAnswer as problem:
         raise AnsibleFilterError(f"ldap_people: {problem}") from None
 

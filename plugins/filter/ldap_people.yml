@@ -10,6 +10,8 @@ DOCUMENTATION:
   description:
     - Gives each person a login, and makes the person a member of PostgreSQL's groups, also through nested groups.
     - The login is the C(sAMAccountName) or C(uid) in lower case. Disabled accounts are left out.
+    - C(member) and C(uniqueMember) match only DNs, and C(memberUid) matches only logins. Only the first C(uid) is a login.
+    - A login that several entries share, or that is not a valid role name, is omitted with a warning.
     - An account that expires gets C(until), so the clock of the PostgreSQL server decides.
     - An answer without people, or without one of the groups, is an error.
   positional: _input, groups, everybody

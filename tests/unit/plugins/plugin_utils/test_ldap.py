@@ -71,7 +71,7 @@ def test_posix_groups_list_logins() -> None:
     entry = {"dn": "cn=editors,ou=groups", "objectClass": "posixGroup", "cn": "editors", "memberUid": ["Alice", "gone"]}
     assert list_editors(person("alice"), entry) == ["alice"]
     people = [person(name, uid=[name, "alice", f"{name}2"]) for name in ("carol", "dave")]
-    assert list_editors(person("alice"), *people, {**entry, "memberUid": ["dave2", "alice"]}) == ["alice", "dave"]
+    assert list_editors(person("alice"), *people, {**entry, "memberUid": ["dave2", "alice"]}) == ["alice"]
     assert list_editors(person("bob"), *people, {**entry, "memberUid": ["bob", "alice"]}) == ["bob"]
 
 
@@ -114,6 +114,7 @@ def test_spellings_of_a_dn(other: str) -> None:
 
 
 def test_dns_that_only_look_alike() -> None:
+    assert normalize(r"cn=a\\,ou=b") != normalize(r"cn=a\,ou=b")
     assert normalize("cn=Hans Strau\u00df") != normalize("cn=Hans Strauss")
     assert normalize("cn=al\\5Cice") == normalize("cn=al\\\\ice") != normalize("cn=alice")
 
@@ -122,12 +123,63 @@ def test_dns_that_only_look_alike() -> None:
     ("entries", "name", "message"),
     [
         ([], "editors", "there are no people"),
-        ([person("alice"), person("alice", uid="bob"), group("editors", "x")], "editors", "is there twice"),
         ([person("alice"), group("editors", "x")], "editor", "there is no group editor .* Did you mean editors?"),
         ([person("a"), group("e", "x"), group("e", "x", dn="cn=e,ou=old")], "e", "several groups are called e"),
-        ([person("a"), person("A", dn="cn=a,ou=old"), group("e", "x")], "e", "two people have the login a"),
     ],
 )
 def test_answers_that_are_no_list_of_members(entries: list[Any], name: str, message: str) -> None:
     with pytest.raises(BadAnswer, match=message):
         list_editors(*entries, name=name)
+
+
+BOSS, IVY, BOB = (f"cn={name},ou=people" for name in ("boss", "ivy", "bob"))
+
+
+@pytest.mark.parametrize("uid", [BOSS, ["ivy", BOSS]])
+@pytest.mark.parametrize("attribute", ["member", "uniqueMember"])
+def test_member_matches_only_dns(attribute: str, uid: Any) -> None:
+    editors = group("editors", **{attribute: [BOSS, "bob"]})
+    assert list_editors(person("boss"), person("ivy", uid=uid), person("bob"), editors) == ["boss"]
+
+
+def test_member_of_is_not_redirected_by_a_uid() -> None:
+    boss = person("boss", memberOf="cn=editors,ou=groups")
+    assert list_editors(boss, person("ivy", uid=["ivy", BOSS]), group("editors")) == ["boss"]
+
+
+@pytest.mark.parametrize("value", [IVY, "cn=inner,ou=groups", "former_boss"])
+def test_member_uid_matches_only_logins(value: str) -> None:
+    ivy = person("ivy", uid=["ivy", "former_boss"])
+    editors = group("editors", memberUid=["bob", value])
+    assert list_editors(ivy, person("bob"), group("inner", IVY), editors) == ["bob"]
+
+
+@pytest.mark.parametrize("state", [{}, {"nsAccountLock": "TRUE"}, {"shadowExpire": "1"}])
+@pytest.mark.parametrize("members", [{"member": [IVY, BOB]}, {"member": [BOSS, BOB]}, {"memberUid": ["boss", "bob"]}])
+def test_duplicate_login_is_granted_to_neither_user(members: dict[str, Any], state: dict[str, str]) -> None:
+    entries = [person("boss", **state), person("ivy", uid="Boss"), person("bob"), group("editors", **members)]
+    assert list_editors(*entries) == ["bob"]
+    assert list_editors(*reversed(entries)) == ["bob"]
+
+
+def test_overlapping_searches_skip_only_users_whose_entries_disagree() -> None:
+    first = [person("bob"), person("ivy"), person("boss")]
+    second = [person("bob"), person("ivy", uid="other"), person("boss", nsAccountLock="TRUE")]
+    assert list_editors(*first, *second, group("editors", BOB, IVY, BOSS)) == ["bob"]
+
+
+@pytest.mark.parametrize(
+    "attributes",
+    [
+        *({"uid": uid} for uid in ("x" * 64, "", "public", "a*", "pg_monitor", "staff", "shop_editor", "{{ x }}")),
+        {"shadowExpire": "never"},
+        {"accountExpires": "9" * 400},
+        {"uid": [], "cn": "editors"},
+    ],
+)
+def test_invalid_user_does_not_block_the_others(attributes: dict[str, Any]) -> None:
+    assert list_editors(person("ivy", **attributes), person("bob"), group("editors", IVY, BOB)) == ["bob"]
+
+
+def test_user_entry_cannot_act_as_a_group() -> None:
+    assert list_editors(person("boss", member=IVY), person("ivy"), group("editors", BOSS)) == ["boss"]

@@ -28,13 +28,16 @@ try:
 except ImportError:  # before ansible-core 2.22, the controller hides nothing
     register_secrets = None
 
-ENGINE = "ansible_collections.pg_access.reconcile.plugins.module_utils._engine"
+COLLECTION = Path(__file__).absolute().parents[2]
+WORKER = COLLECTION / "plugins" / "plugin_utils" / "_worker.py"
 
-#: The folder of ``ansible_collections``.
-ROOT = str(Path(__file__).absolute().parents[5])
 
-#: The garbage collector finds nothing during imports, and takes 6 % of the processor time.
-PROGRAM = f"import gc, sys; gc.disable(); sys.path[0] = {ROOT!r}; from {ENGINE}.process import main; main()"
+def _build_worker_environment(task_environment: dict[str, Any]) -> dict[str, str]:
+    """Return the worker's environment, without PYTHONPATH entries that are relative to the playbook directory."""
+    environment = {**os.environ, **{name: str(value) for name, value in task_environment.items()}}
+    entries = environment.get("PYTHONPATH", "").split(os.pathsep)
+    environment["PYTHONPATH"] = os.pathsep.join(entry for entry in entries if os.path.isabs(entry))
+    return environment
 
 
 def _to_text(value: Any) -> str:
@@ -149,9 +152,9 @@ class ActionModule(ModuleAction):  # type: ignore[misc]
         line = json.dumps(request, default=_to_text)
         parent = os.getppid()
         with subprocess.Popen(
-            [sys.executable, "-c", PROGRAM],
+            [sys.executable, WORKER, COLLECTION],
             cwd=self._loader.get_basedir(),
-            env={**os.environ, **{name: str(value) for name, value in environment.items()}},
+            env=_build_worker_environment(environment),
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
         ) as started:

@@ -9,7 +9,7 @@
     _paths: "{{ [manifest | mandatory('Add -e manifest=FILE.')] | flatten }}"
     _folder: "{{ lookup('ansible.builtin.env', 'PWD') }}"
     _files: "{{ _paths | map('regex_replace', '^(?!/)', _folder ~ '/') }}"
-    _parts: "{{ dict(_paths | zip(query('ansible.builtin.file', *_files))) }}"
+    _parts: "{{ lookup('pg_access.reconcile._manifest_files', *_files) }}"
   tasks:
     - name: Say what a manifest alone does not show
       ansible.builtin.debug:

@@ -22,6 +22,7 @@ from typing import Any
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as ModuleAction
 from ansible.utils.display import Display
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils.manifest_files import load_manifest_files
 
 try:
     from ansible.module_utils.secrets import register_secrets
@@ -82,14 +83,9 @@ class ActionModule(ModuleAction):  # type: ignore[misc]
 
     def _read_files(self, options: dict[str, Any], host: str) -> dict[str, Any]:
         """Return the options with the content of the files that they name."""
-        from ansible_collections.pg_access.reconcile.plugins.plugin_utils.manifest_files import read_manifest_files
 
         def read(manifest: Any) -> Any:
-            return read_manifest_files(
-                manifest,
-                lambda path: str(self._find_needle("files", path)),
-                lambda path: bytes(self._loader._get_file_contents(path)[0]),
-            )
+            return load_manifest_files(manifest, self._loader, self._task.get_search_path())
 
         options = dict(options)
         if options.get("manifest") is not None:

@@ -4,24 +4,50 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read manifest files on the controller, for the module."""
+"""Read manifest files on the controller. Every manifest path goes through this module.
+
+A manifest author must not be able to read other files, so each symbolic link in a path has to resolve inside the
+directory that contains the link.
+"""
 
 from __future__ import annotations
 
 import base64
 import os
-from typing import Any, Callable, Dict, Iterator, List
+from pathlib import Path
+from typing import Any, Callable, Dict, Iterator, List, Sequence
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.read_file import is_inside
 
 _SUFFIXES = (".yml", ".yaml")
 
+_ESCAPING_LINK = "is reached through a symbolic link that points outside its own directory: use the real path"
 
-def read_manifest_files(manifest: Any, find: Callable[[str], str], read: Callable[[str], bytes]) -> List[Any]:
+
+def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) -> List[Any]:
+    """Return the result of ``read_manifest_files``, using Ansible's DataLoader to find and decrypt the files."""
+
+    def find(path: str) -> str:
+        return str(loader.path_dwim_relative_stack(search_path, "files", path))
+
+    def read(path: str) -> bytes:
+        # The loader's own reader expands $VARIABLES, so it could open a file other than the one that was checked.
+        content, _was_plaintext = loader._decrypt_if_vault_data(Path(path).read_bytes())
+        return bytes(content)
+
+    # The collection's playbooks resolve paths against PWD.
+    roots = [*search_path, loader.get_basedir(), os.environ.get("PWD", "")]
+    return read_manifest_files(manifest, find, read, roots)
+
+
+def read_manifest_files(
+    manifest: Any, find: Callable[[str], str], read: Callable[[str], bytes], roots: Sequence[str] = ()
+) -> List[Any]:
     """Return the parts of the option ``manifest``. That of a file is a dict with ``file`` and either ``content``, in
     base64, or ``error``.
 
     ``find`` returns the full path of a file or folder, and ``read`` the content of a file. Both can raise an error.
+    ``roots`` are the directories that the operator runs from. Symbolic links in their own paths are trusted.
     """
     parts: List[Any] = []
     for part in manifest if isinstance(manifest, list) else [manifest]:
@@ -36,6 +62,9 @@ def read_manifest_files(manifest: Any, find: Callable[[str], str], read: Callabl
             # Ansible's own message lists a dozen places.
             parts.append({"file": part, "error": "was not found on the controller, beside the playbook"})
             continue
+        if _has_escaping_link(path, roots):
+            parts.append({"file": part, "error": _ESCAPING_LINK})
+            continue
         if os.path.isdir(path):
             paths = [os.path.join(path, name) for name in sorted(os.listdir(path)) if name.endswith(_SUFFIXES)]
             if not paths:
@@ -43,15 +72,27 @@ def read_manifest_files(manifest: Any, find: Callable[[str], str], read: Callabl
         else:
             paths = [path]
         for file in paths:
-            parts += _read_file(file, read)
+            parts += _read_file(file, read, roots)
     return parts
 
 
-def _read_file(path: str, read: Callable[[str], bytes], is_part: bool = False) -> Iterator[Dict[str, str]]:
+def _has_escaping_link(path: str, roots: Sequence[str]) -> bool:
+    """Return whether any untrusted component of a path is a symbolic link that resolves outside its directory."""
+    for component in (Path(path), *Path(path).parents):
+        if not os.path.islink(component):
+            continue
+        trusted = any(Path(root).is_relative_to(component) for root in roots)
+        if not trusted and not is_inside(str(component), str(component.parent)):
+            return True
+    return False
+
+
+def _read_file(
+    path: str, read: Callable[[str], bytes], roots: Sequence[str], is_part: bool = False
+) -> Iterator[Dict[str, str]]:
     """Return a file, and those that it names if it is a bundle of pgroles."""
-    if not is_inside(path, os.path.dirname(path)):
-        # Who may change the manifest may not be allowed to read every file of this machine.
-        yield {"file": path, "error": "is a symbolic link that leads out of its folder: name the file itself"}
+    if _has_escaping_link(path, roots):
+        yield {"file": path, "error": _ESCAPING_LINK}
         return
     try:
         if not os.path.isfile(path):
@@ -64,7 +105,7 @@ def _read_file(path: str, read: Callable[[str], bytes], is_part: bool = False) -
     yield {"file": path, "content": base64.b64encode(content).decode()}
     if b"sources:" in content and not is_part:
         for part in dict.fromkeys(part for part in _list_sources(content, path) if part != path):
-            yield from _read_file(part, read, is_part=True)
+            yield from _read_file(part, read, roots, is_part=True)
 
 
 def _list_sources(content: bytes, path: str) -> List[str]:

@@ -64,7 +64,16 @@ def list_installs(run: RunResult, context: Path) -> tuple[str, str]:
     (install,) = re.findall(r"^RUN .*ansible-galaxy (collection install) .*-r requirements.yml", steps, re.M)
     (introspect,) = re.findall(r"^RUN \$PYCMD /output/scripts/introspect.py (introspect .*)$", steps, re.M)
     share = context / "share"
-    run("ansible-galaxy", *install.split(), "--offline", "-r", "requirements.yml", "--collections-path", share, cwd=build)
+    run(
+        "ansible-galaxy",
+        *install.split(),
+        "--offline",
+        "-r",
+        "requirements.yml",
+        "--collections-path",
+        share,
+        cwd=build,
+    )
     written = (
         introspect.replace("/tmp/src", str(context)).replace("/output", str(build)).replace("/build/", f"{build}/")
     )

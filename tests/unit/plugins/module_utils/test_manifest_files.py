@@ -442,7 +442,7 @@ def test_a_link_stays_in_its_folder(tmp_path: Path) -> None:
     (tmp_path / "..data" / "out.yml").symlink_to(write(tmp_path, "roles: []", "other.yml"))
     (problem,) = file_problems(tmp_path / "..data" / "out.yml")
     assert problem.path == "manifest"
-    assert "is a symbolic link that leads out of its folder" in problem.message
+    assert "symbolic link that points outside its own directory" in problem.message
 
 
 @pytest.mark.parametrize(
@@ -459,3 +459,18 @@ def test_a_link_stays_in_its_folder(tmp_path: Path) -> None:
 )
 def test_no_message_quotes_a_file_that_is_no_manifest(tmp_path: Path, text: str) -> None:
     assert "hush" not in repr(problems(tmp_path, text))
+
+
+@pytest.mark.parametrize("path", ["shop", "shop/", "shop/.", "shop/vars.yml", "shop/sub", "chain", "up/private"])
+def test_symlinked_directory_cannot_leave_its_parent(tmp_path: Path, path: str) -> None:
+    for directory in ("private", "private/sub"):
+        write(tmp_path / directory, "{payment_token: x, roles: []}", "vars.yml")
+    access = tmp_path / "access"
+    access.mkdir()
+    (access / "shop").symlink_to("../private")
+    (access / "chain").symlink_to("shop")
+    (access / "up").symlink_to("..")
+    with pytest.raises(ManifestInvalid) as caught:
+        read_files([f"{access}/{path}"])
+    (problem,) = caught.value.problems
+    assert "symbolic link" in problem.message

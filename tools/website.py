@@ -46,7 +46,7 @@ def list_pages(root: Path) -> dict[str, str]:
 
 def write_pages(root: Path, target: Path, repository: str) -> None:
     """Write the new folder `target`. Links to other files lead to `repository`."""
-    shutil.copytree(root / "docs", target, ignore=shutil.ignore_patterns("docsite", "*.md"))
+    shutil.copytree(root / "docs", target, ignore=shutil.ignore_patterns("*.md"))
     pages = list_pages(root)
     for source, page in pages.items():
         text = (root / source).read_text(encoding="utf-8")

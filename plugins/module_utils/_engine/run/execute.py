@@ -229,7 +229,7 @@ def _check_secrets(plan: Plan, sql: Sequence[str], run: RunResult, options: RunO
     """Raise Failure if the plan's text contains a secret.
 
     The mask would hide that part from the person who approves the plan, and a password can be chosen to be a statement.
-    The message is the same for all secrets, so a comment cannot serve to guess one.
+    The failure does confirm a correct guess: see "Password guesses" in docs/security.md.
     """
     diff = [text for side in write_diff(plan, "", options.leaks) for text in side.values()]
     about = [*(line.text for line in run.access), *(problem.message for problem in run.guards)]

@@ -32,13 +32,18 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         return
 
     cases_by_test: dict[tuple[str, int | None], list[pytest.Item]] = defaultdict(list)
-    for item in items:
-        if item.get_closest_marker("slow"):
-            function_id = item.nodeid.partition("[")[0]
-            parameters = item.callspec.params if hasattr(item, "callspec") else {}
-            cases_by_test[function_id, parameters.get("server")].append(item)
-
     deselected = []
+    for item in items:
+        slow = item.get_closest_marker("slow")
+        if slow is None:
+            continue
+        if not slow.kwargs.get("ci", True):
+            deselected.append(item)
+            continue
+        function_id = item.nodeid.partition("[")[0]
+        parameters = item.callspec.params if hasattr(item, "callspec") else {}
+        cases_by_test[function_id, parameters.get("server")].append(item)
+
     for cases in cases_by_test.values():
         cases.sort(key=lambda case: share.derive_number(case.nodeid))
         deselected.extend(cases[1:])

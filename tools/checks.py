@@ -454,7 +454,7 @@ def list_parts(options: argparse.Namespace) -> list[Part]:
     cores = list_cores()
     common = [
         Part("units", 100, run_unit_tests),
-        Part("awx", 190, create_folder_check("tests/awx", newest)),
+        Part("awx", 260, create_folder_check("tests/awx", newest)),
         Part("runner", 180, create_folder_check("tests/runner", newest)),
         Part("docs", 60, build_docs),
         Part("lint", 60, lint),

@@ -20,6 +20,7 @@ import yaml
 from controller import Controller, serving
 from playbooks import Playbooks, Run, role_play
 
+# A run of the role takes 20 seconds or more. The scenario in the `steps` fixture is the fixed case for CI.
 pytestmark = pytest.mark.slow
 
 PASSWORD = "s3cret-Passw0rd"
@@ -260,6 +261,7 @@ def test_a_new_password_is_sent_when_secrets_are_to_be_updated(steps: dict[str, 
     assert controller.posted("credentials", "PostgreSQL access")["inputs"]["password"] == "another"
 
 
+@pytest.mark.slow(ci=False)
 def test_form_for_lent_access(playbooks: Playbooks) -> None:
     controller = _populated()
     page = (Path(__file__).resolve().parents[2] / "docs" / "lend-access.md").read_text(encoding="utf-8")
@@ -364,6 +366,7 @@ def test_other_mistakes_are_refused_by_ansible_and_awx(
     assert "12345678" not in output
 
 
+@pytest.mark.slow(ci=False)
 def test_a_project_in_a_folder_and_secrets_with_everything_in_them(playbooks: Playbooks, tmp_path: Path) -> None:
     """A manual project cannot be updated, and ansible-core before 2.19 decrypts late."""
     password = tmp_path / "vault"

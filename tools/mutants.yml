@@ -621,7 +621,7 @@ run/blockers.py:
     with: if not blocker.ends and
     tests: tests/server/test_unattended.py::test_session_that_blocks_a_change_to_its_own_role_is_ended
 
-run/transaction.py:
+db/transaction.py:
   - fault: A login that may do nothing holds up every run
     in: take_turn
     replace: if not holders or any(holder.able for holder in holders)
@@ -633,7 +633,7 @@ run/transaction.py:
     with: REPEATABLE READ READ WRITE
     tests: tests/server/test_sessions.py::test_settings_are_set_before_the_first_query
 
-run/commit.py:
+db/commit.py:
   - fault: A run that is told to stop leaves nobody knowing whether its COMMIT came through
     in: commit
     replace: options.committing()
@@ -681,7 +681,7 @@ run/verify.py:
     with: change.target.objects
     tests: tests/unit/plugins/module_utils/test_guards.py::test_a_second_look_leaves_out_what_appeared_since
 
-run/send.py:
+db/send.py:
   - fault: A run succeeds although the server warned that a GRANT did nothing
     in: run_plan
     replace: if warnings
@@ -693,7 +693,7 @@ run/send.py:
     with: ''
     tests: tests/server/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
 
-run/connection.py:
+db/connection.py:
   - fault: A password goes over the company's network in clear text
     in: is_private
     replace: .is_loopback

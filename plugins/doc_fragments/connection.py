@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """The options by which every module of the collection connects; ``run/connection.py`` has their spec."""
+    """The options by which every module of the collection connects; ``db/connection.py`` has their spec."""
 
     DOCUMENTATION = r"""
 options:

@@ -228,7 +228,7 @@ def server_error(db: Database) -> Result:
 def outcome_unknown(db: Database) -> Result:
     """Break the connection during COMMIT, without a server to ask afterwards."""
     prelude = """
-commit = engine("run.commit")
+commit = engine("db.commit")
 import psycopg
 plain = psycopg.Connection.execute
 def execute(self, query, *rest, **more):

@@ -105,7 +105,7 @@ def test_advice_fits_the_cause(db: Database, cause: str) -> None:
 def test_messages_use_the_field_names_of_the_awx_credential() -> None:
     root = Path(__file__).resolve().parents[2]
     role = (root / "roles/awx_job_template/vars/main.yml").read_text(encoding="utf-8")
-    fields = runpy.run_path(str(root / "plugins/module_utils/_engine/run/connection_hints.py"))["FIELDS"]
+    fields = runpy.run_path(str(root / "plugins/module_utils/_engine/db/connection_hints.py"))["FIELDS"]
     labels = re.findall(r"^ +label: (.+)$", role, re.M)
     assert set(fields.values()) <= set(labels)
 

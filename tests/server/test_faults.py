@@ -109,7 +109,7 @@ def test_server_crash_applies_all_or_nothing(server: Cluster, runner: Runner) ->
 def test_lost_transaction_is_not_reported_as_committed(db: Database) -> None:
     """After a crash or a failover, the transaction's number can lie in the future."""
     later = (
-        "module = engine('run.commit')\n"
+        "module = engine('db.commit')\n"
         "real = module._read_outcome\n"
         "module._read_outcome = lambda number, *rest: real(str(int(number) + 1000000), *rest)"
     )
@@ -148,7 +148,7 @@ def test_fault_during_commit_applies_all_or_nothing(server: Cluster, runner: Run
 
 def test_plan_contains_every_change(db: Database) -> None:
     """If you add a kind of change or object, add it to the plan."""
-    changes, options, transaction = map(engine, ("changes.model", "manifest.options", "run.transaction"))
+    changes, options, transaction = map(engine, ("changes.model", "manifest.options", "db.transaction"))
     plan = FaultPlan(db)
     plan.reset()
     manifest = {**plan.options}
@@ -158,7 +158,7 @@ def test_plan_contains_every_change(db: Database) -> None:
     passwords = options.PasswordOptions(update="on_change", key=KEY.encode(), store="table")
     policy_options = options.PolicyOptions()
     run_options = options.RunOptions(passwords=passwords, policy_options=policy_options)
-    connection = engine("run.connection").connect(
+    connection = engine("db.connection").connect(
         {"login_host": db.server.socket_directory, "login_port": db.server.port, "login_user": "postgres", "login_db": db.name}
     )  # fmt: skip
     with connection:

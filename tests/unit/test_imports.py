@@ -12,7 +12,20 @@ from pathlib import Path
 
 ENGINE = Path(__file__).parents[2] / "plugins" / "module_utils" / "_engine"
 
-FOLDERS = ("common", "manifest", "catalog", "changes", "sql", "checks", "scripts", "report", "page", "run", "export")
+FOLDERS = (
+    "common",
+    "manifest",
+    "catalog",
+    "changes",
+    "sql",
+    "db",
+    "checks",
+    "scripts",
+    "report",
+    "page",
+    "run",
+    "export",
+)
 
 
 def test_no_import_from_later_folders() -> None:

@@ -15,16 +15,16 @@ from ..catalog.state import State
 from ..common.failure import LARGEST, as_failure
 from ..common.privileges import is_system_schema
 from ..common.problems import ManifestInvalid, Problem, visible
+from ..db.connection import connect, describe_server, require_psycopg
+from ..db.signals import Signals
+from ..db.transaction import begin, ending
 from ..manifest.options import RunOptions
 from ..manifest.spec import CONNECTION_OPTIONS, Options
 from ..manifest.text_checks import is_evaluated, show
 from ..report.result import get_server_facts, names_of
 from ..report.yaml_text import to_yaml
-from ..run.connection import connect, describe_server, require_psycopg
 from ..run.options import for_database
-from ..run.signals import Signals
 from ..run.task import Task
-from ..run.transaction import begin, ending
 from ..scripts.files import find_fault, write
 from .files import look
 from .flat import flat_manifest

@@ -20,8 +20,8 @@ from ..catalog.state import Server
 from ..changes.model import AlterRole, Change, DropOwned, DropRole, ReassignOwned, RemoveMember, Revoke, SetPassword
 from ..common.driver import Connection
 from ..common.failure import Failure
+from ..db.transaction import read_only
 from ..manifest.options import RunOptions
-from .transaction import read_only
 
 #: Seconds before the second connection is opened, and between two queries. A statement waits STATEMENT_LOCK_TIMEOUT.
 FIRST, INTERVAL = 1.0, 0.5

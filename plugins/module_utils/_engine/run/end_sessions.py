@@ -17,8 +17,8 @@ from ..changes.model import AlterRole, DropRole, Plan, RemoveMember
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.grouping import select
+from ..db.transaction import read_only
 from ..manifest.options import RunOptions
-from .transaction import read_only
 
 #: Seconds that sessions have to end. A busy one ends when it next checks for interrupts.
 SECONDS = 5

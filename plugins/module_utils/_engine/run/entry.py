@@ -19,6 +19,9 @@ from ..common.failure import Failure, as_failure
 from ..common.problems import ManifestInvalid, Problem, add_lines
 from ..common.records import replace
 from ..common.timestamps import instant
+from ..db.connection import connect, describe_server, is_private, require_psycopg, same_server, split_address
+from ..db.signals import Signals
+from ..db.transaction import read_only
 from ..manifest.databases import read_policies
 from ..manifest.options import LoanRequest, PolicyOptions, RunOptions
 from ..manifest.policy import Policy
@@ -28,12 +31,9 @@ from ..report.result import FACTS, list_all_changes, list_warnings, names_of, re
 from ..report.run_result import RunResult
 from ..report.summary import summarize
 from ..sql.digest import list_to_approve
-from .connection import connect, describe_server, is_private, require_psycopg, same_server, split_address
 from .options import find_approved, name_files, read_options
 from .reconcile import EndsFirst, only_ends, reconcile
-from .signals import Signals
 from .task import Task
-from .transaction import read_only
 
 if TYPE_CHECKING:
     from .loans import LoanBook

@@ -34,6 +34,8 @@ from ..common.failure import as_failure
 from ..common.problems import MISSING_RIGHT, Problem
 from ..common.records import replace
 from ..common.summary import summary
+from ..db.commit import commit
+from ..db.send import run_plan
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
 from ..report.difftext import write_diff
@@ -47,10 +49,8 @@ from ..sql.statement import Statement
 from .approval import check_approval
 from .ask_server import find_missing_characters, find_refused_values
 from .blockers import unblocked
-from .commit import commit
 from .end_sessions import end_sessions
 from .other_databases import empty_roles, refuse_rehearsal
-from .send import run_plan
 from .send_passwords import hide_passwords, store_fingerprints, tidy_fingerprints
 from .verify import check_access, name_event_triggers, verify, verify_handed_code
 

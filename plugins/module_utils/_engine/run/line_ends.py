@@ -24,12 +24,12 @@ from ..common.failure import Failure
 from ..common.privileges import PUBLIC, STORE_SCHEMA
 from ..common.records import replace
 from ..common.timestamps import INFINITY, instant
+from ..db.commit import commit
+from ..db.send import send
+from ..db.transaction import begin, ending, read_only
 from ..manifest.options import RunOptions
 from ..manifest.policy import ATTRIBUTE_DEFAULTS, DesiredEdge, DesiredRole, Policy, Rule
 from ..sql.notes import create_notes
-from .commit import commit
-from .send import send
-from .transaction import begin, ending, read_only
 
 TABLE = "line_end"
 

@@ -42,12 +42,12 @@ from ..common.failure import Failure, as_failure
 from ..common.privileges import STORE_SCHEMA
 from ..common.problems import MISSING_RIGHT, Problem, join_names
 from ..common.records import replace
+from ..db.commit import commit
+from ..db.send import send
+from ..db.transaction import begin, ending, read_only
 from ..manifest.options import LoanRequest, RunOptions
 from ..manifest.policy import DesiredEdge, Loan, Policy
 from ..sql.loans import NEW_FOR, close_notes, create_table, shorten_loan, write_note
-from .commit import commit
-from .send import send
-from .transaction import begin, ending, read_only
 
 SECOND = 1_000_000
 

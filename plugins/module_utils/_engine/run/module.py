@@ -15,8 +15,8 @@ from typing import Any, Callable, Dict
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ..db.signals import Signals
 from ..manifest.spec import Options, ansible_options
-from .signals import Signals
 from .task import Task
 
 

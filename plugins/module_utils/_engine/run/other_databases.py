@@ -27,13 +27,13 @@ from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.problems import Problem
 from ..common.records import replace
+from ..db.commit import commit
+from ..db.send import run_plan
+from ..db.transaction import begin, ending, take_turn
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
 from ..report.run_result import Progress, RunResult
 from .blockers import unblocked
-from .commit import commit
-from .send import run_plan
-from .transaction import begin, ending, take_turn
 from .verify import verify_handed_code
 
 # The database and its server: a host's name can lead to several servers, and a pooler's database to any.

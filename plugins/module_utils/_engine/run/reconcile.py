@@ -27,14 +27,14 @@ from ..common.grouping import select
 from ..common.problems import MISSING_RIGHT, join_names
 from ..common.records import replace
 from ..common.versions import SUPPORTED_SERVERS
+from ..db.send import COLLISION
+from ..db.signals import Interrupted
+from ..db.transaction import begin, ending, take_turn
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
 from ..report.run_result import Progress, RunResult
 from .inspect import inspect
 from .plan import make_plan
-from .send import COLLISION
-from .signals import Interrupted
-from .transaction import begin, ending, take_turn
 
 #: How often a run starts if other sessions keep changing the same things.
 ATTEMPTS = 3

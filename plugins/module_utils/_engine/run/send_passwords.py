@@ -20,12 +20,12 @@ from ..changes.passwords import declared, is_hashed_by_server, plan_records
 from ..common.driver import Connection, sql
 from ..common.failure import Failure
 from ..common.records import replace
+from ..db.send import send
 from ..manifest.options import PasswordOptions
 from ..manifest.policy import Password, Policy
 from ..manifest.secrets import MASK
 from ..sql import fingerprint_store as store
 from ..sql.sealed import PRELUDE, seal
-from .send import send
 
 
 class _Secret(NamedTuple):

@@ -16,11 +16,11 @@ from typing import Any, Callable, Dict, FrozenSet, Iterable, List, Mapping, Opti
 
 from ..common.failure import Failure, as_failure, internal_failure
 from ..common.problems import LONGEST_TEXT, ManifestInvalid, Problem, shortened, visible
+from ..db.signals import Interrupted, Signals
 from ..manifest.loader import report_unknown_options
 from ..manifest.secrets import Secrets, by_chance, leaves, of_arguments, of_login, open_names
 from ..manifest.spec import CONNECTION_NAMES, MANIFEST_OPTIONS, Options
 from ..manifest.validator import Report, Validator
-from .signals import Interrupted, Signals
 
 #: Options that are validated elsewhere.
 _READ_LATER = frozenset({*MANIFEST_OPTIONS, "passwords", "plan"})

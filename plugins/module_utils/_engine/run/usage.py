@@ -17,12 +17,12 @@ from ..catalog.usage import COMPLETE, Seen, Statements, Usage, read_statements, 
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.records import replace
+from ..db.commit import commit
+from ..db.send import send
+from ..db.transaction import begin, ending, read_only, take_turn
 from ..manifest.options import RunOptions
 from ..report.usage import UsageReport
 from ..sql.usage_notes import create_tables, write_notes
-from .commit import commit
-from .send import send
-from .transaction import begin, ending, read_only, take_turn
 
 
 def look_up_usage(connection: Connection, state: State, options: RunOptions) -> Usage:

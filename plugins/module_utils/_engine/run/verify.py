@@ -25,6 +25,8 @@ from ..common.failure import Failure
 from ..common.grouping import select
 from ..common.problems import Problem, join_names
 from ..common.records import replace
+from ..db.send import COLLISION
+from ..db.transaction import read_only
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
 from ..sql.digest import behind_schemas
@@ -32,8 +34,6 @@ from ..sql.order import compose_statements
 from ..sql.statement import Statement
 from .inspect import inspect
 from .plan import make_plan
-from .send import COLLISION
-from .transaction import read_only
 
 
 def verify(

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.connection_hints import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection_hints import (
     find_hint,
     sentences,
 )

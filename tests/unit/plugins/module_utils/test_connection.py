@@ -18,8 +18,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     as_failure,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run import connection
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.connection import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import (
     clean_environment,
     connect,
     connection_parameters,

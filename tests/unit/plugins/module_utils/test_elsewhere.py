@@ -50,9 +50,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     Failure,
     internal_failure,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import connect, same_server
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.run_result import Progress
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run import connection
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.connection import connect, same_server
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import statements
 

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.signals import Interrupted, Signals
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.signals import Interrupted, Signals
 
 NUMBERS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 

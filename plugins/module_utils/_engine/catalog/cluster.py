@@ -9,16 +9,15 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Dict, Iterable, List, Mapping, Sequence, Set, Tuple
+from typing import Any, Dict, Iterable, List, Mapping, Sequence, Tuple
 
 from ..common.driver import Connection
-from ..common.privileges import HIDDEN_SETTINGS, STORE_SCHEMA
+from ..common.privileges import HIDDEN_SETTINGS
 from ..common.records import replace
 from ..common.timestamps import INFINITY
 from ..manifest.settings import fold, is_custom
-from . import fingerprint_store as store
-from .queries import EXPLODED, SESSION, SYSTEM_IDENTIFIER, Acls, Query, fetch
-from .state import Database, LockTable, Membership, Role, Schema, Server, Setting, State
+from .queries import EXPLODED, NESTED_LOGS, SESSION, SYSTEM_IDENTIFIER, Acls, Query, fetch
+from .state import Database, Identity, LockTable, Membership, PasswordFacts, Role, Schema, Server, Setting, State
 
 _CLOCK = "(extract(epoch FROM now()) * 1000000)::int8"
 
@@ -38,11 +37,10 @@ SELECT current_setting('server_version'),
        current_setting('createrole_self_grant', true),
        current_setting('password_encryption'),
        coalesce((SELECT has_language_privilege(oid, 'USAGE') FROM pg_language WHERE lanname = 'plpgsql'), false),
-       ARRAY(SELECT name FROM (VALUES {store.NESTED_LOGS}) AS v(name, value)
+       ARRAY(SELECT name FROM (VALUES {NESTED_LOGS}) AS v(name, value)
              WHERE current_setting(name, true) NOT IN (value, 'none')
                AND NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user)),
        has_column_privilege('pg_authid', 'rolpassword', 'SELECT'),
-       has_database_privilege(current_database(), 'CREATE'),
        ARRAY(SELECT {SESSION} FROM pg_stat_activity
              WHERE usesysid <> 0 AND pg_get_userbyid(usesysid) = 'unknown (OID=' || usesysid || ')'
                AND NOT EXISTS (SELECT FROM pg_roles AS r WHERE r.oid = usesysid)
@@ -51,10 +49,6 @@ SELECT current_setting('server_version'),
        current_setting('synchronous_standby_names') <> ''
            AND current_setting('synchronous_commit') NOT IN ('off', 'local')
            AND has_function_privilege('pg_stat_get_wal_senders()', 'EXECUTE'),
-       (SELECT has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT') AND c.relkind = 'r'
-               AND (o.rolsuper OR o.rolname IN (session_user, current_user))
-        FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace JOIN pg_roles AS o ON o.oid = c.relowner
-        WHERE n.nspname = '{STORE_SCHEMA}' AND c.relname = 'line_end'),
        current_setting('max_locks_per_transaction')::int4,
        current_setting('max_connections')::int4 + current_setting('max_prepared_transactions')::int4,
        CASE WHEN current_setting('server_version_num')::int4 >= 190000
@@ -63,38 +57,10 @@ SELECT current_setting('server_version'),
        END
 """
 
-# What the run has to know before it reads the table of fingerprints, because any role could have created it. These are
-# index scans for one table at most.
-_STORE = """
-SELECT n.nspowner::int8, has_schema_privilege(n.oid, 'CREATE'), c.relowner::int8,
-       array_remove(ARRAY[CASE WHEN NOT has_schema_privilege(n.oid, 'USAGE') THEN 'USAGE' END], NULL)
-           || ARRAY(SELECT p FROM unnest(%s::text[]) AS p WHERE NOT has_table_privilege(c.oid, p)),
-       array_remove(ARRAY[
-           CASE WHEN c.relkind <> 'r' OR c.relpersistence <> 'p' OR c.relispartition
-                     OR EXISTS (SELECT FROM pg_inherits WHERE c.oid IN (inhrelid, inhparent))
-                THEN 'it is not an ordinary table' END,
-           CASE WHEN ARRAY(SELECT a.attname || ' ' || format_type(a.atttypid, a.atttypmod) FROM pg_attribute AS a
-                           WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum)
-                     <> %s::text[]
-                THEN 'it has other columns' END,
-           CASE WHEN EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid) THEN 'it has triggers' END,
-           CASE WHEN EXISTS (SELECT FROM pg_rewrite WHERE ev_class = c.oid) THEN 'it has rules' END,
-           CASE WHEN c.relrowsecurity OR EXISTS (SELECT FROM pg_policy WHERE polrelid = c.oid)
-                THEN 'it has row-level security' END,
-           CASE WHEN EXISTS (SELECT FROM pg_attrdef WHERE adrelid = c.oid) THEN 'it has defaults' END,
-           CASE WHEN EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype NOT IN ('p', 'n'))
-                THEN 'it has checks or other constraints' END,
-           CASE WHEN (SELECT count(*) FROM pg_index WHERE indrelid = c.oid) <> 1
-                     OR NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND indnatts = 1
-                                    AND indkey[0] = 1)
-                THEN 'its only index is not the primary key on role' END
-       ], NULL)
-FROM pg_namespace AS n
-LEFT JOIN pg_class AS c ON c.relnamespace = n.oid AND c.relname = %s
-WHERE n.nspname = %s
+_IDENTITY = f"""
+SELECT has_function_privilege('pg_control_system()', 'EXECUTE'), datname, oid::int8, pg_backend_pid(), {_CLOCK}
+FROM pg_database WHERE datname = current_database()
 """
-
-_RECORDS = f"SELECT role::int8, system_identifier, fingerprint FROM {store.SCHEMA}.{store.TABLE}"
 
 _VERIFIERS = "SELECT oid::int8, rolpassword FROM pg_authid WHERE oid = ANY(%s::oid[])"
 
@@ -144,7 +110,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     """
     version = connection.info.server_version // 10000
     options = ", inherit_option, set_option" if version >= 16 else ""
-    ((server,), roles, memberships, schemas, database_rows, table_rows) = fetch(
+    ((server,), roles, memberships, schemas, database_rows) = fetch(
         connection,
         [
             (_SERVER, ()),
@@ -152,28 +118,21 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
             (_MEMBERSHIPS.format(options=options), ()),
             (_SCHEMAS, ()),
             (_DATABASES, (sorted(databases),)),
-            (_STORE, (list(store.PRIVILEGES), list(store.COLUMNS), store.TABLE, store.SCHEMA)),
         ],
     )
     full_version, database, database_oid, may_identify, in_recovery, session_user, current_user, *rest = server
-    process, clock, self_grant, encryption, sealing, logs, may_read, may_create, strays, audit_role, *more = rest
-    synchronous, line_ends, *locks = more
+    process, clock, self_grant, encryption, sealing, logs, may_read, strays, audit_role, *more = rest
+    synchronous, *locks = more
     by_oid = {row[0]: _read_role(row) for row in roles}
-    trusted = {session_user, current_user} | {role.oid for role in by_oid.values() if role.superuser}
-    table = _read_table(table_rows, trusted, may_create)
     queries: Dict[str, Query] = {}
     if may_identify:
         queries["identifier"] = (SYSTEM_IDENTIFIER, ())
-    if table.readable:
-        queries["records"] = (_RECORDS, ())
     # By OID, because the database's encoding may lack characters of a name that the manifest has.
     logins = [role.oid for role in by_oid.values() if role.name in verifiers_of]
     if logins and may_read:
         queries["verifiers"] = (_VERIFIERS, (logins,))
     answers = dict(zip(queries, fetch(connection, list(queries.values())))) if queries else {}
     identifier = answers["identifier"][0][0] if may_identify else ""
-    lines = {row[0]: line for row in roles for _comment, line in [store.split_comment(row[-2])] if line is not None}
-    records, ownerless = store.records_of(answers.get("records", []), lines, by_oid, identifier)
     acls = Acls()
     return State(
         server=Server(
@@ -190,7 +149,6 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
             self_grant=frozenset(re.findall("inherit|set", (self_grant or "").lower())),
             audit_role=audit_role or None,
             synchronous=synchronous,
-            line_ends=line_ends,
             lock_table=LockTable(*locks),
         ),
         roles=by_oid,
@@ -202,10 +160,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
             oid: Database(oid, name, owner, acls(acl, explicit)) for oid, name, owner, explicit, acl in database_rows
         },
         stray_sessions=tuple(strays),
-        passwords=store.PasswordFacts(
-            table=table,
-            records=records,
-            strays=ownerless,
+        passwords=PasswordFacts(
             verifiers=dict(answers.get("verifiers", ())) if verifiers_of and may_read else None,
             encryption=encryption,
             sealing=sealing,
@@ -214,30 +169,8 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     )
 
 
-def _read_table(rows: Sequence[Tuple[Any, ...]], trusted: Set[int], may_create: bool) -> store.StoreTable:
-    """Return the state of the table of fingerprints. A run only trusts one that belongs to it or to a superuser."""
-    if not rows:
-        return store.StoreTable(may_create=may_create)
-    schema_owner, creates, table_owner, lacking, faults = rows[0]
-    foreign = [] if schema_owner in trusted else ["its schema belongs to a role that is no superuser"]
-    if table_owner is None:
-        return store.StoreTable(schema=True, faults=tuple(foreign), may_create=creates, schema_owner=schema_owner)
-    if table_owner not in trusted:
-        foreign.append("it belongs to a role that is no superuser")
-    return store.StoreTable(
-        schema=True,
-        table=True,
-        faults=(*foreign, *faults),
-        lacking=tuple(lacking),
-        schema_owner=schema_owner,
-        table_owner=table_owner,
-        owner_only=bool(foreign) and not faults,
-    )
-
-
 def _read_role(row: Tuple[Any, ...]) -> Role:
-    *values, until, text, config = row
-    comment, _record = store.split_comment(text)
+    *values, until, comment, config = row
     if until is None:
         until = INFINITY
     elif until.lstrip("-") != INFINITY:
@@ -247,16 +180,13 @@ def _read_role(row: Tuple[Any, ...]) -> Role:
     return Role(*values)
 
 
-def read_clock(connection: Connection) -> int:
-    """Return when the transaction began, in microseconds since 1970 UTC: one round trip."""
-    (((clock,),),) = fetch(connection, [(f"SELECT {_CLOCK}", ())])
-    return int(clock)
-
-
-def read_role_oids(connection: Connection, names: Sequence[str]) -> Dict[str, int]:
-    """Return the OIDs of some roles by name: one round trip, with an index scan for each."""
-    (rows,) = fetch(connection, [("SELECT rolname, oid::int8 FROM pg_roles WHERE rolname = ANY(%s)", (list(names),))])
-    return dict(rows)
+def read_identity(connection: Connection) -> Identity:
+    """Return which cluster and database the open transaction is in, in two round trips."""
+    (((may_identify, *values),),) = fetch(connection, [(_IDENTITY, ())])
+    identifier = ""
+    if may_identify:
+        (((identifier,),),) = fetch(connection, [(SYSTEM_IDENTIFIER, ())])
+    return Identity(identifier, *values)
 
 
 def read_settings(connection: Connection, names: Iterable[str]) -> Mapping[str, Setting]:

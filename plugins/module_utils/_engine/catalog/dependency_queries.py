@@ -21,7 +21,6 @@ from ..common.privileges import DEFAULT_ACL_KINDS
 from ..common.problems import NAMED
 from .acl import Acl
 from .dependencies import AclGroup, Belongings, DefaultAclKey, Dependency, ServerSubscription, Wrapper
-from .fingerprint_store import SCHEMA, TABLE
 from .owner_code import code_of, code_query
 from .queries import EXPLODED, SESSION, Acls, Query, fetch
 
@@ -58,24 +57,16 @@ _SCHEMAS = {
     "pg_ts_config": "cfgnamespace",
 }
 
-# The run takes over the fingerprint table of a superuser that ran the collection so far (TakeStore).
-_STORE = f"""(deptype = 'o' AND refobjid IN (SELECT oid FROM pg_roles WHERE rolsuper) AND (classid, objid) IN (
-    SELECT 'pg_namespace'::regclass::oid, oid FROM pg_namespace WHERE nspname = '{SCHEMA}'
-    UNION ALL
-    SELECT 'pg_class'::regclass::oid, c.oid FROM pg_class AS c
-    WHERE c.relname = '{TABLE}' AND c.relnamespace IN (SELECT oid FROM pg_namespace WHERE nspname = '{SCHEMA}')
-) AND dbid = (SELECT oid FROM pg_database WHERE datname = current_database()))"""
-
 # Only objects of this database and shared ones are ``visible``. A subscription is a shared object, but from PostgreSQL
 # 19 on REASSIGN OWNED changes its owner in its own database only.
-_DEPENDENCIES = f"""
+_DEPENDENCIES = """
 WITH RECURSIVE all_dependencies AS (
     SELECT refobjid AS role, deptype::text, classid, objid, objsubid,
            CASE WHEN current_setting('server_version_num')::int4 < 190000 THEN dbid
                 ELSE coalesce(s.subdbid, dbid) END AS dbid
     FROM pg_shdepend
     LEFT JOIN pg_subscription AS s ON classid = 'pg_subscription'::regclass AND s.oid = objid
-    WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[]) AND NOT {_STORE}
+    WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[])
 ), dependencies AS (
     SELECT *, dbid IN (0, (SELECT oid FROM pg_database WHERE datname = current_database())) AS visible
     FROM all_dependencies
@@ -197,7 +188,7 @@ WITH RECURSIVE destroyed AS (
     SELECT refobjid AS role, classid, objid
     FROM pg_shdepend
     WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[]) AND deptype = 'o'
-      AND dbid = (SELECT oid FROM pg_database WHERE datname = current_database()) AND NOT {_STORE}
+      AND dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
     UNION
     SELECT g.role, d.classid, d.objid
     FROM destroyed AS g

@@ -16,7 +16,7 @@ from __future__ import annotations
 import json
 from typing import Any, Dict, FrozenSet, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
 
-from ..common.driver import Connection
+from ..common.driver import Connection, psycopg
 from ..common.privileges import DEFAULT_ACL_KINDS
 from .queries import EXPLODED, Acls, Query, fetch
 from .state import CodeUse, DefaultAcl, Group, Members, Object, Trigger, ViewUse
@@ -383,9 +383,18 @@ def _named_groups(families: Iterable[Sequence[Tuple[Any, ...]]]) -> Tuple[Group,
     )
 
 
-def read_code_use(connection: Connection) -> CodeUse:
-    """Return what views and other code use. This takes one round trip."""
-    rows, triggers, outside = fetch(connection, [(_VIEWS, ()), (_TRIGGER_FUNCTIONS, ()), (_USED_FROM_OUTSIDE, ())])
+def read_code_use(connection: Connection, *, optional: bool = False) -> CodeUse:
+    """Return what views and other code use. This takes one round trip.
+
+    ``pg_relation_is_updatable`` locks each view. If that times out and the result is ``optional``, it is empty.
+    """
+    queries = [(_VIEWS, ()), (_TRIGGER_FUNCTIONS, ()), (_USED_FROM_OUTSIDE, ())]
+    try:
+        rows, triggers, outside = fetch(connection, queries, recover=optional)
+    except psycopg.errors.LockNotAvailable:
+        if not optional:
+            raise
+        return CodeUse()
     found: List[ViewUse] = []
     for view, schema, by_user, auto, by_trigger, relations, functions in rows:
         columns: Dict[Tuple[int, int], List[str]] = {}

@@ -32,6 +32,12 @@ SESSION = """'session ' || pid || coalesce(' in database ' || datname, '')
 #: Lets every name in a query mean PostgreSQL's own.
 PIN = "SET LOCAL search_path = pg_catalog, pg_temp"
 
+#: Settings that log or keep statements inside others, with the value that stops it. Only superusers can set them.
+NESTED_LOGS = """
+    ('pg_stat_statements.track', 'top'), ('auto_explain.log_min_duration', '-1'), ('log_statement_stats', 'off'),
+    ('log_parser_stats', 'off'), ('log_planner_stats', 'off'), ('log_executor_stats', 'off')
+"""
+
 SYSTEM_IDENTIFIER = "SELECT system_identifier::text FROM pg_catalog.pg_control_system()"
 
 

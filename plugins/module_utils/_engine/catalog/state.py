@@ -17,7 +17,6 @@ from ..common.records import dataclass, field, replace
 from ..common.timestamps import INFINITY, Instant
 from .acl import Acl
 from .dependencies import Belongings
-from .fingerprint_store import PasswordFacts
 
 
 class RoleRef(NamedTuple):
@@ -35,8 +34,7 @@ PUBLIC_REF = RoleRef(PUBLIC_OID, "PUBLIC")
 class Role:
     """A row of pg_roles. NULL in ``valid_until`` becomes ``infinity``, which means the same.
 
-    ``comment``: without the password's fingerprint, which can be its last line. ``config``: the settings for all
-    databases.
+    ``config``: the settings for all databases.
     """
 
     oid: int
@@ -308,8 +306,6 @@ class Server:
     audit_role: Optional[str] = None
     #: Whether a COMMIT waits for standbys, and the login can see which ones are there.
     synchronous: bool = False
-    #: Whether the run can trust the notes about lines with ``until``. None: there are none.
-    line_ends: Optional[bool] = None
     lock_table: LockTable = field(default_factory=LockTable)
 
     @property
@@ -317,6 +313,43 @@ class Server:
         """Whether REASSIGN OWNED and DROP OWNED check the same rights as statements for single objects."""
         minor = re.match(r"\d+\.(\d+)", self.full_version)
         return int(minor.group(1) if minor else 0) >= _CHECKS_OWNERSHIP.get(self.version, 0)
+
+
+class Identity(NamedTuple):
+    """Where a connection leads.
+
+    Attributes:
+        system_identifier: That of the cluster, or an empty string if the login may not read it.
+        database: The name of the database on the server.
+        database_oid: Its OID.
+        process: The process ID of the session.
+        clock: When the transaction began, in microseconds since 1970 UTC.
+    """
+
+    system_identifier: str
+    database: str
+    database_oid: int
+    process: int
+    clock: int
+
+
+@dataclass(frozen=True)
+class PasswordFacts:
+    """What the run knows about passwords.
+
+    Attributes:
+        fingerprints: See ``Records.fingerprints``.
+        verifiers: The stored verifiers by role OID, or None if the admin login cannot read them.
+        encryption: The server's ``password_encryption``.
+        sealing: Whether PL/pgSQL is available to keep passwords out of the server log.
+        logs: The settings in ``NESTED_LOGS`` that are on and that the admin login cannot turn off.
+    """
+
+    fingerprints: Mapping[str, Optional[bytes]] = field(default_factory=dict, repr=False)
+    verifiers: Optional[Mapping[int, Optional[str]]] = field(default=None, repr=False)
+    encryption: str = "scram-sha-256"
+    sealing: bool = True
+    logs: Tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -341,8 +374,6 @@ class State:
     #: The server's parameters by their names in lower case; empty if the manifest declares no settings. Unknown ones
     #: with a dot in their names are only here if SET on them is granted. Their context is ``custom``.
     settings: Mapping[str, Setting] = field(default_factory=dict)
-    #: What earlier runs have noted about lines with ``until``, and when each ends (see ``run/line_ends.py``).
-    line_ends: Mapping[str, int] = field(default_factory=dict)
     #: Descriptions of sessions whose role no longer exists.
     stray_sessions: Tuple[str, ...] = ()
     #: What belongs to the roles that the run may drop.
@@ -391,6 +422,10 @@ class State:
             memberships=(*self.memberships, *memberships),
             _names={},
         )
+
+    def with_fingerprints(self, fingerprints: Mapping[str, Optional[bytes]]) -> State:
+        """Return the state with these password fingerprints, by role name."""
+        return replace(self, passwords=replace(self.passwords, fingerprints=fingerprints))
 
     def with_schemas(self, schemas: Iterable[Schema]) -> State:
         """Return the state with more schemas, or with changed ones."""

@@ -13,19 +13,13 @@ from typing import Dict, FrozenSet, List, Mapping, NamedTuple, Optional, Sequenc
 from zlib import crc32
 
 from ..common.driver import Connection
-from ..common.privileges import STORE_SCHEMA
+from ..model.records import UsageSnapshot
 from .queries import SYSTEM_IDENTIFIER, Query, fetch
 from .quoting import compose
 from .state import State
 
 #: From this version on, statements that only differ in a renamed table are one (seen in 18.6 and 19 beta).
 MERGES_RENAMED = 18
-
-#: The tables of notes: what roles used, and a single row about the last run that noted it.
-SEEN, NOTED = "privilege_usage", "privilege_usage_run"
-
-#: The value of ``Usage.stored`` if the schema and both tables exist.
-COMPLETE = 3
 
 #: The beginning of a constant. ``$1`` stands for one that the server left out.
 _CONSTANT = re.compile(r"'|\$(?:[^\W\d]\w*)?\$")
@@ -45,16 +39,7 @@ SELECT pg_is_in_recovery(), has_function_privilege('pg_control_system()', 'EXECU
     EXISTS (SELECT FROM pg_replication_slots WHERE slot_type = 'physical')
         OR EXISTS (SELECT FROM pg_stat_replication AS r
                    WHERE NOT EXISTS (SELECT FROM pg_replication_slots AS l WHERE l.active_pid = r.pid)),
-    ARRAY(SELECT subowner::int8 FROM pg_subscription WHERE subdbid = %s),
-    (SELECT array_agg(owner::int8) FROM (
-        SELECT nspowner FROM pg_namespace WHERE nspname = %s
-        UNION ALL
-        SELECT relowner FROM pg_class JOIN pg_namespace AS m ON m.oid = relnamespace
-        WHERE nspname = %s AND relname IN (%s, %s)
-    ) AS o (owner)),
-    (SELECT bool_and(has_schema_privilege(m.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT'))
-     FROM pg_class AS c JOIN pg_namespace AS m ON m.oid = c.relnamespace
-     WHERE m.nspname = %s AND c.relname IN (%s, %s))
+    ARRAY(SELECT subowner::int8 FROM pg_subscription WHERE subdbid = %s)
 FROM (SELECT) AS one
 LEFT JOIN pg_extension AS e ON e.extname = 'pg_stat_statements'
 LEFT JOIN pg_namespace AS n ON n.oid = e.extnamespace
@@ -242,17 +227,6 @@ LEFT JOIN (SELECT DISTINCT relation FROM pg_locks WHERE locktype = 'relation') A
 WHERE c.oid >= 16384 AND c.relkind IN ('r', 'p', 'f', 'v', 'm')
 """
 
-_SEEN = f"""
-SELECT role, privilege, schema, object, statements, (extract(epoch FROM last_seen) * 1000000)::int8
-FROM {STORE_SCHEMA}.{SEEN}
-"""
-
-_NOTED = f"""
-SELECT system_identifier, (extract(epoch FROM began) * 1000000)::int8, (extract(epoch FROM noted_at) * 1000000)::int8,
-    (extract(epoch FROM since) * 1000000)::int8, counters, calls
-FROM {STORE_SCHEMA}.{NOTED}
-"""
-
 
 class Statement(NamedTuple):
     """A statement that a role ran. ``text``: None if it is lost. ``new``: it has run since the last note of it.
@@ -311,8 +285,7 @@ class Statements(NamedTuple):
 
     ``name``: of a standby, empty for the primary. ``problem``: why it knows nothing. ``since``: from when on it has all
     statements, in microseconds since 1970 UTC. ``rows``: text, role and calls. ``running``: the same for those that
-    have not ended. ``standby``: whether it has standbys. ``subscribers``: owners of subscriptions. ``owners``: those of
-    the schema and tables of notes.
+    have not ended. ``standby``: whether it has standbys. ``subscribers``: owners of subscriptions.
     """
 
     name: str = ""
@@ -324,9 +297,6 @@ class Statements(NamedTuple):
     counters: Optional[Counters] = None
     standby: bool = False
     subscribers: Sequence[int] = ()
-    owners: Sequence[int] = ()
-    #: Whether the admin login can read the notes.
-    open: bool = False
 
 
 class Usage(NamedTuple):
@@ -343,8 +313,7 @@ class Usage(NamedTuple):
     whether it is a function. ``finders``: functions that find objects by constants, and whether they may read them.
 
     ``names``: of the objects in each schema. ``related``: tables with their partitions (true) and referenced tables.
-    ``counters``: what tells later whether statements got lost, by server. ``stored``: how much of the store for notes
-    exists: nothing, the schema, or the tables too.
+    ``counters``: what tells later whether statements got lost, by server. ``stored``: whether there is a snapshot.
     """
 
     problem: Optional[str] = None
@@ -363,9 +332,7 @@ class Usage(NamedTuple):
     related: Tuple[Tuple[str, str, bool], ...] = ()
     tables: Tuple[Table, ...] = ()
     counters: Optional[Mapping[str, Counters]] = None
-    stored: int = 0
-    #: Why nothing can be noted.
-    foreign: Optional[str] = None
+    stored: bool = False
 
 
 def read_statements(connection: Connection, state: State, name: str = "") -> Statements:
@@ -374,10 +341,9 @@ def read_statements(connection: Connection, state: State, name: str = "") -> Sta
     ``name``: that of a standby. ``state``: that of the primary.
     """
     database, identifier = state.server.database_oid, state.server.system_identifier
-    notes = STORE_SCHEMA, SEEN, NOTED
-    (row,) = fetch(connection, [(_CONDITIONS, (database, database, STORE_SCHEMA, *notes, *notes))])[0]
+    (row,) = fetch(connection, [(_CONDITIONS, (database, database))])[0]
     recovers, may_identify, finds_age, schema, has_info, readable, track, track_utility, query_id, *more = row
-    overridden, standby, subscribers, owners, open_ = more
+    overridden, standby, subscribers = more
     problem = None
     if recovers != bool(name):
         problem = f"{name} is no standby" if name else "this server is a standby"
@@ -394,7 +360,7 @@ def read_statements(connection: Connection, state: State, name: str = "") -> Sta
     elif track == "none" or track_utility != "on" or query_id == "off" or overridden:
         problem = "pg_stat_statements does not track everything"
     if problem:
-        return Statements(name, problem if not name or name in problem else f"{problem} on {name}", owners=owners or ())
+        return Statements(name, problem if not name or name in problem else f"{problem} on {name}")
     last = "(extract(epoch FROM pg_stat_get_lastscan({}.oid)) * 1000000)::int8" if state.server.version >= 16 else "0"
     created = (None,)
     if finds_age:
@@ -418,28 +384,24 @@ def read_statements(connection: Connection, state: State, name: str = "") -> Sta
         for schema, table, sign, last, index in activity
     ]
     counters = Counters(reset, lost, track == "all")
-    return Statements(
-        name, None, since, rows, running, tables, counters, standby, subscribers, owners or (), bool(open_)
-    )
+    return Statements(name, None, since, rows, running, tables, counters, standby, subscribers)
 
 
-def read_usage(connection: Connection, state: State, standbys: Optional[Sequence[Statements]] = None) -> Usage:
+def read_usage(
+    connection: Connection,
+    state: State,
+    snapshot: Optional[UsageSnapshot],
+    standbys: Optional[Sequence[Statements]] = None,
+) -> Usage:
     """Return what is known about statements. ``standbys``: what they know, None if they were not asked.
 
-    This takes three round trips, and 0.5 s at 10,000 tables.
+    ``snapshot`` is the recorded usage, if any. This takes three round trips, and 0.5 s at 10,000 tables.
     """
     primary = read_statements(connection, state)
     servers = [primary, *(standbys or ())]
     problem = next((server.problem for server in servers if server.problem), None)
     if problem:
         return Usage(problem)
-    stored, foreign = len(primary.owners), None
-    if not _are_trusted(primary.owners, state):
-        foreign = f"schema {STORE_SCHEMA} or the notes in it belong to a role that is no superuser"
-    elif stored == COMPLETE and not primary.open:
-        foreign = f"the admin login may not read the notes in schema {STORE_SCHEMA}"
-    if stored == COMPLETE and foreign:
-        return Usage(foreign)
     queries: Dict[str, Query] = {
         "uses": (_USES, ()),
         "sources": (_SOURCES, ()),
@@ -447,14 +409,13 @@ def read_usage(connection: Connection, state: State, standbys: Optional[Sequence
         "names": (_NAMES, ()),
         "related": (_RELATED, ()),
     }
-    if stored == COMPLETE:
-        queries.update(seen=(_SEEN, ()), noted=(_NOTED, ()))
     found = dict(zip(queries, fetch(connection, list(queries.values()))))
     counters = {server.name: server.counters for server in servers if server.counters is not None}
     since, lost = max(server.since for server in servers), any(one.lost for one in counters.values())
-    origin, began, last, noted_since, noted, calls = found["noted"][0] if found.get("noted") else ("", 0, 0, 0, {}, {})
+    recorded = snapshot or UsageSnapshot(seen=(), began=0, recorded_at=0, since=0, counters={}, calls={})
+    began, noted_since, noted, calls = recorded.began, recorded.since, recorded.counters, recorded.calls
     clock = int(state.server.clock or 0)
-    if origin != state.server.system_identifier or noted_since > clock:
+    if not began or noted_since > clock:
         # They came with a copy of the database, or from a clock that was wrong.
         began, noted = 0, {}
     then = {name: Counters(*values) for name, values in noted.items()}
@@ -464,7 +425,7 @@ def read_usage(connection: Connection, state: State, standbys: Optional[Sequence
         since, lost = (noted_since if calls.keys() <= keys else clock), False
     # After a reset, the calls count anew. A renamed role has no notes.
     counted = {name for name, now in counters.items() if name in then and then[name].reset == now.reset}
-    noted_roles = {state.role_oid(row[0]) for row in found.get("seen", ())}
+    noted_roles = {state.role_oid(row[0]) for row in recorded.seen}
 
     def is_new(server: str, text: Optional[str], role: int, number: int) -> bool:
         known = server in counted and (role in noted_roles or role not in state.roles)
@@ -474,13 +435,13 @@ def read_usage(connection: Connection, state: State, standbys: Optional[Sequence
         "statements got lost, because pg_stat_statements.max is too low" if lost else None,
         since=since,
         began=began,
-        noted=last,
+        noted=recorded.recorded_at,
         statements=tuple(
             Statement(text, role, number, is_new(server.name, text, role, number), server.name)
             for server in servers
             for text, role, number in (*server.rows, *server.running)
         ),
-        seen=tuple(Seen(*row) for row in found.get("seen", ())),
+        seen=tuple(Seen(*row) for row in recorded.seen),
         all_levels=all(one.all_levels for one in counters.values()),
         standby=standbys is None and primary.standby,
         subscribers=frozenset(primary.subscribers),
@@ -491,8 +452,7 @@ def read_usage(connection: Connection, state: State, standbys: Optional[Sequence
         related=tuple(found["related"]),
         tables=_join_tables(servers),
         counters=counters,
-        stored=stored,
-        foreign=foreign,
+        stored=snapshot is not None,
     )
 
 
@@ -513,8 +473,3 @@ def key_of(server: str, text: Optional[str], role: int) -> str:
     """
     content = b"" if _CONSTANT.search(text or "") else (text or "").encode("utf-8", "surrogateescape")
     return f"{server} {role} {crc32(content):x} {len(content)}".lstrip()
-
-
-def _are_trusted(owners: Sequence[int], state: State) -> bool:
-    """Return whether these roles are superusers, or the run's own."""
-    return all(owner in state.running_as or state.roles[owner].superuser for owner in owners if owner in state.roles)

@@ -71,7 +71,7 @@ Grantees = Mapping[int, Wanted]
 
 class Line(NamedTuple):
     """What a rule says, whatever it is about. ``needed``: it only comes with another rule. ``exclusive``: no other role
-    may have the privileges.
+    may have the privileges. ``recorded``: it enforces a recorded expiry, and columns have records of their own.
     """
 
     grantees: Tuple[int, ...]
@@ -82,6 +82,7 @@ class Line(NamedTuple):
     needed: bool = False
     exclusive: bool = False
     ended: bool = False
+    recorded: bool = False
 
 
 def combine(lines: Iterable[Line]) -> Grantees:
@@ -128,7 +129,8 @@ class BoundRules:
         """
         key = numbers, of_tables
         if key not in self._combined:
-            taking = (self.lines[number] for number in of_tables if not self.lines[number].present)
+            on_tables = [self.lines[number] for number in of_tables]
+            taking = [line for line in on_tables if not line.present and not line.recorded]
             self._combined[key] = combine([*(self.lines[number] for number in numbers), *taking])
         return self._combined[key]
 
@@ -249,6 +251,7 @@ class _Binding:
                 rule.with_grant_option,
                 exclusive=rule.exclusive,
                 ended=rule.ended,
+                recorded=bool(rule.recorded_objects),
             )
         )
         by_pattern = KINDS[rule.kind].in_schema and is_pattern(rule.name)
@@ -352,6 +355,8 @@ class _Finder:
             return Problem(path=path, role=rule.role, object=schema, message=message, hint=hint, code=code)
         if rule.kind == "schema":
             return {rule.kind: (schema,)}
+        if rule.recorded_objects:
+            return {rule.kind: self._find_recorded(rule, schema)}
         if is_pattern(rule.name):
             return self._find_matching(rule, schema)
         return self._find_routine(rule, schema) if rule.kind == "function" else self._find_named(rule, schema)
@@ -366,6 +371,12 @@ class _Finder:
     def find_sequences(self, oids: Iterable[int]) -> List[Tuple[str, str]]:
         """Return the schemas and names of sequences."""
         return [self._sequences[oid] for oid in oids if oid in self._sequences]
+
+    def _find_recorded(self, rule: Rule, schema: str) -> Collection[Key]:
+        if rule.kind != "function":
+            return rule.recorded_objects
+        routines = [item for overloads in self._objects[rule.kind, schema].values() for item in overloads]
+        return [item.oid for item in routines if item.label in rule.recorded_objects]
 
     def _find_outside(self, rule: Rule) -> Union[Mapping[str, Collection[Key]], Problem]:
         name = self._state.server.database if rule.name is None else rule.name

@@ -8,21 +8,24 @@
 
 from __future__ import annotations
 
-from typing import Dict, Iterator, List, Set, Tuple
+from typing import Collection, Dict, Iterator, List, Set, Tuple
 
 from ..catalog.state import State
 from ..common.records import replace
 from ..manifest.policy import DesiredEdge, DesiredRole, Guarantee, Policy, Rule
 
-#: The source of a line that only a note still knows.
-DELETED = "a deleted line"
 
+def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection[str] = ()) -> Policy:
+    """Return the policy with each entry whose ``until`` has passed turned into an ordinary revocation.
 
-def apply_ends(policy: Policy, state: State) -> Policy:
-    """Return the policy as it holds at the server's time. What has ended is to be taken."""
-    if policy.first_end is None:
+    Args:
+        policy: The policy, without schema patterns.
+        state: The cluster's roles.
+        now: The server's time, in microseconds since 1970 UTC.
+        expired_roles: Undeclared roles that have expired. Entries that name them grant nothing.
+    """
+    if policy.first_end is None and not expired_roles:
         return policy
-    now = state.server.clock or 0
     ended: List[str] = []
     coming: Dict[str, int] = {}
 
@@ -46,7 +49,7 @@ def apply_ends(policy: Policy, state: State) -> Policy:
             expiry = {"valid_until": known.valid_until} if known else {}
             roles[name] = replace(role, attributes={**role.attributes, **expiry, "login": False}, ended=True)
             member_of[name] = role.source
-    gone = {name for name, role in roles.items() if role.ended}
+    gone = {name for name, role in roles.items() if role.ended}.union(expired_roles)
     edges: Dict[Tuple[str, str], DesiredEdge] = {}
     ended_edges: Set[Tuple[str, str]] = set()
     for key, edge in policy.edges.items():
@@ -75,6 +78,9 @@ def apply_ends(policy: Policy, state: State) -> Policy:
 
     rules = tuple(part for rule in policy.rules for part in end_rule(rule))
     guarantees = tuple(map(end_exceptions, policy.guarantees))
+    warnings = [
+        f'role "{name}" has expired, so the entries that name it grant nothing' for name in sorted(expired_roles)
+    ]
     return replace(
         policy,
         roles=roles,
@@ -84,7 +90,7 @@ def apply_ends(policy: Policy, state: State) -> Policy:
         default_rules=tuple(rule for rule in policy.default_rules if rule.role not in gone),
         guarantees=guarantees,
         ended_edges=frozenset(ended_edges),
-        ended=tuple(source for source in dict.fromkeys(ended) if source != DELETED),
-        noted_ends=DELETED in ended,
+        ended=tuple(dict.fromkeys(ended)),
+        warnings=(*policy.warnings, *warnings),
         ends=coming,
     )

@@ -16,8 +16,8 @@ from typing import AbstractSet, Iterable, List, Optional, Tuple, Union
 from ..catalog.state import RoleRef, State
 from ..common.patterns import matches_any
 from ..common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID, SHARED_KINDS, is_predefined, is_provider
-from ..common.records import dataclass
-from ..manifest.options import PolicyOptions
+from ..common.records import dataclass, replace
+from ..manifest.options import EXPIRY_MODE, PolicyOptions
 from ..manifest.policy import Policy
 from .model import (
     AlterRole,
@@ -48,8 +48,8 @@ class Context:
 
 def find_reason(change: Change, context: Context) -> Optional[str]:
     """Return why the run does not make this change, or None if it makes it. The first reason that applies counts."""
-    if change.ended:
-        return _keep_own_login(change, context)
+    if context.options.mode == EXPIRY_MODE:
+        return _keep_own_login(change, context) if change.ended else "mode"
     reason = None
     if isinstance(change, (Revoke, RevokeDefault)):
         reason = _keep_privileges(change, context)
@@ -57,9 +57,6 @@ def find_reason(change: Change, context: Context) -> Optional[str]:
         reason = _keep_member(change, context)
     elif isinstance(change, RoleChange):
         reason = _keep_attributes(change, context)
-        if context.options.locks_leavers and isinstance(change, AlterRole):
-            if change.role.name in context.policy.leaving and change.role.name not in context.policy.strangers:
-                return reason
     elif isinstance(change, Grant) and change.target.extension:
         reason = "extension"  # a rule with a wildcard does not reach it
     return reason or _check_mode(change, context.options)
@@ -184,14 +181,15 @@ def apply_filters(changes: Iterable[Change], context: Context) -> Tuple[List[Cha
     kept: List[Change] = []
     withheld: List[Withheld] = []
     for change in changes:
-        if change.ended and context.options.ends_done:
+        if names_ignored_role(change, context):
             continue
-        if change.ended or not names_ignored_role(change, context):
-            reason = find_reason(change, context)
-            if reason is None:
-                kept.append(change)
-            else:
-                withheld.append(Withheld(change, reason))
+        reason = find_reason(change, context)
+        if reason is not None:
+            withheld.append(Withheld(change, reason))
+        elif context.options.mode == EXPIRY_MODE and isinstance(change, (RemoveMember, Revoke)):
+            kept.append(replace(change, expired=True))
+        else:
+            kept.append(change)
     return kept, withheld
 
 

@@ -22,13 +22,23 @@ def add_later_rules(policy: Policy, creators: Creators) -> Policy:
     """Return the policy with a default rule for each role that creates objects in the schemas of such lines."""
     rules = [
         made
-        for rule in policy.rules
+        for rule in map(_without_future_objects, policy.rules)
         if rule.reaches_later and not is_system_schema(str(rule.schema))
         for creator in creators.find(str(rule.schema))
         for made in _make_rules(rule, creator)
     ]
     warnings = [*policy.warnings, *creators.warn_about_public(policy)]
     return replace(policy, default_rules=(*policy.default_rules, *rules), warnings=tuple(warnings))
+
+
+def _without_future_objects(rule: Rule) -> Rule:
+    """Let an entry with an expiry revoke the default privileges that it had without one.
+
+    They would go on granting privileges for which no expiry is recorded.
+    """
+    if rule.until is None:
+        return rule
+    return replace(rule, ended=True, present=False)
 
 
 def _make_rules(rule: Rule, creator: str) -> Iterator[DefaultRule]:

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from typing import Collection, Dict, Iterator, List, Mapping, Optional, Sequence, Set, Tuple
 
-from ..catalog.loans import Note
 from ..catalog.memberships import Memberships
 from ..catalog.state import State
 from ..common.grouping import select
@@ -18,90 +17,103 @@ from ..common.patterns import matches_any
 from ..common.privileges import is_predefined
 from ..common.problems import Problem, join_names
 from ..common.records import replace
-from ..common.timestamps import instant
+from ..common.timestamps import HOUR, instant
 from ..manifest.options import LoanRequest
 from ..manifest.policy import Loan, Policy
+from ..model.records import TemporaryAccess
+from ..model.state_changes import CloseTemporaryAccess, OpenTemporaryAccess, ShortenTemporaryAccess
 from .memberships import RowKey, can_borrow
-from .model import Plan, RemoveMember
-
-HOUR = 3600 * 1_000_000
+from .model import Change, DropRole, Plan, RemoveMember
 
 #: Predefined roles with which a login can make itself a superuser, and so keep its access.
 _TOO_STRONG = {"pg_execute_server_program", "pg_write_server_files", "pg_read_server_files", "pg_create_subscription"}
 
 
-def apply_loans(policy: Policy, state: State, notes: Sequence[Note], returned: Optional[Tuple[str, str]]) -> Policy:
-    """Return the policy with the loans that are there: those that last, and those that are to be taken back.
+def apply_loans(
+    policy: Policy, state: State, records: Sequence[TemporaryAccess], revoked_ids: Collection[str] = ()
+) -> Policy:
+    """Return the policy with the temporary memberships that exist.
 
-    ``returned``: group and member of a loan that ends now. What the manifest gives anyway, or no longer lends, is left
-    to the other rules. Only the manifest that declares a group says whether it can be lent.
+    Those in ``revoked_ids`` are marked for revocation, and the others are protected from it. A membership that the
+    manifest declares or no longer allows is left to the ordinary comparison.
     """
-    now = state.server.clock or 0
     loans: Dict[RowKey, Loan] = {}
     lent: Set[RowKey] = set()
-    for note in notes:
-        if note.grantor is None or note.group not in state.roles or note.member not in state.roles:
+    # An interrupted renewal leaves two records, of which the earlier one applies.
+    for record in sorted(records, key=lambda record: (record.id not in revoked_ids, record.until)):
+        group, member = state.role_oid(record.group), state.role_oid(record.member)
+        if group is None or member is None:
             continue
-        group, member = state.ref(note.group).name, state.ref(note.member).name
-        row = note.group, note.member, note.grantor if state.server.version >= 16 else None
-        lent.add(row)
-        person = policy.roles.get(member)
-        if (group, member) in policy.edges or (person is not None and person.ended):
-            continue
-        role = policy.roles.get(group)
-        lending = role.lend if role is not None else None
-        until = note.until if lending is None else min(note.until, note.first + lending.hours * HOUR)
-        loan = Loan(group, member, note.first, until, note.reason, note.asked_by, note.approved_by)
-        if until <= now or (group, member) == returned:
-            loan = replace(loan, over=True)
-        elif (lending is None and _is_declared(group, policy)) or member in policy.leaving:
-            continue
-        loans[row] = loan
+        for grantor in record.grantors:
+            row = group, member, grantor if state.server.version >= 16 else None
+            lent.add(row)
+            if _remains_temporary(record, policy, state.server.clock or 0):
+                loans.setdefault(row, replace(_as_loan(record), over=record.id in revoked_ids))
     return replace(policy, loans=loans, lent=frozenset(lent))
+
+
+def _as_loan(record: TemporaryAccess | OpenTemporaryAccess) -> Loan:
+    request = record.reason, record.requested_by, record.approved_by
+    return Loan(record.group, record.member, record.first_granted_at, record.until, *request)
+
+
+def _remains_temporary(record: TemporaryAccess, policy: Policy, now: int) -> bool:
+    if (record.group, record.member) in policy.edges or record.member in policy.leaving:
+        return False
+    if _is_declared(record.member, policy) and not policy.roles[record.member].attributes.get("login"):
+        return False
+    group = policy.roles.get(record.group)
+    if group is None or group.lend is None:
+        # Only the manifest that declares a group says whether it can be granted temporarily.
+        return not _is_declared(record.group, policy)
+    limit = group.lend.latest_expiry(record.first_granted_at)
+    return limit >= record.until or limit > now
+
+
+def close_revoked(changes: Sequence[Change], records: Sequence[TemporaryAccess]) -> List[CloseTemporaryAccess]:
+    """Return the state changes that close the records of the temporary memberships that ``changes`` remove."""
+    dropped = {change.role.name for change in select(changes, DropRole)}
+    revoked = set()
+    for change in select(changes, RemoveMember):
+        if change.lent and not change.option:
+            revoked.add((change.group.name, change.member.name))
+    closed = []
+    for record in records:
+        roles = record.group, record.member
+        if record.grantors and (roles in revoked or dropped.intersection(roles)):
+            closed.append(CloseTemporaryAccess(record))
+    return closed
 
 
 def _is_declared(name: str, policy: Policy) -> bool:
     return name in policy.roles and not policy.roles[name].external
 
 
-def find_possible_loans(policy: Policy, state: State) -> Set[RowKey]:
-    """Return the memberships that the policy would revoke, and that another manifest may have lent."""
-    found: Set[RowKey] = set()
-    for row in state.memberships if policy.exclusive or policy.member_of or policy.ended_edges else ():
-        if row.admin or row.set or row.member not in state.roles or not state.roles[row.member].login:
-            continue
-        edge = group, member = state.ref(row.group).name, state.ref(row.member).name
-        if _is_declared(member, policy) and not policy.roles[member].attributes.get("login"):
-            continue
-        revoked = group in policy.exclusive or member in policy.member_of or edge in policy.ended_edges
-        if revoked and not (edge in policy.edges or member in policy.leaving or _is_declared(group, policy)):
-            found.add(row.key)
-    return found
-
-
 def list_lasting(policy: Policy, plan: Plan) -> Tuple[Loan, ...]:
-    """Return the loans that are there after a plan."""
-    ending = {(change.group.name, change.member.name) for change in select(plan.changes, RemoveMember)}
-    return tuple(loan for loan in policy.loans.values() if not loan.over and (loan.group, loan.member) not in ending)
-
-
-def find_loan(notes: Sequence[Note], group: int, member: int) -> Optional[Note]:
-    """Return the note about a membership that is lent now."""
-    return next((note for note in notes if (note.group, note.member) == (group, member) and note.grantor), None)
+    """Return the temporary memberships that exist after a plan."""
+    lasting = {(loan.group, loan.member): loan for loan in policy.loans.values() if not loan.over}
+    for grant in select(plan.state_changes, OpenTemporaryAccess):
+        lasting[grant.group, grant.member] = _as_loan(grant)
+    for shortened in select(plan.state_changes, ShortenTemporaryAccess):
+        record = shortened.record
+        lasting[record.group, record.member] = replace(_as_loan(record), until=shortened.until)
+    for closed in select(plan.state_changes, CloseTemporaryAccess):
+        lasting.pop((closed.record.group, closed.record.member), None)
+    return tuple(lasting.values())
 
 
 def judge_request(
     request: LoanRequest,
     policy: Policy,
     state: State,
-    current: Optional[Note],
+    renewal: bool,
     first: Optional[int],
     owned: Mapping[int, int],
     lasting: Mapping[int, str],
 ) -> Iterator[Problem]:
     """Return what speaks against lending a group.
 
-    ``current``: the loan that this one extends. ``first``: when the first of the loans began that it follows.
+    ``renewal``: whether the membership is active. ``first``: when the first of the loans began that it follows.
     ``owned``: how many objects roles own. ``lasting``: a privilege of each role that can leave access for good.
     """
     now = state.server.clock or 0
@@ -126,7 +138,7 @@ def judge_request(
     elif not can_borrow(reached, state, member, lending):
         message = f"{request.to} is not in {join_names(lending.to)}, to which the manifest lends {request.group}"
         yield Problem(path="lend.to", role=request.to, message=message)
-    if current is None and any((row.group, row.member) == (group, member) for row in state.memberships):
+    if not renewal and any((row.group, row.member) == (group, member) for row in state.memberships):
         message = f"{request.to} is a member of {request.group} already"
         yield Problem(path="lend.to", role=request.to, message=message)
     began = now if first is None else first

@@ -14,7 +14,6 @@ from __future__ import annotations
 
 from typing import Any, FrozenSet, Iterator, Mapping, NamedTuple, Optional, Sequence, Tuple, Union
 
-from ..catalog.fingerprint_store import SCHEMA, TABLE
 from ..catalog.quoting import compose, make_comment, quote_setting
 from ..catalog.state import Object, RoleRef
 from ..common.driver import sql
@@ -24,6 +23,7 @@ from ..common.records import dataclass, field, replace
 from ..common.timestamps import Instant, instant, is_spelt
 from ..manifest.secrets import MASK
 from ..manifest.settings import elements, shown
+from ..model.state_changes import StateChange
 
 #: The value of a role attribute.
 Value = Union[bool, Instant]
@@ -82,6 +82,8 @@ class Change:
     external = False
     #: Whether the manifest gave it until a moment that is over.
     ended = False
+    #: Whether it enforces an expiry that an earlier apply recorded.
+    expired = False
     #: The privileges that it grants or revokes.
     privileges: FrozenSet[str] = frozenset()
     #: Whether another statement of the plan does the opposite, so that nothing changes in the end.
@@ -202,11 +204,15 @@ class AlterRole(RoleChange):
         """Compose one statement for each role: filters want omitted attributes in a change of their own."""
         for role, same in group_by(changes, lambda change: change.role).items():
             attributes = {name: value for change in same for name, value in change.attributes.items()}
-            yield compose("ALTER ROLE {}{}", role, _compose_attributes(attributes)), same
+            statement = compose("ALTER ROLE {}{}", role, _compose_attributes(attributes))
+            if any(change.ends_sessions for change in same):
+                # The comment makes the termination part of the plan digest.
+                statement = compose("{} {}", statement, make_comment("terminates its sessions"))
+            yield statement, same
 
     def undo(self) -> Optional[Change]:
         before = {name: value for name, value in self.before.items() if name != "valid_until" or is_spelt(value)}
-        return replace(self, attributes=before, before=self.attributes) if before else None
+        return replace(self, attributes=before, before=self.attributes, ends_sessions=False) if before else None
 
     def describe_rest(self) -> str:
         if is_spelt(self.before.get("valid_until")):
@@ -309,33 +315,6 @@ class SetPassword(RoleChange):
         return None if self.created else {}, {"password": "(removed)" if self.clear else "(changed)"}
 
 
-@dataclass(frozen=True)
-class CreateStore(Change):
-    """Create the table of password fingerprints, and its schema if that is missing too.
-
-    ``grantees``: roles to which the admin login's default privileges would grant access.
-    """
-
-    schema: bool
-    grantees: Tuple[RoleRef, ...] = ()
-
-    purpose = "for the fingerprints of passwords"
-
-    def to_sql(self) -> Iterator[Any]:
-        if self.schema:
-            yield compose("CREATE SCHEMA {}", SCHEMA)
-            if self.grantees:
-                yield compose("REVOKE ALL ON SCHEMA {} FROM {}", SCHEMA, self.grantees)
-        table = sql.Identifier(SCHEMA, TABLE)
-        columns = "role oid PRIMARY KEY, system_identifier text NOT NULL, fingerprint bytea NOT NULL"
-        yield compose(f"CREATE TABLE {{}} ({columns})", table)
-        if self.grantees:
-            yield compose("REVOKE ALL ON TABLE {} FROM {}", table, self.grantees)
-
-    def describe_rest(self) -> str:
-        return "the table of password fingerprints stays, because it says which passwords were set"
-
-
 # ---- memberships -----------------------------------------------------------------------------------------------------
 
 
@@ -413,6 +392,7 @@ class RemoveMember(_Membership):
     depth: int = 0
     late: int = 0
     ended: bool = False
+    expired: bool = False
     lent: bool = False
     source: str = ""
     database: Optional[str] = None
@@ -572,6 +552,7 @@ class Revoke(Change):
     #: Whether a rule says that no other role may have the privileges.
     exclusive: bool = False
     ended: bool = False
+    expired: bool = False
     sources: Tuple[str, ...] = field(default=(), compare=False)
 
     result_name = "revoke"
@@ -673,32 +654,6 @@ class _Retirement(RoleChange):
 
     def _where(self) -> str:
         return f" in database {self.database}" if self.database else ""
-
-
-@dataclass(frozen=True)
-class TakeStore(_Retirement):
-    """Make ``owner`` the owner of the table of password fingerprints, of its schema or of both, before the role that
-    owns them is dropped.
-    """
-
-    role: RoleRef
-    owner: RoleRef
-    source: str
-    schema: bool = True
-    table: bool = True
-    database: Optional[str] = None
-
-    purpose = "for the fingerprints of passwords: "
-    locks = ("owner",)
-
-    def to_sql(self) -> Iterator[Any]:
-        if self.schema:
-            yield compose("ALTER SCHEMA {} OWNER TO {}", SCHEMA, self.owner)
-        if self.table:
-            yield compose("ALTER TABLE {} OWNER TO {}", sql.Identifier(SCHEMA, TABLE), self.owner)
-
-    def describe_rest(self) -> str:
-        return f"the table of password fingerprints belongs to {self.owner.name}"
 
 
 def describe_objects(kind: str, schema: Optional[str], names: Sequence[str]) -> str:
@@ -865,7 +820,8 @@ class Plan:
 
     ``suppressed``: revokes that ``privilege_reconciliation: additive`` of a role prevents. ``withheld``: what the run
     leaves alone for other reasons. ``managed``: what makes each schema managed. ``ready``: roles that no longer need
-    the override.
+    the override. ``state_changes``: the writes to the state store. ``scheduled_revokes``: existing access that they
+    will make expire earlier.
     """
 
     changes: Tuple[Change, ...] = ()
@@ -874,6 +830,8 @@ class Plan:
     warnings: Tuple[str, ...] = ()
     managed: Mapping[str, Tuple[str, ...]] = field(default_factory=dict)
     ready: Tuple[str, ...] = ()
+    state_changes: Tuple[StateChange, ...] = ()
+    scheduled_revokes: Tuple[Change, ...] = ()
 
 
 def select_sent_passwords(changes: Sequence[object]) -> Sequence[SetPassword]:

@@ -9,16 +9,16 @@
 from __future__ import annotations
 
 import hmac
-from typing import Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Set
+from typing import Dict, Iterable, Iterator, List, Optional, Sequence
 
-from ..catalog.fingerprint_store import RecordWork, join_comment
 from ..catalog.state import Role, RoleRef, State
-from ..common.privileges import PUBLIC_OID
 from ..common.records import replace
 from ..common.verifiers import MD5, SCRAM, fingerprint, matches, verifier_kind
-from ..manifest.options import COMMENT_STORE, TABLE_STORE, PasswordOptions
+from ..manifest.options import PasswordOptions
 from ..manifest.policy import DesiredRole, Password, Policy
-from .model import Change, CommentRole, CreateStore, DropRole, SetPassword, select_sent_passwords
+from ..model.records import Records
+from ..model.state_changes import DeleteFingerprint, SetFingerprint, StateChange
+from .model import Change, DropRole, SetPassword
 from .roles import is_external
 
 
@@ -41,18 +41,18 @@ def find_password_changes(
         elif desired.ended:
             continue  # it can no longer log in
         elif password is None:
-            changes += _remove(desired, state.roles[oid], state, options)
+            changes += _remove(desired, state.roles[oid], state)
         elif _must_be_sent(desired, password, state.roles[oid], state, options):
             changes.append(SetPassword(state.ref(oid), password.source, external=is_external(desired, oid)))
     return changes
 
 
-def _remove(desired: DesiredRole, role: Role, state: State, options: PasswordOptions) -> Iterator[SetPassword]:
+def _remove(desired: DesiredRole, role: Role, state: State) -> Iterator[SetPassword]:
     """Remove the stored password of a role that loses LOGIN. Others keep theirs if the manifest has none."""
     facts = state.passwords
     if desired.attributes.get("login") is True or is_external(desired, role.oid):
         return
-    if facts.record(role.oid, options.store) is not None:
+    if role.name in facts.fingerprints:
         yield SetPassword(role.ref, desired.source, clear=True)
     elif role.oid not in state.running_as:  # that keeps its LOGIN, so there is nothing to report
         stored = role.login if facts.verifiers is None else facts.verifiers.get(role.oid) is not None
@@ -70,10 +70,10 @@ def _must_be_sent(desired: DesiredRole, password: Password, role: Role, state: S
         same = _is_stored(password, facts.verifiers.get(role.oid), role, facts.encryption)
         if same is not None:
             return not same
-    record = facts.record(role.oid, options.store)
+    record = facts.fingerprints.get(role.name)
     if record is None or options.key is None:
         return True
-    return not hmac.compare_digest(record.fingerprint, compute_fingerprint(password, role.ref, state, options.key))
+    return not hmac.compare_digest(record, compute_fingerprint(password, role.ref, state, options.key))
 
 
 def _is_stored(password: Password, stored: Optional[str], role: Role, server: str) -> Optional[bool]:
@@ -105,77 +105,20 @@ def compute_fingerprint(password: Password, role: RoleRef, state: State, key: by
     )
 
 
-def find_store_changes(
-    changes: Sequence[Change], policy: Policy, state: State, options: PasswordOptions
-) -> List[Change]:
-    """Create the table of fingerprints if the run needs it and it is missing."""
-    table, owner = state.passwords.table, state.server.current_user
-    if options.store != TABLE_STORE or not options.keyed or table.table:
-        return []
-    if not select_sent_passwords(changes) and not _moved_records(policy, state, options):
-        return []
-    grantees = {
-        entry.grantee
-        for row in state.default_acls
-        if row.owner == owner and row.schema is None and row.kind in ("table", "schema")
-        for entry in row.acl.entries
-        if entry.grantee != owner and (entry.grantee == PUBLIC_OID or entry.grantee in state.roles)
-    }
-    roles = sorted((state.ref(oid) for oid in grantees), key=lambda role: role.name)
-    return [CreateStore(not table.schema, tuple(roles))]
-
-
-def _moved_records(policy: Policy, state: State, options: PasswordOptions) -> Dict[int, bytes]:
-    """Return the fingerprints of declared passwords that only the other store has."""
-    passwords, facts = declared(policy), state.passwords
-    records = {oid: facts.record(oid, options.store) for oid in facts.records if state.roles[oid].name in passwords}
-    return {oid: record.fingerprint for oid, record in records.items() if record and record.store != options.store}
-
-
-def plan_records(
-    changes: Sequence[Change], policy: Policy, state: State, options: PasswordOptions, created: Mapping[str, int]
-) -> RecordWork:
-    """Return what to write into the stores of fingerprints after these changes. ``created``: the OIDs of new roles."""
-    passwords, facts = declared(policy), state.passwords
-    new: Dict[int, bytes] = {}
-    removed: Set[int] = set()
-    dropped: Set[int] = set()
-    names: Dict[int, str] = {}
-    comments: Dict[int, Optional[str]] = {}
+def plan_fingerprints(changes: Sequence[Change], records: Records, options: PasswordOptions) -> List[StateChange]:
+    """Return the state changes that keep the fingerprints in step with the passwords that ``changes`` set or remove."""
+    planned: List[StateChange] = []
     for change in changes:
-        if not isinstance(change, (SetPassword, CommentRole, DropRole)):
+        if not isinstance(change, (SetPassword, DropRole)):
             continue
-        role = RoleRef(created.get(change.role.name, change.role.oid), change.role.name)
-        names[role.oid] = role.name
-        if isinstance(change, DropRole):
-            dropped.add(role.oid)
-        elif isinstance(change, CommentRole):
-            comments[role.oid] = change.comment or None
-        elif change.clear or options.key is None:
-            removed.add(role.oid)
-        else:
-            new[role.oid] = compute_fingerprint(passwords[role.name], role, state, options.key)
-    if options.keyed:
-        moved = _moved_records(policy, state, options)
-        new = {**{oid: value for oid, value in moved.items() if oid not in removed}, **new}
-
-    in_comments = options.store == COMMENT_STORE
-    stored = {(record.store, oid): record.fingerprint for oid, found in facts.records.items() for record in found}
-    whole_comments: Dict[str, Optional[str]] = {}
-    for oid in sorted({*new, *removed, *comments}):
-        before = value = stored.get((COMMENT_STORE, oid))
-        if oid in new or oid in removed:
-            value = new.get(oid) if in_comments else None
-        if before or value:
-            role_before = state.roles.get(oid)
-            comment = comments.get(oid, role_before.comment if role_before else None)
-            whole = join_comment(comment, state.server.system_identifier, value) if value else comment
-            whole_comments[names.get(oid) or state.roles[oid].name] = whole
-    rows = () if in_comments else tuple(sorted(new.items()))
-    delete = {oid for oid in (*removed, *dropped, *(new if in_comments else ())) if (TABLE_STORE, oid) in stored}
-    delete |= set(facts.strays) - set(new)
-    usable = facts.table.readable and not facts.table.lacking
-    return RecordWork(tuple(sorted(delete)) if usable else (), rows, whole_comments)
+        if isinstance(change, SetPassword) and options.keyed and not change.clear:
+            planned.append(SetFingerprint(change.role.name))
+        elif change.role.name in records.fingerprints:
+            planned.append(DeleteFingerprint(change.role.name, change.role.oid))
+    if planned:
+        # Roles that were dropped by hand are not worth a change of their own.
+        planned += [DeleteFingerprint(name, oid) for oid, name in records.orphaned_fingerprints.items()]
+    return planned
 
 
 def verifying(options: PasswordOptions) -> PasswordOptions:

@@ -8,17 +8,18 @@
 
 from __future__ import annotations
 
-import json
-from typing import Any, Dict, Optional, Set, Tuple
+from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
 
 from ..catalog.state import Role, State
+from ..common.grouping import group_by
 from ..common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
 from ..common.records import replace
 from ..manifest.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
+from ..model.records import DirectoryUser
+from ..model.state_changes import AddDirectoryUser, RemoveDirectoryUser, StateChange
 from .filters import is_ignored
-
-#: The end of a note about a person in a list: the year 9999.
-NEVER = 253370764800 * 1_000_000
+from .memberships import with_membership_changes
+from .model import Change
 
 
 def leave_out_expired(policy: Policy, now: int) -> Policy:
@@ -39,7 +40,7 @@ def leave_out_expired(policy: Policy, now: int) -> Policy:
     return replace(policy, edges=edges, named_roles=named)
 
 
-def manage_people(policy: Policy, state: State) -> Policy:
+def manage_people(policy: Policy, state: State, users: Sequence[DirectoryUser]) -> Policy:
     """Return the policy with the logins of these people, and without LOGIN and groups for those who have left.
 
     All else about these roles stays as it is. A role that the manifest declares or retires is left to that entry.
@@ -54,8 +55,7 @@ def manage_people(policy: Policy, state: State) -> Policy:
         if group in policy.people and name not in others and not (is_predefined(name) or is_provider(name)):
             known = state.roles.get(state.role_oid(name) or 0)
             people[name] = _make_person(name, edge.source, known, login=True)
-    # The run for another database can have locked those who were listed.
-    known_people = _read_people(state)
+    known_people = _find_recorded(state, users)
     members = {(row.group, row.member) for row in state.memberships if not row.automatic}
     for key in sorted(members | known_people):
         group, role, listed = state.ref(key[0]).name, state.roles.get(key[1]), key in known_people
@@ -91,15 +91,53 @@ def manage_people(policy: Policy, state: State) -> Policy:
     )
 
 
-def _read_people(state: State) -> Set[Tuple[int, int]]:
-    """Return the people who were in a list, as group and member."""
-    lines = (json.loads(line) for line, until in state.line_ends.items() if until == NEVER)
-    return {(group, member) for cluster, _kind, group, member in lines if cluster == state.server.system_identifier}
+def _find_recorded(state: State, users: Sequence[DirectoryUser]) -> Set[Tuple[int, int]]:
+    """Return the group and member OIDs of the recorded users.
+
+    A removed user still counts, so that the runs for other databases recognize it, until its login is enabled again.
+    """
+    recorded = set()
+    for user in users:
+        group, member = state.role_oid(user.group), state.role_oid(user.member)
+        if group is None or member is None:
+            continue
+        if not (user.removed and state.roles[member].login):
+            recorded.add((group, member))
+    return recorded
 
 
-def note_person(state: State, group: int, member: int) -> str:
-    """Return what is noted about a person in a list."""
-    return json.dumps([state.server.system_identifier, "person", group, member])
+def plan_directory_users(
+    policy: Policy, state: State, changes: Sequence[Change], users: Sequence[DirectoryUser]
+) -> List[StateChange]:
+    """Return the state changes that record who has joined or left the groups with ``manage_logins``.
+
+    Args:
+        policy: The result of ``manage_people``.
+        state: The state with the plan's role changes.
+        changes: The plan's changes.
+        users: The recorded users.
+    """
+    if not policy.people:
+        return []
+    planned: List[StateChange] = []
+    recorded = group_by(users, lambda user: (user.group, user.member))
+    for group, member in sorted(policy.edges):
+        rows = recorded.get((group, member), [])
+        if group in policy.people and all(user.removed for user in rows):
+            planned.append(AddDirectoryUser(group, member, tuple(user.id for user in rows)))
+
+    after = with_membership_changes(state, changes)
+    remaining = {(state.ref(row.group).name, state.ref(row.member).name) for row in after.memberships}
+    logins = {role.name for role in state.roles.values() if role.login}
+    for user in users:
+        edge = user.group, user.member
+        if user.removed or user.group not in policy.people or edge in policy.edges or edge in remaining:
+            continue
+        if user.member not in policy.leaving:
+            planned.append(RemoveDirectoryUser(user, disabled=False))
+        elif user.member not in logins:
+            planned.append(RemoveDirectoryUser(user, disabled=True))
+    return planned
 
 
 def _make_person(name: str, source: str, role: Optional[Role], *, login: bool) -> DesiredRole:

@@ -17,7 +17,7 @@ from ..common.grouping import select
 from ..common.problems import Problem
 from ..common.records import dataclass, field, replace
 from ..manifest.policy import Policy
-from .model import Change, DropOwned, DropRole, ReassignOwned, RoleChange, TakeStore
+from .model import Change, DropOwned, DropRole, ReassignOwned, RoleChange
 
 
 @dataclass(frozen=True)
@@ -93,7 +93,6 @@ def find_retirement_changes(policy: Policy, state: State) -> List[RoleChange]:
     for oid, source in candidates(policy, state).items():
         role = state.ref(oid)
         retirement = policy.retirements[role.name]
-        changes += take_store(role, source, state)
         heir = None if retirement.heir is None else state.role_oid(retirement.heir)
         if heir is not None:
             changes.append(ReassignOwned(role, state.ref(heir), source))
@@ -103,17 +102,6 @@ def find_retirement_changes(policy: Policy, state: State) -> List[RoleChange]:
         terminate, everywhere = retirement.terminate_sessions, retirement.emptied_everywhere
         changes.append(DropRole(role, source, terminate=terminate, everywhere=everywhere))
     return changes
-
-
-def take_store(role: RoleRef, source: str, state: State, database: Optional[str] = None) -> List[TakeStore]:
-    """Return the change that keeps the table of password fingerprints, if a superuser who is dropped owns it. The run
-    does not trust a table of another role.
-    """
-    table = state.passwords.table
-    owned = (table.schema_owner == role.oid, table.table_owner == role.oid)
-    if not any(owned) or not state.roles[role.oid].superuser:
-        return []
-    return [TakeStore(role, state.ref(state.server.current_user), source, *owned, database)]
 
 
 def leave_out_destroyed(policy: Policy, state: State, leaving: Leaving) -> Tuple[State, List[Problem]]:

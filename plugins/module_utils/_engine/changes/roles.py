@@ -18,7 +18,6 @@ from ..common.problems import Problem
 from ..common.records import replace
 from ..manifest.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
 from ..manifest.settings import fold, holds
-from .ends import DELETED
 from .model import AlterRole, Change, CommentRole, CreateRole, SetConfig
 from .setting_checks import can_be_reset
 
@@ -79,7 +78,7 @@ def find_role_changes(policy: Policy, state: State) -> List[Change]:
         oid = state.role_oid(desired.name)
         if oid is not None:
             changes += _alter(desired, state.roles[oid], state)
-        elif not (desired.external or desired.source == DELETED):
+        elif not desired.external:
             created += 1
             changes += _create(desired, RoleRef(-created, desired.name), state)
     return changes
@@ -110,18 +109,22 @@ def _alter(desired: DesiredRole, role: Role, state: State) -> Iterator[Change]:
         )
     named = {name: value for name, value in changed.items() if name in desired.attributes}
     omitted = {} if external else {name: value for name, value in changed.items() if name not in named}
-    # The end of a line holds in each mode.
+    # Additive mode can extend an expiry, and VALID UNTIL has to move with it.
     end = {} if desired.until is None else {name: named.pop(name) for name in ("valid_until",) if name in named}
     for attributes, names in ((end, frozenset()), (named, frozenset()), (omitted, frozenset(omitted))):
         if attributes:
             before = {name: getattr(role, name) for name in attributes}
             altered = AlterRole(role.ref, attributes, before, names, desired.source, external, desired.login_key)
-            only_adds = attributes is end
+            only_adds = attributes is end and _is_later(end["valid_until"], role.valid_until)
             yield replace(altered, left=desired.person, ends_sessions=desired.ends_sessions, only_adds=only_adds)
     for change in _set_config(desired, role.ref, role.config, state):
         yield replace(change, external=external)
     if desired.comment is not None and desired.comment != (role.comment or ""):
         yield CommentRole(role.ref, desired.comment, role.comment, desired.source, external=external)
+
+
+def _is_later(new: object, current: object) -> bool:
+    return isinstance(new, int) and isinstance(current, int) and new > current
 
 
 def _set_config(desired: DesiredRole, ref: RoleRef, stored: Mapping[str, str], state: State) -> Iterator[SetConfig]:

@@ -20,7 +20,7 @@ from ..changes.model import AddMember, Change, DropRole, Grant, RemoveMember, Re
 from ..changes.warnings import few
 from ..common.grouping import select
 from ..common.problems import Problem, visible
-from ..manifest.options import COMMENT_STORE, PasswordOptions, PolicyOptions
+from ..manifest.options import PolicyOptions
 from ..manifest.policy import Policy
 from .decision import Differences
 from .default_rights import authorize_defaults
@@ -40,7 +40,7 @@ from .setting_rights import check_settings
 
 
 def judge(
-    found: Differences, policy: Policy, options: PolicyOptions, passwords: PasswordOptions
+    found: Differences, policy: Policy, options: PolicyOptions
 ) -> Tuple[Tuple[Change, ...], Tuple[Problem, ...], Powers, Tuple[str, ...]]:
     """Return the changes that remove the differences, with all that they need; the problems that prevent them; who can
     act as whom when the plan grants and revokes; and warnings.
@@ -52,8 +52,7 @@ def judge(
     arms = find_disarmed_roles(roles, withheld, found.before, found.with_roles, drops)
     problems = [*arms, *found.wrong_roles]
     powers = Powers(found.with_roles, first=found.before)
-    in_comments = passwords.keyed and passwords.store == COMMENT_STORE
-    forbidden = check_roles(roles, found.before, powers, fingerprints_in_comments=in_comments)
+    forbidden = check_roles(roles, found.before, powers)
     # A role that the plan disarms lacks the rights only because of that.
     problems += [problem for problem in forbidden if problem.role not in {arm.role for arm in arms}]
     problems += found.wrong_members
@@ -121,7 +120,7 @@ def _find_ignored_roles(changes: Iterable[Change], context: Context) -> List[Pro
     """Return a problem for each change that follows from others and would have to name an ignored role."""
     found: Dict[Tuple[str, str], Problem] = {}
     for change in changes:
-        if change.ended or not names_ignored_role(change, context):
+        if not names_ignored_role(change, context):
             continue
         if isinstance(change, (Grant, Revoke)):
             role, label = change.grantee.name, name_of(change.target)

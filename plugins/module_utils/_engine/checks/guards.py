@@ -55,7 +55,9 @@ class Losses:
         self._connected, self._here = unite(sessions), unite(oid for oid, here in sessions.items() if here)
         self._undeclared = unite(role.oid for role in state.roles.values() if is_undeclared(role.ref, policy))
         # What ends by itself was given for a time, by a line or by a loan.
-        over = unite(change.member.oid for change in select(plan.changes, RemoveMember) if change.ended)
+        over = unite(change.member.oid for change in select(plan.changes, RemoveMember) if change.expired)
+        over |= unite(change.grantee.oid for change in select(plan.changes, Revoke) if change.expired)
+        over |= unite(state.role_oid(name) for name, role in policy.roles.items() if role.ended)
         self._undeclared &= ~(roles.unseen | over)
         self._additive = unite(state.role_oid(role.name) for role in policy.roles.values() if role.additive)
         self._code = {state.ref(oid).name: name for oid, name in code.items()}
@@ -77,6 +79,8 @@ class Losses:
             lambda: defaultdict(lambda: defaultdict(set))
         )
         for change in plan.changes:
+            if change.ended:
+                continue  # A date can be mistyped, so it does not show that the loss is intended.
             if isinstance(change, Revoke) and change.explicit:
                 for column in change.target.columns or (None,):
                     meant = self._meant[change.target.kind, change.target.schema, column][unite([change.grantee.oid])]
@@ -87,6 +91,9 @@ class Losses:
                 for name in change.attributes.keys() - change.omitted:
                     attribute = "LOGIN" if name == "connection_limit" else name.upper()
                     self._meant[ATTRIBUTES][unite([change.role.oid])][attribute].add("")
+        self._past_until = {name for name, role in policy.roles.items() if role.ended}
+        self._past_until.update(member for _group, member in policy.ended_edges)
+        self._past_until.update(name for rule in policy.rules if rule.ended for name in rule.roles)
         #: What keeps LOGIN, by role.
         self._login_keys = {change.role.name: change.login_key for change in select(plan.changes, AlterRole)}
 
@@ -128,6 +135,8 @@ class Losses:
 
     def _advise(self, line: AccessLine) -> str:
         """Return how a declared role keeps its access."""
+        if self._past_until.intersection(line.roles):
+            return f"Correct the until date that has passed, declare what is needed, {_APPROVE}."
         if "LOGIN" not in line.privileges:
             return f"Declare {_name_needed(line)}, {_APPROVE}."
         key = self._login_keys.get(line.roles[0], "login")

@@ -25,25 +25,28 @@ _MOST_GROUPS = 5
 
 
 def find_exceeded_limits(plan: Plan, max_revokes: Optional[int]) -> List[Problem]:
-    """Return a problem if the plan revokes too many privileges. They count as in the result."""
-    revoked = [change for change in plan.changes if isinstance(change, (Revoke, RevokeDefault)) and not change.again]
+    """Return a problem if the plan revokes too many privileges. A new or earlier expiry counts as a revoke."""
+    changes = (*plan.changes, *plan.scheduled_revokes)
+    revoked = [change for change in changes if isinstance(change, (Revoke, RevokeDefault)) and not change.again]
     count = sum(map(weight, revoked))
     if max_revokes is None or count <= max_revokes:
         return []
     message = f"the plan revokes {count} privilege{'' if count == 1 else 's'}, and max_revokes is {max_revokes}"
+    if select(plan.scheduled_revokes, Revoke):
+        message += " (a new or earlier expiry counts as a revoke)"
     hint = "Check the plan. If it is right, raise max_revokes for this run."
     return [Problem(path="max_revokes", message=message, hint=hint, code="plan_too_large")]
 
 
 def find_shrinking_groups(plan: Plan, state: State, policy: Policy, most: Optional[int]) -> List[Problem]:
-    """Return a problem for each group that loses too many members. Those whose time is over do not count.
+    """Return a problem for each group that loses too many members.
 
     ``most``: the limit that the task gives. Without one, a group of three or more cannot lose all of them either, and
     a list of people neither a third of them nor the last one.
     """
     lost: Dict[int, Set[int]] = defaultdict(set)
-    for change in select(plan.changes, RemoveMember):
-        if not (change.ended or change.replaced or change.option):
+    for change in select((*plan.changes, *plan.scheduled_revokes), RemoveMember):
+        if not (change.replaced or change.option):
             lost[change.group.oid].add(change.member.oid)
     if not lost:
         return []

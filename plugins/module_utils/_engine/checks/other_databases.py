@@ -25,7 +25,7 @@ from ..changes.model import (
     RemoveMember,
     Revoke,
 )
-from ..changes.retirements import Leaving, take_store
+from ..changes.retirements import Leaving
 from ..common.privileges import SHARED_KINDS
 from ..common.problems import Problem, visible
 from ..common.records import replace
@@ -70,15 +70,12 @@ def without_shared(belongings: Belongings, database: str) -> Belongings:
 
 def changes_to_empty(database: str, other: State, changes: Sequence[Change]) -> List[Change]:
     """Return the changes that empty another database as the plan empties the connected one."""
-    taken: List[Change] = []
     reassigned: List[Change] = []
     dropped: List[Change] = []
     dependencies = by_role(other.belongings.dependencies)
     heirs = Leaving.of(changes).heirs
     for change in changes:
-        if isinstance(change, DropRole) and change.everywhere:
-            taken += take_store(change.role, change.source, other, database)
-        elif isinstance(change, ReassignOwned) and change.database is None:
+        if isinstance(change, ReassignOwned) and change.database is None:
             if any(dependency.is_reassigned for dependency in dependencies[change.role.oid]):
                 reassigned.append(add_code(replace(change, database=database), other, changes))
         elif isinstance(change, DropOwned) and change.database is None:
@@ -87,7 +84,7 @@ def changes_to_empty(database: str, other: State, changes: Sequence[Change]) -> 
                 destroyed = destroyed_objects(dependencies[role.oid], role.oid in heirs)
                 policies = other.belongings.policies.get(role.oid, ())
                 dropped.append(DropOwned(role, change.source, policies, *destroyed, database=database))
-    return [*taken, *reassigned, *dropped]
+    return [*reassigned, *dropped]
 
 
 def add_other_databases(changes: Sequence[Change], state: State) -> Tuple[Change, ...]:

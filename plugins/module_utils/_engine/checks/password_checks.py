@@ -4,28 +4,24 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find out why the passwords of a manifest or a plan cannot be sent, or their fingerprints not be stored."""
+"""Find out why the passwords of a manifest or a plan cannot be sent."""
 
 from __future__ import annotations
 
 from typing import List, Optional, Sequence
 
-from ..catalog.fingerprint_store import PRIVILEGES, SCHEMA, TABLE
 from ..catalog.state import State
-from ..changes.model import Change, CreateStore, SetPassword, select_sent_passwords
+from ..changes.model import Change, SetPassword, select_sent_passwords
 from ..changes.passwords import declared
 from ..common.problems import MISSING_RIGHT, Problem
 from ..common.records import replace
-from ..manifest.options import TABLE_STORE, PasswordOptions
+from ..manifest.options import PasswordOptions
 from ..manifest.policy import Policy
-from . import hints
 
 #: A line that adds the missing key. Every play has a playbook_dir.
 KEY_EXAMPLE = (
     "fingerprint_key: \"{{ lookup('ansible.builtin.password', playbook_dir ~ '/secrets/fingerprint-key length=40') }}\""
 )
-
-_OTHER_STORE = "; or use fingerprint_store: comment"
 
 
 def key_problem(policy: Policy, options: PasswordOptions, *, readable: bool) -> Optional[Problem]:
@@ -51,7 +47,7 @@ def key_problem(policy: Policy, options: PasswordOptions, *, readable: bool) -> 
 def password_problems(
     changes: Sequence[Change], policy: Policy, state: State, options: PasswordOptions
 ) -> List[Problem]:
-    """Return why the passwords of a plan cannot be sent, or their fingerprints not be stored."""
+    """Return why the passwords of a plan cannot be sent."""
     passwords, sent = declared(policy), select_sent_passwords(changes)
     readable = options.update == "on_drift" and state.passwords.verifiers is not None
     problem = key_problem(policy, options, readable=readable)
@@ -64,21 +60,7 @@ def password_problems(
         password = passwords[change.role.name]
         if password.encryption == "server" and not password.verifier:
             problems += _cleartext_problems(change, options, state.passwords.logs)
-    if options.keyed and options.store == TABLE_STORE and (sent or (passwords and options.update != "on_create")):
-        problems.append(_table_problem(changes, state, _OTHER_STORE))
-    elif _has_outdated_records(changes, state, options):
-        problems.append(_table_problem(changes, state))
     return [problem for problem in problems if problem is not None]
-
-
-def _has_outdated_records(changes: Sequence[Change], state: State, options: PasswordOptions) -> bool:
-    """Return whether the run has to delete rows of the table, which would be wrong from now on."""
-    return any(
-        record.store == TABLE_STORE
-        for change in changes
-        if isinstance(change, SetPassword) and (change.clear or not options.keyed)
-        for record in state.passwords.records.get(change.role.oid, ())
-    )
 
 
 def _cleartext_problems(change: SetPassword, options: PasswordOptions, logs: Sequence[str]) -> List[Problem]:
@@ -93,40 +75,3 @@ def _cleartext_problems(change: SetPassword, options: PasswordOptions, logs: Seq
     role = change.role.name
     sent = f"password_encryption: server sends the password of role {role} as clear text, and"
     return [Problem(path=change.source, role=role, message=f"{sent} {reason}", hint=hint) for reason, hint in reasons]
-
-
-def _table_problem(changes: Sequence[Change], state: State, alternative: str = "") -> Optional[Problem]:
-    """Return why the run cannot use the table of fingerprints, if it cannot.
-
-    ``alternative``: what to do instead of granting privileges.
-    """
-    table = state.passwords.table
-    current_user = state.ref(state.server.current_user)
-    name = f"{SCHEMA}.{TABLE}"
-    if table.faults:
-        hint = "Find out who created it, and drop it"
-        if table.owner_only:
-            owner = hints.compose("OWNER TO {}", current_user)
-            hint = (
-                f"If you trust its owner: ALTER SCHEMA {SCHEMA} {owner}; ALTER TABLE {name} {owner}. Otherwise drop it"
-            )
-        message = f"{name} is not as this collection creates it, so the run does not use it: {', '.join(table.faults)}"
-        return Problem(object=f"table {name}", message=message, hint=f"{hint}{_OTHER_STORE}.", code="object_missing")
-    if not table.table:
-        if table.may_create or not any(isinstance(change, CreateStore) for change in changes):
-            return None
-        kind, parent = ("SCHEMA", SCHEMA) if table.schema else ("DATABASE", state.server.database)
-        parent_name = f"{kind.lower()} {parent}"
-        message = f"{current_user.name} cannot store the fingerprints of passwords: it has no CREATE on {parent_name}"
-        grant = hints.compose(f"GRANT CREATE ON {kind} {{}} TO {{}}", parent, current_user)
-        return hints.problem(None, parent_name, message, grant + alternative)
-    if not table.lacking:
-        return None
-    grants = []
-    if "USAGE" in table.lacking:
-        grants.append(hints.compose(f"GRANT USAGE ON SCHEMA {SCHEMA} TO {{}}", current_user))
-    privileges = [privilege for privilege in PRIVILEGES if privilege in table.lacking]
-    if privileges:
-        grants.append(hints.compose(f"GRANT {', '.join(privileges)} ON {name} TO {{}}", current_user))
-    message = f"{current_user.name} cannot use {name}, which stores the fingerprints of passwords"
-    return hints.problem(None, f"table {name}", message, "; ".join(grants) + alternative)

@@ -8,26 +8,23 @@
 
 from __future__ import annotations
 
-from typing import List, Sequence
+from typing import List
 
 from ..catalog.access import Access
 from ..catalog.access_change import AccessChange
 from ..catalog.compare_access import compare
 from ..catalog.state import State
-from ..changes.model import Change
 from .decision import Decision
-from .resulting_state import apply_first, apply_plan
+from .resulting_state import apply_plan
 
 
 class PlannedAccess:
     """Who can do what before and after a plan. ``everything``: the state with the objects of all schemas.
 
-    ``changes``: what everybody loses and gains. ``taken``: what an apply takes before the plan, in a check run.
+    ``changes``: what everybody loses and gains.
     """
 
-    def __init__(self, everything: State, decision: Decision, taken: Sequence[Change] = ()) -> None:
-        if taken:
-            everything, decision = apply_first(everything, decision, taken)
+    def __init__(self, everything: State, decision: Decision) -> None:
         self.before = Access(everything)
         self.after = self.before
         self.changes: List[AccessChange] = []

@@ -14,11 +14,12 @@ from ..catalog.acl import Acl, drop_roles
 from ..catalog.state import Database, DefaultAcl, Group, Members, Schema, State
 from ..changes.defaults import change_layers, read_layers
 from ..changes.memberships import with_membership_changes
-from ..changes.model import AlterSchemaOwner, Change, CreateSchema, Plan
+from ..changes.model import AlterSchemaOwner, Change, CreateSchema, Grant, Plan, Revoke
 from ..changes.retirements import Leaving
 from ..changes.roles import apply_role_changes
 from ..common.privileges import SHARED_KINDS
 from ..common.records import replace
+from ..manifest.policy import Policy
 from .decision import Decision
 from .powers import Powers
 from .resulting_acls import ResultingAcls, find_alike, is_here, order_as_statements
@@ -88,12 +89,26 @@ def apply_plan(before: State, decision: Decision) -> State:
     )
 
 
-def apply_first(before: State, decision: Decision, changes: Sequence[Change]) -> Tuple[State, Decision]:
-    """Return a state and a plan for it as they are if other changes come first."""
-    first = replace(decision, plan=Plan(tuple(changes)), after=apply_role_changes(before, changes), powers=None)
-    between = apply_plan(before, first)
-    after = with_membership_changes(apply_role_changes(decision.after, changes), changes)
-    return between, replace(decision, after=replace(after, default_acls=between.default_acls))
+def assume_role_changes(state: State, changes: Sequence[Change]) -> State:
+    """Return the state with the role attributes and memberships that an expiry plan leaves."""
+    if not changes:
+        return state
+    return with_membership_changes(apply_role_changes(state, changes), changes)
+
+
+def assume_privilege_changes(state: State, changes: Sequence[Change]) -> State:
+    """Return the state with the ACLs that an expiry plan leaves. Objects that the state lacks are ignored."""
+    on_objects = tuple(change for change in changes if isinstance(change, (Grant, Revoke)))
+    if not on_objects:
+        return state
+    after = apply_plan(state, Decision(Plan(on_objects), (), state, None, Policy()))
+    return replace(
+        state,
+        schemas=after.schemas,
+        databases=after.databases,
+        groups=tuple(group for group in after.groups if group.schema is not None),
+        named=tuple(group for group in after.groups if group.schema is None),
+    )
 
 
 def _apply_defaults(after: State, changes: Iterable[Change], leaving: Leaving) -> Tuple[DefaultAcl, ...]:

@@ -27,19 +27,17 @@ _SUPERUSERS_ONLY = ("superuser", "replication", "bypassrls")
 _OWN_ONLY = ("createdb", "replication", "bypassrls")
 
 
-def check_roles(
-    changes: Sequence[Change], state: State, powers: Powers, *, fingerprints_in_comments: bool = False
-) -> List[Problem]:
+def check_roles(changes: Sequence[Change], state: State, powers: Powers) -> List[Problem]:
     """Return a problem for each right that the admin login lacks to create or change a role.
 
-    ``state`` is the one before the plan. ``fingerprints_in_comments``: each password changes its role's comment.
+    ``state`` is the one before the plan.
     """
     if powers.is_superuser(state.server.current_user):
         return []
     problems: Dict[Tuple[str, str], Problem] = {}
     for change in changes:
         if isinstance(change, (CreateRole, AlterRole, CommentRole, SetConfig, SetPassword)):
-            missing = [*_rights_to_role(change, state, powers, fingerprints_in_comments)]
+            missing = [*_rights_to_role(change, state, powers)]
             if isinstance(change, (CreateRole, AlterRole)):
                 missing = [*_rights_to_attributes(change, state, powers), *missing]
             for message, hint in missing:
@@ -71,7 +69,6 @@ def _rights_to_role(
     change: Union[CreateRole, AlterRole, CommentRole, SetConfig, SetPassword],
     state: State,
     powers: Powers,
-    fingerprints_in_comments: bool,
 ) -> Iterable[Tuple[str, str]]:
     """Yield a message and a hint for each right to the role itself that the admin login lacks."""
     name, role = change.role.name, state.roles.get(change.role.oid)
@@ -85,9 +82,6 @@ def _rights_to_role(
     if role.oid == user.oid and isinstance(change, SetConfig):
         return
     if role.oid == user.oid and isinstance(change, SetPassword) and not for_replication:
-        if fingerprints_in_comments and not (before_16 and creates_roles):
-            message = f"{name} can change its own password, but not its comment, which would hold the fingerprint"
-            yield message, "Use fingerprint_store: table."
         return
     if role.superuser or for_replication:
         kind = "a superuser" if role.superuser else "for replication"

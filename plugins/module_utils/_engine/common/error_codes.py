@@ -21,7 +21,7 @@ ERROR_CODES: Mapping[str, Tuple[str, str]] = {
         "Correct the name, or create it first.",
     ),
     "guard": (
-        "Logins would lose access that they may need.",
+        "Logins would lose access that they may need, or a publication would include the state store.",
         "Declare what they need, or [approve the plan](plans.md).",
     ),
     "not_approved": (
@@ -55,6 +55,10 @@ ERROR_CODES: Mapping[str, Tuple[str, str]] = {
     "fingerprint_key_missing": (
         "The login cannot see whether a password has changed.",
         "Set [`fingerprint_key`](logins.md#the-fingerprint-key).",
+    ),
+    "state_store_unusable": (
+        "The run needs the state store, but it is unreachable, untrusted or from a newer release. Nothing was granted.",
+        "Follow the hint, or see [The state store](state-store.md).",
     ),
     "missing_library": (
         "psycopg or PyYAML is missing where the task runs.",

@@ -101,6 +101,12 @@ class Failure(Exception):
         """Return the failure with the code and the words of a problem."""
         return self._with(code=problem.code, message=problem.message, hint=problem.hint, problems=[problem])
 
+    def as_problems(self) -> List[Problem]:
+        """Return the failure as problems that a task can report after it has done its remaining work."""
+        if self.problems and self.sqlstate is None:
+            return list(self.problems)
+        return [Problem(message=self.message, hint=self.hint, code=self.code)]
+
     def partially_applied(self, databases: Sequence[str], sql: Sequence[str], plan: Sequence[str]) -> Failure:
         """Return the failure of a run that has committed ``sql``, a part of its plan, in other databases."""
         names = f"database {databases[0]} was" if len(databases) == 1 else f"databases {', '.join(databases)} were"
@@ -113,7 +119,7 @@ class Failure(Exception):
 
     def after_all_else(self, sql: Sequence[str]) -> Failure:
         """Return the failure of a run that has committed ``sql``, all that was possible."""
-        return self._after("All else was applied", sql) if sql else self
+        return self._after("All else was applied", sql)
 
     def _after(self, done: str, sql: Sequence[str], **changes: Any) -> Failure:
         return self._with(

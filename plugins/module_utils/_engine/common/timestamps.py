@@ -15,6 +15,9 @@ from typing import Union
 Instant = Union[int, str]
 INFINITY = "infinity"
 
+SECOND = 1_000_000
+HOUR = 3600 * SECOND
+
 
 def instant(value: Instant) -> str:
     """Return a point in time as text that PostgreSQL reads alike under any DateStyle and TimeZone."""

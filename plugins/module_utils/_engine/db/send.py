@@ -14,7 +14,6 @@ from typing import Any, Callable, Generator, List, Mapping, NamedTuple, Optional
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
 from ..common.problems import Problem, shortened
-from ..sql.session_settings import STATEMENT_LOCK_TIMEOUT
 
 #: SQLSTATEs that always mean that another session was in the way: serialization failures, which include queries that a
 #: standby cancels for its replay, and deadlocks.
@@ -204,7 +203,7 @@ def failure_from_error(
     elif exc.sqlstate == "2BP01" and statement is not None and statement.startswith("DROP "):
         code = "drop_blocked"
     elif code == "lock_timeout":
-        message = f"Another session holds a lock that this statement has waited {STATEMENT_LOCK_TIMEOUT} seconds for"
+        message = "timed out waiting for a lock that another session holds"
         if statement is not None:
             message += f": {shortened(statement, LONGEST_STATEMENT)}"
         hint = "Run again when that session, likely one that changes tables, is done."

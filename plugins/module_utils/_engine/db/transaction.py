@@ -69,7 +69,7 @@ def _open(connection: Connection, options: RunOptions, mode: str) -> None:
         f"BEGIN ISOLATION LEVEL {mode}",
         *pins(connection.info.server_version // 10000, sql_ascii=sql_ascii),
         set_role(options.session_role),
-        *waits(options.statement_timeout),
+        *waits(options.statement_timeout, options.lock_wait),
         _NOTICE_A_LOST_CLIENT,
     ]
     try:
@@ -95,14 +95,22 @@ def _refused_role(connection: Connection, role: str, failure: Failure) -> Proble
 
 
 @contextmanager
-def ending(connection: Connection) -> Iterator[None]:
-    """End the transaction in any case: roll back what is not committed. Raises Failure for the server's errors."""
+def as_failures(connection: Connection) -> Iterator[None]:
+    """Raise Failure for the server's errors and for signals."""
     try:
         yield
     except psycopg.Error as exc:
         raise failure_from_error(exc, connection) from None
     except Interrupted as interrupted:
         raise interrupted.failure from None
+
+
+@contextmanager
+def ending(connection: Connection) -> Iterator[None]:
+    """End the transaction in any case: roll back what is not committed. Raises Failure for the server's errors."""
+    try:
+        with as_failures(connection):
+            yield
     finally:
         if not connection.closed and connection.info.transaction_status != psycopg.pq.TransactionStatus.IDLE:
             try:
@@ -136,7 +144,10 @@ def take_turn(connection: Connection, options: RunOptions) -> None:
     holders = read_turn_holders(connection, TURN)
     if not holders or any(holder.able for holder in holders):
         try:
-            send(connection, ["SAVEPOINT turn", *turn(options.lock_timeout), *waits(options.statement_timeout)])
+            send(
+                connection,
+                ["SAVEPOINT turn", *turn(options.lock_timeout), *waits(options.statement_timeout, options.lock_wait)],
+            )
         except Failure as failure:
             if failure.code != "lock_timeout":
                 raise

@@ -21,6 +21,7 @@ from ..catalog.state import DefaultAcl, State
 from ..changes.later import Creators
 from ..common.privileges import is_system_schema
 from ..manifest.policy import Policy
+from ..model.records import Records
 from ..report.lines import TYPES
 from ..report.names import can_be_named
 from .defaults import SchemaDefaults, default_entries
@@ -31,17 +32,20 @@ from .options import Choice
 from .roles import Attributes, membership_entries, unread_records
 
 
-def flat_manifest(state: State, extras: Extras, choice: Choice, leaks: Callable[[str], bool]) -> Flat:
+def flat_manifest(state: State, extras: Extras, choice: Choice, leaks: Callable[[str], bool], records: Records) -> Flat:
     """The manifest of a state, what it does not hold, and what exists. ``leaks``: whether a text holds a secret."""
-    return _Export(state, extras, choice, leaks).flat()
+    return _Export(state, extras, choice, leaks, records).flat()
 
 
 class _Export:
-    def __init__(self, state: State, extras: Extras, choice: Choice, leaks: Callable[[str], bool]) -> None:
+    def __init__(
+        self, state: State, extras: Extras, choice: Choice, leaks: Callable[[str], bool], records: Records
+    ) -> None:
         self._state = state
         self._extras = extras
         self._choice = choice
         self._leaks = leaks
+        self._records = records
         self._roles = Roles(state, choice)
         self._grants = Grants(state, extras, self._roles)
         self._creators = Creators(Policy(), state)
@@ -154,7 +158,7 @@ class _Export:
         entries = [attributes.entry(role) for role in self._roles.declared()]
         self._skipped += attributes.skipped
         if attributes.without_login:
-            self._skipped += unread_records(self._state)
+            self._skipped += unread_records(self._records)
         for oid in sorted(self._roles.unspeakable):
             what = "a name that a manifest cannot hold; ignore_roles keeps runs away from the role"
             self._skipped.append(Skipped("role", role_name(self._state, oid), None, what, "name"))

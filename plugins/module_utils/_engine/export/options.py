@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Optional, Tuple
 
 from ..common.records import dataclass
-from ..manifest.spec import Options
+from ..manifest.spec import STORE_OPTIONS, Options
 
 EXPORT_OPTIONS: Options = {
     "schemas": {
@@ -59,6 +59,7 @@ EXPORT_OPTIONS: Options = {
             "It is written whole or not at all, and only if it differs. Only its owner can read it.",
         ],
     },
+    **STORE_OPTIONS,
 }
 
 

@@ -14,7 +14,6 @@ from collections import defaultdict
 from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 
 from ..catalog.export_queries import Extras
-from ..catalog.fingerprint_store import SCHEMA, TABLE
 from ..catalog.state import Membership, Role, State
 from ..changes.memberships import comes_with_group
 from ..changes.setting_checks import can_be_set
@@ -24,6 +23,7 @@ from ..manifest.policy import ATTRIBUTE_DEFAULTS
 from ..manifest.secrets import passwords_in_address
 from ..manifest.settings import declared, elements, fold, holds, is_custom, parameter_name, shown
 from ..manifest.text_checks import Refused
+from ..model.records import Records
 from ..report.names import fits
 from .model import Skipped
 from .names import Roles
@@ -97,7 +97,7 @@ class Attributes:
         if role.connection_limit < -1:
             self._skip("role", role, "a connection limit below -1, so the role is external", "connection_limit")
             return False
-        if not role.login and self._state.passwords.records.get(role.oid):
+        if not role.login and role.name in self._state.passwords.fingerprints:
             # Without its password a manifest would take the password away.
             what = "a password that this collection set, on a role without login, so the role is external"
             self._skip("role", role, what, "password")
@@ -166,14 +166,14 @@ def written(instant: Instant) -> Optional[str]:
     return moment.isoformat() + "Z"
 
 
-def unread_records(state: State) -> List[Skipped]:
+def unread_records(records: Records) -> List[Skipped]:
     """The item that says that it is unknown which roles without login have a password that this collection set."""
-    table = state.passwords.table
-    if not table.table or table.readable or table.faults:
+    problem = records.status.read_problem or records.status.fingerprint_problem
+    if problem is None or not records.status.exists:
         return []
     what = (
-        "whether roles without login have a password that this collection set: this login may not read"
-        f" {SCHEMA}.{TABLE}; a run by a login that may takes such a password away"
+        "whether roles without LOGIN have a password that this collection set, which an apply would remove:"
+        f" {problem.message}"
     )
     return [Skipped("password", None, None, what, "password_records")]
 

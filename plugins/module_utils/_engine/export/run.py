@@ -9,13 +9,15 @@
 from __future__ import annotations
 
 import json
+from contextlib import closing
 from typing import Any, Callable, Dict, List
 
+from ..catalog.cluster import read_identity
 from ..catalog.state import State
 from ..common.failure import LARGEST, as_failure
 from ..common.privileges import is_system_schema
 from ..common.problems import ManifestInvalid, Problem, visible
-from ..db.connection import connect, describe_server, require_psycopg
+from ..db.connection import connect, describe_server, require_psycopg, same_server
 from ..db.signals import Signals
 from ..db.transaction import begin, ending
 from ..manifest.options import RunOptions
@@ -26,6 +28,7 @@ from ..report.yaml_text import to_yaml
 from ..run.options import for_database
 from ..run.task import Task
 from ..scripts.files import find_fault, write
+from ..store.store import Store
 from .files import look
 from .flat import flat_manifest
 from .model import Flat
@@ -52,7 +55,16 @@ def export_manifest(task: Task, signals: Signals) -> Dict[str, Any]:
         raise ManifestInvalid(problems)
     choice = Choice(params["schemas"], params["roles"], params["ignore_roles"] or ())
     require_psycopg()
-    connection = connect({name: params[name] for name in CONNECTION_OPTIONS}, task.secrets.mask)
+    login = {name: params[name] for name in CONNECTION_OPTIONS}
+    connection = connect(login, task.secrets.mask)
+    options = RunOptions(
+        check_mode=True,
+        session_role=params["session_role"],
+        state_db=params["state_db"],
+        state_owner=params["state_owner"],
+        connect_to=lambda name: connect(login, task.secrets.mask, {**same_server(connection), "dbname": name}),
+        resume=signals.resume,
+    )
     try:
         where = f"{describe_server(connection)}: "
         dest = for_database(params["dest"], connection.info.dbname) if params["dest"] else None
@@ -60,17 +72,22 @@ def export_manifest(task: Task, signals: Signals) -> Dict[str, Any]:
         if fault is not None:
             raise as_failure([Problem(path="dest", message=f"{dest!r} {fault}")])
         with ending(connection):
-            begin(connection, RunOptions(check_mode=True, session_role=params["session_role"]))
+            begin(connection, options)
             state, extras = read(connection)
+            with closing(Store(read_identity(connection), options)) as store:
+                records = store.read()
+            state = state.with_fingerprints(records.fingerprints)
             task.allow_in_output(lambda: names_of(state))
             _look_for(state, choice, lambda text: task.warn(f"{where}{text}"))
-            flat = flat_manifest(state, extras, choice, task.leaks)
+            flat = flat_manifest(state, extras, choice, task.leaks, records)
             verify_export(connection, flat.manifest)
     finally:
         connection.close()
     signals.ignore()
     for text in notes(flat):
         task.warn(f"{where}{text}")
+    if records.open_temporary_access or any(not record.revoked for record in records.expiries):
+        task.warn(f"{where}the export omits recorded expiries, so applying it would make that access permanent")
     result = _result(state, flat)
     if dest:
         before, after = look(dest), result["yaml"]

@@ -10,23 +10,26 @@ from __future__ import annotations
 
 from typing import Any, Callable, Mapping, Optional, Tuple
 
+from ..common.failure import Failure
 from ..common.records import dataclass, field
+from ..model.state_changes import StateChange
 
-#: Where the fingerprints of passwords are kept: in a table, or in the last line of each role's comment.
-TABLE_STORE = "table"
-COMMENT_STORE = "comment"
+DEFAULT_STATE_DB = "postgres"
+
+#: The internal mode of a transaction that revokes recorded access and does nothing else.
+EXPIRY_MODE = "recorded expiry"
+
+
+def _cannot_connect(_database: str) -> Any:
+    raise Failure("connection_failed", "there is no way to connect to it")
 
 
 @dataclass(frozen=True)
 class PolicyOptions:
-    """The policy options of a run. ``ends_done``: an earlier run has taken what has ended. ``locks_leavers``: people
-    who have left lose LOGIN, whatever the mode.
-    """
+    """The policy options of a run."""
 
     mode: str = "authoritative"
     adopt_schema_owners: bool = False
-    ends_done: bool = False
-    locks_leavers: bool = False
 
 
 @dataclass(frozen=True)
@@ -35,7 +38,6 @@ class PasswordOptions:
 
     update: str = "on_change"
     key: Optional[bytes] = field(default=None, repr=False)
-    store: str = TABLE_STORE
     cleartext: bool = True
 
     @property
@@ -57,6 +59,15 @@ class LoanRequest:
 
 
 @dataclass(frozen=True)
+class AssumedChanges:
+    """The expiry plans that precede the main plan: their changes, state changes and statements."""
+
+    changes: Tuple[Any, ...] = ()
+    state_changes: Tuple[StateChange, ...] = ()
+    sql: Tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
 class RunOptions:
     """How a run is run, beside the policy options.
 
@@ -68,10 +79,9 @@ class RunOptions:
     scripts. ``explain``: roles to explain, or None. ``committing`` is called before a COMMIT; ``resume`` when the run
     goes on after that of another database. ``warn`` takes a warning that the result has even if the run fails.
 
-    ``taken``: in a check run, the changes that take what has ended. An apply makes them before it plans.
-    ``only_loans``: the run is about lent access, so what the manifest lacks is no line that was deleted.
-    ``add_loans`` adds lent access to the policy, for a state that was read before. ``note`` is called with the
-    connection when the statements have run, before the COMMIT.
+    ``lock_wait``: milliseconds that a statement waits for a lock. ``state_db`` and ``state_owner``: the store's database
+    and an additional trusted owner. ``records_usage``: whether the plan includes a usage snapshot. ``assumed``: in check
+    mode, the revocations that an apply would commit before it plans.
 
     ``approved``: the plan that a person has approved, empty if there is none; None if the run needs no approval.
     ``strict``: a check run fails if its plan could not be approved. ``preparing``: this check run is the first step of
@@ -100,13 +110,14 @@ class RunOptions:
     where: str = ""
     leaks: Callable[[str], bool] = lambda _text: False
     reconnect: Optional[Callable[[], Any]] = None
-    connect_to: Optional[Callable[[str], Any]] = None
+    connect_to: Callable[[str], Any] = _cannot_connect
     standbys: Optional[Tuple[str, ...]] = None
     connect_standby: Optional[Callable[[str], Any]] = None
-    taken: Tuple[Any, ...] = ()
-    only_loans: bool = False
-    add_loans: Callable[[Any, Any], Any] = lambda policy, _state: policy
-    note: Callable[[Any], None] = lambda _connection: None
+    lock_wait: int = 3000
+    state_db: str = DEFAULT_STATE_DB
+    state_owner: Optional[str] = None
+    records_usage: bool = False
+    assumed: AssumedChanges = field(default_factory=AssumedChanges)
     seen: Callable[[Any], None] = lambda _state: None
     committing: Callable[[], None] = lambda: None
     resume: Callable[[], None] = lambda: None
@@ -115,7 +126,12 @@ class RunOptions:
     @property
     def guarded(self) -> bool:
         """Whether logins can only lose access if the manifest says so."""
-        return self.approved is None and not self.strict and self.policy_options.mode != "ends_only"
+        return self.approved is None and not self.strict and not self.enforces_expiry
+
+    @property
+    def enforces_expiry(self) -> bool:
+        """Whether the transaction only revokes recorded access."""
+        return self.policy_options.mode == EXPIRY_MODE
 
     @property
     def needs_rights(self) -> bool:

@@ -16,7 +16,7 @@ from typing import FrozenSet, Mapping, Optional, Tuple, Union
 from ..common.privileges import DEFAULT_COVERS
 from ..common.problems import join_names
 from ..common.records import dataclass, field, replace
-from ..common.timestamps import Instant, instant
+from ..common.timestamps import HOUR, Instant, instant
 
 #: Settings of a role by their folded names: the elements of a list that the server quotes, else one text.
 Config = Mapping[str, Tuple[str, ...]]
@@ -54,6 +54,10 @@ class Lending:
 
     to: Tuple[str, ...]
     hours: int
+
+    def latest_expiry(self, first_granted_at: int) -> int:
+        """Return the latest expiry of a series of grants and renewals. Times are microseconds since 1970 UTC."""
+        return first_granted_at + self.hours * HOUR
 
 
 @dataclass(frozen=True)
@@ -178,6 +182,8 @@ class Rule:
     anywhere: bool = False
     #: Where the object's name is, in a file that has it elsewhere than below ``source``.
     place: Optional[str] = None
+    #: For a recorded expiry: the literal labels of its objects, which no pattern or signature syntax applies to.
+    recorded_objects: FrozenSet[str] = frozenset()
 
     @property
     def kind(self) -> str:
@@ -360,8 +366,6 @@ class Policy:
     ended_edges: FrozenSet[Tuple[str, str]] = frozenset()
     ended: Tuple[str, ...] = ()
     ends: Mapping[str, int] = field(default_factory=dict)
-    #: Whether something has ended that only a note knows: a deleted line, or a loan of another manifest.
-    noted_ends: bool = False
     #: Lent memberships that stay or are over, by what identifies their rows (see ``changes/loans.py``).
     loans: Mapping[Tuple[int, int, Optional[int]], Loan] = field(default_factory=dict)
     #: All lent memberships, also of groups that the manifest no longer lends.
@@ -372,12 +376,22 @@ class Policy:
     warnings: Tuple[str, ...] = ()
 
     @property
+    def expiries(self) -> Tuple[int, ...]:
+        """The ``until`` values of its roles, memberships and grants, in microseconds since 1970 UTC."""
+        times = [*(role.until for role in self.roles.values()), *(edge.until for edge in self.edges.values())]
+        times += (rule.until for rule in self.rules)
+        return tuple(time for time in times if time is not None)
+
+    @property
     def first_end(self) -> Optional[int]:
         """When the first thing in it ends, in microseconds since 1970 UTC."""
-        ends = [*(role.until for role in self.roles.values()), *(edge.until for edge in self.edges.values())]
-        ends += (rule.until for rule in self.rules)
-        ends += (end for guarantee in self.guarantees for _name, end in guarantee.ends)
-        return min((end for end in ends if end is not None), default=None)
+        exceptions = [end for guarantee in self.guarantees for _name, end in guarantee.ends]
+        return min([*self.expiries, *exceptions], default=None)
+
+    @property
+    def allows_temporary_access(self) -> bool:
+        """Whether any of its groups can be granted temporarily."""
+        return any(role.lend is not None for role in self.roles.values())
 
     @property
     def empty(self) -> bool:

@@ -763,6 +763,31 @@ MANIFEST_OPTIONS: Options = {
     },
 }
 
+#: The options of every module that uses the state store.
+STORE_OPTIONS: Options = {
+    "state_db": {
+        "type": "str",
+        "default": "postgres",
+        "judge": "name",
+        "description": [
+            "The database that holds the state store, the schema C(role_reconcile) with expiries, temporary access,"
+            " directory users, password fingerprints and usage snapshots.",
+            "Use the same value in every task for a cluster. The store is created only when a plan needs it.",
+        ],
+    },
+    "state_owner": {
+        "type": "str",
+        "judge": "role",
+        "in_effect": "only superusers and the admin login are trusted",
+        "description": [
+            "An additional role that may own the state store. Set it when a superuser or a reviewer connects to a"
+            " cluster whose store belongs to your admin login.",
+            "The owner of the store can run code with the privileges of every login that uses it, so name only a role"
+            " that you trust that far.",
+        ],
+    },
+}
+
 #: How far a run goes, and how it runs.
 RUN_OPTIONS: Options = {
     "reconciliation_mode": {
@@ -773,8 +798,9 @@ RUN_OPTIONS: Options = {
             "How far the run can go.",
             "V(authoritative) makes what the manifest manages exactly what it says.",
             "V(adopt) drops no role, and gives an existing schema another owner only with O(adopt_schema_owners=true).",
-            "V(additive) only adds, and takes what has ended.",
-            "V(ends_only) only takes what has ended (C(until)).",
+            "V(additive) only adds access. It neither adds nor shortens an expiry on existing access.",
+            "V(ends_only) applies nothing from the manifest.",
+            "In every mode, the run first revokes access whose recorded expiry has passed.",
         ],
     },
     "adopt_schema_owners": {
@@ -790,7 +816,8 @@ RUN_OPTIONS: Options = {
             " C(pg_access_plan).",
             "With a file, a check run writes its plan there. The next run without check mode applies exactly that, and"
             " removes it from the file. If something has changed in between, the run says what, and stops.",
-            "With nothing to do, no plan is needed. New passwords need none either, nor does access that has ended.",
+            "No approval is needed to change a password, or to enforce an expiry that an earlier apply recorded."
+            " Adding, moving or removing an expiry needs approval, as does creating the state store.",
         ],
     },
     "output_dir": {
@@ -809,8 +836,8 @@ RUN_OPTIONS: Options = {
         "type": "bool",
         "default": False,
         "description": [
-            "Whether a run without check mode also notes which privileges were used since the last note, in the schema"
-            " C(role_reconcile). Needs the extension C(pg_stat_statements).",
+            "Whether the plan includes a snapshot of privilege usage, which is recorded in the state store and reported"
+            " as a change. Requires the C(pg_stat_statements) extension.",
         ],
     },
     "standbys": {
@@ -848,14 +875,7 @@ RUN_OPTIONS: Options = {
             },
         },
     },
-    "loans_db": {
-        "type": "str",
-        "default": "postgres",
-        "description": [
-            "The database in which lent access is noted, in the schema C(role_reconcile). It has to be the same for all"
-            " tasks of a cluster.",
-        ],
-    },
+    **STORE_OPTIONS,
     "passwords": {
         "type": "dict",
         "no_log": True,
@@ -886,17 +906,6 @@ RUN_OPTIONS: Options = {
         "description": [
             "The key of the password fingerprints, a secret of at least 16 bytes. Keep it where the passwords are.",
             "With another key every password is sent once more.",
-        ],
-    },
-    "fingerprint_store": {
-        "type": "str",
-        "choices": ["table", "comment"],
-        "default": "table",
-        "no_log": False,
-        "description": [
-            "Where the fingerprints are kept.",
-            "V(table) is C(role_reconcile.password_fingerprint) in the connected database. The run creates it.",
-            "V(comment) is a last line of each role's comment, for a login that can create nothing.",
         ],
     },
     "allow_cleartext": {

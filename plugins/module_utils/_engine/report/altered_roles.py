@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterable, Iterator, List, Mapping
+from typing import Any, Dict, Iterable, Iterator, List, Mapping, Sequence
 
 from ..catalog.dependencies import OWNER, Dependency
 from ..catalog.state import State
@@ -28,6 +28,7 @@ from ..changes.model import (
     SetPassword,
     describe_objects,
 )
+from ..changes.terminations import plan_terminations
 from ..common.privileges import PUBLIC_OID
 from ..common.problems import join_names
 
@@ -86,10 +87,15 @@ def find_temporary(changes: Iterable[Change], ends: Mapping[str, int]) -> Dict[s
     return dict(sorted(found.items()))
 
 
-def describe_other_losses(changes: Iterable[Change], state: State) -> Iterator[str]:
-    """Say which losses are not in ``access_changes``: loans, grant options, types, languages, and those of dropped
-    roles in other databases.
+def describe_other_losses(changes: Sequence[Change], state: State) -> Iterator[str]:
+    """Say which losses are not in ``access_changes``: sessions, loans, grant options, types, languages, and those
+    of dropped roles in other databases.
     """
+    terminations = plan_terminations(changes, state.server.version).values()
+    for only_in_transaction, sessions in ((False, "all sessions"), (True, "sessions in a transaction")):
+        names = [item.role.name for item in terminations if item.only_in_transaction == only_in_transaction]
+        if names:
+            yield f"terminate {sessions}: {', '.join(sorted(names))}"
     for change in changes:
         if isinstance(change, RemoveMember) and change.lent and not (change.option or change.replaced):
             yield f"the loan of {change.group.name} to {change.member.name} ends"

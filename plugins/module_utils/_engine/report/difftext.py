@@ -20,6 +20,7 @@ from ..changes.model import Plan
 from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import visible
 from ..manifest.secrets import MASK
+from .state_changes import describe_state_changes
 
 if TYPE_CHECKING:
     from ..catalog.access_text import AccessLine
@@ -50,6 +51,7 @@ def write_diff(
         "grants": _grants(plan),
         "default_privileges": _defaults(plan),
         "retirements": _entries(plan, "retirements", leaks),
+        "state_changes": ([], [f"- {to_yaml(text)}" for text in describe_state_changes(plan.state_changes)]),
     }
     texts = ["", ""]
     for title, sides in sections.items():

@@ -14,7 +14,7 @@ from typing import Any, Dict
 def add_ends(result: Dict[str, Any], ends: Dict[str, Any]) -> None:
     """Add the result of the run that took what had ended to that of the run after it."""
     result["changed"] = True
-    for name in ("sql", "access_changes", "altered_roles", "other_losses", "diff"):
+    for name in ("sql", "access_changes", "altered_roles", "other_losses", "state_changes", "diff"):
         if name in result:
             result[name] = [*ends.get(name, ()), *result[name]]
     for section, counts in ends["counts"].items():

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import Iterable
+from typing import Sequence
 
 from ..catalog.objects import count_columns, read_all_named, read_code_use, read_objects
 from ..catalog.state import State
@@ -19,12 +19,15 @@ from ..common.privileges import is_system_schema
 from ..common.records import replace
 
 
-def with_everything(connection: Connection, state: State, scope: Scope, changes: Iterable[Change]) -> State:
+def with_everything(
+    connection: Connection, state: State, scope: Scope, changes: Sequence[Change], *, views_optional: bool = False
+) -> State:
     """Return the state with the objects of all schemas except PostgreSQL's own, with all objects outside schemas except
     large objects, and with what views use.
 
     This takes three round trips, one more if columns have privileges, and at 10,000 tables 0.3 s. ``scope``: which
-    schemas the state already has the objects of. ``changes``: those of the plan.
+    schemas the state already has the objects of. ``changes``: those of the plan. ``views_optional``: see
+    ``read_code_use``.
     """
     others = [
         schema.oid
@@ -44,6 +47,6 @@ def with_everything(connection: Connection, state: State, scope: Scope, changes:
         state,
         groups=everything,
         named=(*state.named, *more),
-        code_use=read_code_use(connection),
+        code_use=read_code_use(connection, optional=views_optional),
         column_counts=count_columns(connection, tables) if tables else {},
     )

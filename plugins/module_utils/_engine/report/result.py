@@ -16,15 +16,17 @@ from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, Optio
 from ..catalog.state import State
 from ..changes import model
 from ..changes.model import Grant, Plan, Revoke, RevokeDefault, weight
-from ..changes.people import NEVER
 from ..changes.warnings import few
 from ..common.failure import LARGEST
-from ..common.grouping import group_by
+from ..common.grouping import group_by, select
 from ..common.timestamps import instant
 from ..manifest.options import PolicyOptions
 from ..manifest.policy import Loan
+from ..model.records import StoreStatus
+from ..model.state_changes import RecordUsage, SetExpiry
 from ..sql.digest import digest
 from .run_result import RunResult
+from .state_changes import list_state_changes
 
 #: The most characters that Ansible and the address add to a warning.
 WARNED = 400
@@ -64,7 +66,7 @@ def summary(plan: Plan) -> Dict[str, Any]:
         change for change in changes[model.RemoveMember] if (change.lowered if change.replaced else change.option)
     )
     created = roles(model.CreateRole)
-    new_schemas = len(changes[model.CreateSchema]) + sum(change.schema for change in changes[model.CreateStore])
+    new_schemas = len(changes[model.CreateSchema])
     return {
         "roles": {
             "created": len(created),
@@ -129,9 +131,24 @@ def list_loans(loans: Iterable[Loan]) -> List[Dict[str, Any]]:
 
 def _find_next_end(run: RunResult) -> Optional[str]:
     """Return when the next access ends: by a line, also a deleted one, or because it is lent."""
-    noted = (end for end in run.state.line_ends.values() if (run.server.clock or 0) < end < NEVER)
-    ends = [*run.ends.values(), *noted, *(loan.until for loan in run.loans)]
+    planned = select(run.plan.state_changes, SetExpiry)
+    replaced = {row for change in planned for row in change.replaces}
+    ends = [record.until for record in run.records.expiries if record.id not in replaced and not record.orphaned]
+    ends += [change.until for change in planned if change.until is not None]
+    ends += [*run.ends.values(), *(loan.until for loan in run.loans)]
+    ends = [end for end in ends if end > (run.server.clock or 0)]
     return instant(min(ends)) if ends else None
+
+
+def _find_usage_since(run: RunResult) -> Optional[str]:
+    for change in select(run.plan.state_changes, RecordUsage):
+        return instant(change.snapshot.since)
+    return run.usage.since if run.usage else None
+
+
+def _describe_store(status: StoreStatus) -> Dict[str, Any]:
+    problem = status.read_problem
+    return {"database": status.database, "problem": None if problem is None else problem.text}
 
 
 def list_warnings(run: RunResult, where: str) -> List[str]:
@@ -154,6 +171,7 @@ def list_changes(run: RunResult) -> Dict[str, Any]:
     if not changes:
         return {
             "access_changes": access,
+            "state_changes": list_state_changes(run.plan.state_changes),
             "altered_roles": [],
             "new_schemas": [],
             "temporary": {},
@@ -164,6 +182,7 @@ def list_changes(run: RunResult) -> Dict[str, Any]:
 
     return {
         "access_changes": access,
+        "state_changes": list_state_changes(run.plan.state_changes),
         "altered_roles": list_altered_roles(changes),
         "new_schemas": [change.name for change in changes if isinstance(change, model.CreateSchema)],
         "temporary": {name: instant(end) for name, end in find_temporary(changes, run.ends).items()},
@@ -194,17 +213,18 @@ def result_of(
     """
     plan, counts = run.plan, summary(run.plan)
     common: Dict[str, Any] = {
-        "changed": bool(run.sql) or run.extended,
+        "changed": run.changed,
         "suppressed_revoke_count": sum(counts["suppressed_revokes"].values()),
         "unneeded_overrides": list(plan.ready),
-        "usage_since": run.usage.since if run.usage else None,
+        "usage_since": _find_usage_since(run),
         **list_changes(run),
         "counts": counts,
         "lent": list_loans(run.loans),
         "ended": list(run.ended),
         "next_end": _find_next_end(run),
-        "plan_digest": digest(run.server, options, run.sql, run.behind, run.access),
+        "plan_digest": digest(run.server, options, run.sql, run.behind, run.access, plan.state_changes),
         "server": get_server_facts(run.state),
+        "state_store": _describe_store(run.records.status),
         "timings": dict(run.timings),
     }
     if diff:

@@ -18,6 +18,7 @@ from ..common.failure import Failure
 from ..common.problems import Problem
 from ..common.records import dataclass, field
 from ..manifest.policy import Loan
+from ..model.records import Records
 
 if TYPE_CHECKING:
     from ..catalog.access_text import AccessLine
@@ -34,7 +35,7 @@ class RunResult:
     ``report_file``. ``access``: who loses and gains what. ``guards``: why the plan needs an approval. ``ended``: lines
     whose time is over. ``ends``: when other lines end. ``after``: the state with the plan's roles and schemas.
     ``usage``: what statements have used, if an override keeps anything. ``loans``: what is lent, or was until now.
-    ``extended``: the run only gave a loan another end. ``unended``: why access stays that has ended.
+    ``records``: the state store before the plan. ``unended``: why the task fails although the plan is committed.
     """
 
     plan: Plan
@@ -55,8 +56,12 @@ class RunResult:
     after: Optional[State] = None
     usage: Optional[UsageReport] = None
     loans: Tuple[Loan, ...] = ()
-    extended: bool = False
+    records: Records = field(default_factory=Records)
     unended: Tuple[Problem, ...] = ()
+
+    @property
+    def changed(self) -> bool:
+        return bool(self.sql or self.plan.state_changes)
 
 
 @dataclass

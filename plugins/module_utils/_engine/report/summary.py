@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from typing import Any, Collection, Dict, Iterator, List, Mapping, Sequence
 
-from ..common.grouping import group_by
 from ..common.problems import join_names, visible
 
 #: More lines of one kind are only counted.
@@ -29,7 +28,8 @@ def summarize(result: Mapping[str, Any], address: str, *, lends: bool = False) -
     server, number = result["server"], len(result["sql"])
     done = _count(number, "statement") + (" to run" if result["check_mode"] else " run") if number else "nothing to do"
     if result["changed"] and not number:
-        done = "1 loan to change" if result["check_mode"] else "1 loan changed"
+        done = _count(len(result["state_changes"]), "state change")
+        done += " to record" if result["check_mode"] else " recorded"
     lines = [f"{server['database']} on {host} as {server['executor']}: {done}"]
     lines += [f"  {line}" for line in describe_changes(result)]
     kept: Dict[str, int] = result["counts"]["suppressed_revokes"]
@@ -37,16 +37,15 @@ def summarize(result: Mapping[str, Any], address: str, *, lends: bool = False) -
         ranked = sorted(kept.items(), key=lambda item: (-item[1], item[0]))
         names = [f"{role} keeps {_count(count, 'undeclared privilege')}" for role, count in ranked]
         lines.append(f"  = {join_names(names, most=_MOST_NAMES)}{_count_unused(result)}")
-    for loan in result["lent"]:
+    for loan in () if lends else result["lent"]:
         reason = f" ({loan['reason']})" if loan["reason"] else ""
-        sign, verb = ("*", "borrows") if lends else ("=", "has borrowed")
-        lines.append(f"  {sign} {loan['to']} {verb} {loan['group']} until {loan['until']}{reason}")
+        lines.append(f"  = {loan['to']} has borrowed {loan['group']} until {loan['until']}{reason}")
     if result["left_alone"]:
         reasons = ", ".join(sorted({change["reason"] for change in result["left_alone"]}))
         lines.append(f"  = {_count(len(result['left_alone']), 'other difference')} left alone ({reasons})")
     if result["ended"]:
         lines.append(f"  = ended, can be removed: {join_names(result['ended'], most=_MOST_NAMES)}")
-    if number:
+    if result["changed"]:
         lines.append(f"  plan {result['plan_digest']}")
     return list(map(visible, lines))
 
@@ -74,7 +73,8 @@ def _mark(change: Mapping[str, Any]) -> str:
 def describe_changes(result: Mapping[str, Any]) -> List[str]:
     """Return the lines about what changes: each begins with a sign, or counts further ones."""
     # A statement can change nothing that a role can really do, such as a REVOKE in a schema without USAGE.
-    return [*_list_changes(result)] or _limit([f"* {text}" for text in result["sql"]], _MOST_LINES, "statements")
+    lines = [*_list_changes(result)] or _limit([f"* {text}" for text in result["sql"]], _MOST_LINES, "statements")
+    return [*lines, *(f"* {change['text']}" for change in result["state_changes"])]
 
 
 def _list_changes(result: Mapping[str, Any]) -> Iterator[str]:
@@ -99,9 +99,6 @@ def _list_changes(result: Mapping[str, Any]) -> Iterator[str]:
             yield f"{title}: {join_names(names, most=_MOST_NAMES)}"
     yield from _limit([f"- {text}" for text in result["other_losses"]], _MOST_LOSSES, "losses")
     yield from _limit([_mark(change) for change in changes if not change["lost"]], _MOST_LINES, "gains")
-    ends = group_by(result["temporary"], result["temporary"].__getitem__)
-    lines = [f"* {join_names(names, most=_MOST_NAMES)}: until {end}" for end, names in sorted(ends.items())]
-    yield from _limit(lines, _MOST_LINES, "ends")
     altered = [item for item in roles if item["altered"]]
     lines = [f"* {item['role']}: {join_names(item['altered'], most=_MOST_NAMES)}" for item in altered]
     yield from _limit(lines, _MOST_LINES, "altered roles")

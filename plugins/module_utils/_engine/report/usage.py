@@ -25,7 +25,7 @@ from ..catalog.statements import (
     get_part,
     hides_names,
 )
-from ..catalog.usage import COMPLETE, MERGES_RENAMED, Seen, Statement, Usage
+from ..catalog.usage import MERGES_RENAMED, Seen, Statement, Usage
 from ..common.privileges import BOOTSTRAP_OID
 from ..common.timestamps import instant
 
@@ -321,7 +321,7 @@ class UsageReport:
                 elif not self._usage.all_levels and self._runs_others(words, reached, own=oid == user):
                     trace.problem = "it can be used in a function: set pg_stat_statements.track to all"
         verb = find_verb(text)
-        last = int(self._state.server.clock or 0) if self._usage.stored == COMPLETE and statement.new else 0
+        last = int(self._state.server.clock or 0) if self._usage.stored and statement.new else 0
         for reference in find_references(text):
             traces[user].add_use(reference, {verb: last})
         for word in words & self._functions:

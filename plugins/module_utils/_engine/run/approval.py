@@ -12,10 +12,11 @@ from typing import Any, Iterable, List, Mapping, Sequence
 
 from ..common.problems import Problem, join_names, visible
 from ..manifest.options import RunOptions
+from ..model.state_changes import CreateStore
 from ..report.result import list_all_changes
 from ..report.run_result import RunResult
 from ..report.summary import describe_changes
-from ..sql.digest import list_to_approve
+from ..sql.digest import digest, list_state_to_approve, list_to_approve
 from ..sql.statement import Statement
 
 #: More differences are only counted.
@@ -23,7 +24,7 @@ _MOST_LINES = 12
 
 
 def check_approval(
-    options: RunOptions, run: RunResult, statements: Sequence[Statement], sql: Sequence[str], digest: str
+    options: RunOptions, run: RunResult, statements: Sequence[Statement], sql: Sequence[str]
 ) -> List[Problem]:
     """Return a problem if the run needs an approval and has none for this plan.
 
@@ -31,14 +32,23 @@ def check_approval(
     what (``access``). One without a digest is the plan that this run has made before its first change.
     """
     approved, wanted = options.approved, list_to_approve(sql, statements)
-    if approved is None or not (wanted or run.access):
+    state_changes = run.plan.state_changes
+    if approved is None or not (wanted or run.access or list_state_to_approve(state_changes)):
         return []
     database = run.state.server.database
     if not approved:
         hint = "Run with --check, read the plan, and run again."
         return [_refuse(f"There is no approved plan for {database}", hint)]
-    if approved["digest"] == digest if "digest" in approved else approved["sql"] == wanted:
-        return []
+    # The plans of several databases can each include creating the store, which only the first apply then does.
+    creation = CreateStore(run.records.status.database, run.records.status.publications)
+    for candidate in (state_changes, (creation, *state_changes)):
+        if "digest" in approved:
+            actual = digest(run.server, options.policy_options, sql, statements, run.access, candidate)
+            matches = approved["digest"] == actual
+        else:
+            matches = approved["sql"] == wanted and approved["state"] == list_state_to_approve(candidate)
+        if matches:
+            return []
     changes = {**list_all_changes([run]), "sql": sql}
     access = [visible(line) for line in describe_changes(changes) if line[0] in "!-+*"]
     lines = _compare(approved, "access", access) or _compare(approved, "sql", wanted)

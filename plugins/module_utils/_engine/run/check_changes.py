@@ -22,7 +22,7 @@ from ..checks.powers import Powers
 from ..checks.triggers import find_triggers_left
 from ..common.problems import Problem
 from ..common.records import replace
-from ..manifest.options import PasswordOptions, PolicyOptions
+from ..manifest.options import PolicyOptions
 from ..manifest.policy import Policy
 
 
@@ -35,9 +35,7 @@ class Checked(NamedTuple):
     warnings: Tuple[str, ...] = ()
 
 
-def check_changes(
-    differences: Differences, policy: Policy, scope: Scope, options: PolicyOptions, passwords: PasswordOptions
-) -> Checked:
+def check_changes(differences: Differences, policy: Policy, scope: Scope, options: PolicyOptions) -> Checked:
     """Complete the changes, and find the problems that the plan would have."""
     with_roles, after = differences.with_roles, differences.after
     members, cycles = prevent_cycles(
@@ -52,7 +50,7 @@ def check_changes(
         differences = replace(differences, privileges=tuple(privileges), wrong_objects=wrong_objects)
     checked = Checked((), differences.problems)
     if not differences.nothing_to_judge:
-        checked = Checked(*judge(differences, policy, options, passwords))
+        checked = Checked(*judge(differences, policy, options))
         warnings += checked.warnings
     if after.triggers:
         warnings += few(find_triggers_left(after, scope, checked.changes), "functions of roles without TRIGGER")

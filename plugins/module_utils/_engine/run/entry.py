@@ -8,35 +8,40 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence
+from contextlib import closing, contextmanager
+from typing import Any, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple
 
-from ..catalog.cluster import read_clock, read_cluster
-from ..catalog.state import State
-from ..changes.loans import find_possible_loans
-from ..changes.people import leave_out_expired
+from ..catalog.cluster import read_identity
 from ..checks.password_checks import key_problem
+from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
-from ..common.problems import ManifestInvalid, Problem, add_lines
+from ..common.grouping import select
+from ..common.problems import ManifestInvalid, Problem, add_lines, join_names
 from ..common.records import replace
-from ..common.timestamps import instant
 from ..db.connection import connect, describe_server, is_private, require_psycopg, same_server, split_address
 from ..db.signals import Signals
 from ..db.transaction import read_only
+from ..expiry.due import DueRecord, assume_closed, find_due
 from ..manifest.databases import read_policies
-from ..manifest.options import LoanRequest, PolicyOptions, RunOptions
+from ..manifest.options import AssumedChanges, LoanRequest, RunOptions
 from ..manifest.policy import Policy
 from ..manifest.secrets import leaves
 from ..manifest.spec import CONNECTION_OPTIONS, MANIFEST_OPTIONS, RUN_OPTIONS, Options
+from ..model.records import Expiry
+from ..report.ended import add_ends
 from ..report.result import FACTS, list_all_changes, list_warnings, names_of, result_of
 from ..report.run_result import RunResult
 from ..report.summary import summarize
-from ..sql.digest import list_to_approve
+from ..sql.digest import list_state_to_approve, list_to_approve
+from ..sql.order import compose_statements
+from ..store.store import Store
+from .expire import ExpiryPass, without_approval
+from .goals import ApplyManifest, DisableRemovedUsers, Goal
+from .inspect import check_cluster
 from .options import find_approved, name_files, read_options
-from .reconcile import EndsFirst, only_ends, reconcile
+from .reconcile import reconcile
 from .task import Task
-
-if TYPE_CHECKING:
-    from .loans import LoanBook
+from .temporary_access import GrantTemporaryAccess, check_retained_access, find_records_to_revoke
 
 OPTIONS: Options = {**MANIFEST_OPTIONS, **RUN_OPTIONS, **CONNECTION_OPTIONS}
 
@@ -66,26 +71,32 @@ def reconcile_access(task: Task, signals: Signals) -> Dict[str, Any]:
     try:
         result = runs[0].reconcile() if task.raw.get("databases") is None else _reconcile_all(task, runs)
     except Failure as failure:
-        ended = [text for run in runs if run.ends is not None for text in run.ends.sql]
         if not (task.check_mode or task.params["lend"]) and {problem.code for problem in failure.problems} == {"guard"}:
-            ended += runs[0].lock_leavers()
-        # No later run finds these again.
-        failed = failure.with_problems([problem for run in runs for problem in run.kept])
-        raise failed.after_ends(ended) if ended and not task.check_mode else failed from None
-    unended = [problem for run in runs for problem in run.unended]
-    if unended:
+            runs[0].disable_removed_users()
+        failed = failure.with_problems([problem for run in runs for problem in run.problems])
+        committed = [earlier for run in runs for earlier in run.unreported if earlier.changed]
+        if task.check_mode or not committed:
+            raise failed from None
+        task.done = {**task.done, "changed": True, "state_changes": list_all_changes(committed)["state_changes"]}
+        raise failed.after_ends([text for earlier in committed for text in earlier.sql]) from None
+    problems = [problem for run in runs for problem in run.problems]
+    if problems and not task.check_mode:
         task.done = result
-        raise as_failure(unended).after_all_else(result["sql"])
+        failed = as_failure(problems).with_lines(first.lines)
+        raise failed.after_all_else(result["sql"]) if result["changed"] else failed
     return result
 
 
 def _reconcile_all(task: Task, runs: Sequence[_DatabaseRun]) -> Dict[str, Any]:
     """Reconcile several databases. All are planned before the first one changes."""
+    first = runs[0]
+    first.revoke_expired()
+    assumed = _assume_cluster_wide(first.unreported) if task.check_mode else AssumedChanges()
     for run in runs[1:]:
-        run.options = replace(run.options, only_own=True)
+        run.options = replace(run.options, only_own=True, assumed=assumed)
+        run.cutoff = first.cutoff
+        run.revoke_expired()
     if not task.check_mode:
-        for run in runs:
-            run.end()
         for run in runs:
             run.prepare()
     for run in runs:
@@ -100,7 +111,7 @@ def _join_results(databases: Mapping[str, Dict[str, Any]], diff: List[Any], *, f
     """Return one result for several databases: what a task returns in any case, and the result of each database."""
     results = databases.values()
     joined: Dict[str, Any] = {"changed": any(result["changed"] for result in results)}
-    for name in ("summary", "sql", "suppressed_revokes"):
+    for name in ("summary", "sql", "state_changes", "suppressed_revokes"):
         joined[name] = [item for result in results for item in result[name]]
     joined["suppressed_revoke_count"] = sum(result["suppressed_revoke_count"] for result in results)
     joined["check_mode"] = any(result["check_mode"] for result in results)
@@ -114,6 +125,25 @@ def _join_results(databases: Mapping[str, Dict[str, Any]], diff: List[Any], *, f
     return joined
 
 
+def _assume(assumed: AssumedChanges, runs: Sequence[RunResult]) -> AssumedChanges:
+    """Add planned expiry transactions to the changes that later plans assume in check mode."""
+    for run in runs:
+        assumed = AssumedChanges(
+            changes=(*assumed.changes, *run.plan.changes),
+            state_changes=(*assumed.state_changes, *run.plan.state_changes),
+            sql=(*assumed.sql, *run.sql),
+        )
+    return assumed
+
+
+def _assume_cluster_wide(runs: Sequence[RunResult]) -> AssumedChanges:
+    """Return the part of planned expiry transactions that other databases see."""
+    assumed = _assume(AssumedChanges(), runs)
+    changes = tuple(change for change in assumed.changes if change.diff_section in ("roles", "memberships"))
+    statements = compose_statements(changes, {}, version=0)
+    return replace(assumed, changes=changes, sql=tuple(statement.text for statement in statements))
+
+
 class _DatabaseRun:
     """The run for one database. ``name``: None for the one that the connection's options name."""
 
@@ -125,124 +155,143 @@ class _DatabaseRun:
             self._login["login_db"] = name
         self._policy = policy
         self.options = options
-        #: The notes about lent access, if the manifest or the task has to do with any.
-        self._loans: Optional[LoanBook] = None
-        #: The run that took what had ended, until it is in a result.
-        self.ends: Optional[RunResult] = None
-        self._ends_done = False
-        #: Why access stays that has ended. The run fails for that, but only after all else.
-        self.unended: Sequence[Problem] = ()
-        #: What borrowers have left behind to keep their access.
-        self.kept: List[Problem] = []
-        self._planned: Optional[List[str]] = None
+        request = task.params["lend"]
+        self._request = None if request is None else LoanRequest(**request.values)
+        #: The transactions before the main one, until a result includes them.
+        self.unreported: List[RunResult] = []
+        #: Why the task fails, after it has done everything else.
+        self.problems: List[Problem] = []
+        #: The server time against which every expiry is compared.
+        self.cutoff = 0
+        self._expiry_done = False
+        self._planned: Optional[Dict[str, List[str]]] = None
 
-    def end(self) -> None:
-        """Take what has ended."""
-        connection, options = self._connect()
-        try:
-            self._take_ended(connection, options)
-        finally:
-            self._close(connection)
+    def revoke_expired(self) -> None:
+        """Revoke the access whose recorded expiry has passed. Raises Failure."""
+        with self._connected() as (connection, store, options):
+            self._revoke_expired(connection, store, options)
 
-    def lock_leavers(self) -> Sequence[str]:
-        """Take LOGIN from people who have left, while the plan waits for an approval. Return the statements.
+    def disable_removed_users(self) -> None:
+        """Remove LOGIN from removed directory users after a guard has stopped the plan, as check mode announces.
 
-        The plan has to be within ``max_leaving``. Their groups stay until then, because their views can need them.
+        Otherwise, one disputed name in the directory would block all offboarding. The users keep their memberships
+        until the plan is approved, because their views can depend on them.
         """
-        if not self._policy.people or self.options.policy_options.mode in ("additive", "ends_only"):
-            return ()
-        connection, options = self._connect()
+        mode = self.options.policy_options.mode
+        if not self._policy.people or mode in ("additive", "ends_only"):
+            return
         try:
-            locking = PolicyOptions("ends_only", ends_done=True, locks_leavers=True)
-            run = reconcile(connection, self._policy, replace(only_ends(options), policy_options=locking))
-        finally:
-            self._close(connection)
-        for text in run.warnings:
-            options.warn(text)
-        return run.sql
+            with self._connected() as (connection, store, options):
+                goal = DisableRemovedUsers(self._policy, self.cutoff)
+                run = reconcile(connection, store, goal, without_approval(options, mode))
+        except Failure as failure:
+            self.problems += failure.as_problems()
+            return
+        self._warn_about(run, options)
+        self.unreported.append(run)
+        self.problems += run.unended
 
     def prepare(self) -> None:
-        """Plan the database as an apply does. Raises Failure if that would fail."""
-        connection, options = self._connect()
-        try:
-            run = self._run(connection, options, self._plan_ahead)
-        except Failure as failure:
-            raise failure.with_lines(self._policy.lines) from None
-        finally:
-            self._close(connection)
-        self._planned = list_to_approve(run.sql, run.behind)
-
-    def _plan_ahead(self, connection: Any, policy: Policy, options: RunOptions) -> RunResult:
-        """Plan without files and warnings, because the plan is made again."""
-        options = replace(options, check_mode=True, preparing=True, rehearse=False)
-        options = replace(options, plan_file=None, undo_file=None, page_file=None, explain=None)
-        warnings = list(self._task.warnings)
-        run = reconcile(connection, policy, options)
-        self._task.warnings = warnings
-        return run
+        """Plan the database as an apply does, without files and warnings. Raises Failure if the apply would fail."""
+        with self._connected() as (connection, store, options):
+            options = replace(options, check_mode=True, preparing=True, rehearse=False)
+            options = replace(options, plan_file=None, undo_file=None, page_file=None, explain=None)
+            run = reconcile(connection, store, ApplyManifest(self._policy, self.cutoff), options)
+        self._planned = {
+            "sql": list_to_approve(run.sql, run.behind),
+            "state": list_state_to_approve(run.plan.state_changes),
+        }
 
     def reconcile(self) -> Dict[str, Any]:
         """Reconcile the database, and return its result. Raises Failure."""
-        connection, options = self._connect()
-        task, policy = self._task, self._policy
-        if self._planned is not None:
-            # What the databases share has changed since, so only the statements count.
-            approved = None if options.approved is None else {"sql": self._planned}
-            options = replace(options, approved=approved, only_own=False)
-        try:
-            loans = self._loans
-            if loans is not None and task.params["lend"] is not None:
-                run = self._lend(connection, loans, options)
-            else:
-                self._take_ended(connection, options)
-                run = self._run(connection, options, reconcile)
-                has_notes = run.state.line_ends or run.server.line_ends is False
-                if not (task.check_mode or run.server.in_recovery) and (policy.first_end or policy.people or has_notes):
-                    # Saves 5 ms if no line has an end.
-                    from .line_ends import note_ends
+        history: Sequence[Any] = ()
+        with self._connected() as (connection, store, options):
+            self._revoke_expired(connection, store, options)
+            goal, options = self._choose_goal(options)
+            run = reconcile(connection, store, goal, options)
+            self.problems += run.unended
+            try:
+                self.problems += check_retained_access(connection, run, options)
+                if options.page_file and run.records.status.read_problem is None:
+                    history = store.read_history()
+            except Failure as failure:
+                # The plan is committed, and the result has to say so.
+                self.problems += failure.as_problems()
+        if self.problems and options.check_mode:
+            options.warn(f"an apply would fail here: {as_failure(self.problems).text}")
+        return self._make_result(run, options, history)
 
-                    note_ends(connection, run.state, policy, options, unended=bool(self._list_unended(run)))
-            if not run.server.in_recovery:
-                self._settle()
-            history = loans.read_history() if loans is not None and options.page_file else []
-            noted = self._note_usage(connection, options)
-        except Failure as failure:
-            raise failure.with_lines(policy.lines) from None
+    def _choose_goal(self, options: RunOptions) -> Tuple[Goal, RunOptions]:
+        """Return the goal and the options of the main transaction."""
+        if options.check_mode:
+            options = replace(options, assumed=_assume(options.assumed, self.unreported))
+        if self._request is not None:
+            # The manifest's eligibility rules take the place of an approved plan.
+            options = replace(options, approved=None, max_revokes=None)
+            if self._request.hours == 0:
+                return ApplyManifest(Policy(), self.cutoff), options
+            return GrantTemporaryAccess(self._policy, self._request, options), options
+        if self._planned is not None:
+            # What the databases share has changed since, so only the statements and the state changes count.
+            approved = None if options.approved is None else self._planned
+            options = replace(options, approved=approved, only_own=False)
+        return ApplyManifest(self._policy, self.cutoff), options
+
+    def _revoke_expired(self, connection: Connection, store: Store, options: RunOptions) -> None:
+        if self._expiry_done:
+            return
+        self._expiry_done = True
+        expiry = ExpiryPass()
+        try:
+            expiry.revoke(connection, store, self._find_due(store, options), options)
         finally:
-            self._close(connection)
-        unended = (*self._list_unended(run), *self.kept)
-        if loans is not None and options.policy_options.mode == "ends_only":
-            unended = (*unended, *loans.unended)
-        if unended and not task.check_mode:
-            self.unended = as_failure(unended).with_lines(policy.lines).problems
-        elif unended:
-            options.warn(f"an apply would fail here: {as_failure(unended).text}")
-        ends, self.ends = self.ends, None
-        warned = [*(list_warnings(ends, options.where) if ends else ()), *list_warnings(run, options.where)]
-        for text in dict.fromkeys(warned):
-            task.warn(add_lines(text, policy.lines))
-        if policy.empty and not (options.explain or task.params["note_usage"] or loans is not None):
+            self.unreported += expiry.runs
+            self.problems += expiry.problems
+        for run in expiry.runs:
+            self._warn_about(run, options)
+            self.problems += check_retained_access(connection, run, options)
+
+    def _find_due(self, store: Store, options: RunOptions) -> Sequence[DueRecord]:
+        """Return the records whose access this task revokes. Raises Failure if it exists only to do that, and cannot."""
+        request = self._request
+        only_observes = self._policy.empty and (options.explain or options.records_usage)
+        only_revokes = options.policy_options.mode == "ends_only" or (request is not None and request.hours == 0)
+        if not only_revokes and (request is not None or only_observes):
+            return []
+        records = assume_closed(store.read(), options.assumed.state_changes)
+        if only_revokes and records.status.read_problem is not None:
+            raise as_failure([records.status.read_problem])
+        if request is not None:
+            return find_records_to_revoke(records, request)
+        covered = self._task.raw.get("databases") or ()
+        overdue = [name for name in records.overdue_databases if name not in covered]
+        if overdue:
+            options.warn(f"privileges have expired in other databases and await a run there: {join_names(overdue)}")
+        due = find_due(records, self.cutoff)
+        if options.only_own:
+            return [record for record in select(due, Expiry) if record.subject.is_privilege]
+        return due
+
+    def _warn_about(self, run: RunResult, options: RunOptions) -> None:
+        for text in list_warnings(run, options.where):
+            self._task.warn(add_lines(text, self._policy.lines))
+
+    def _make_result(self, run: RunResult, options: RunOptions, history: Sequence[Any]) -> Dict[str, Any]:
+        task, policy = self._task, self._policy
+        self._warn_about(run, options)
+        has_other_purpose = options.explain or options.records_usage or self._request is not None
+        if policy.empty and not has_other_purpose and options.policy_options.mode != "ends_only":
             options.warn(_NOTHING)
         result = result_of(run, options.policy_options, facts=task.params["facts"], diff=task.diff, leaks=task.leaks)
-        if ends is not None and ends.sql:
-            # Saves 2 ms if nothing ends.
-            from ..report.ended import add_ends
-
-            earlier = result_of(ends, PolicyOptions("ends_only"), facts=False, diff=task.diff, leaks=task.leaks)
-            add_ends(result, earlier)
+        earlier_runs = [earlier for earlier in self.unreported if earlier.changed]
+        self.unreported = []
+        for earlier in reversed(earlier_runs):
+            add_ends(result, result_of(earlier, options.policy_options, facts=False, diff=task.diff, leaks=task.leaks))
         result["check_mode"] = task.check_mode
-        runs = [ends, run] if ends is not None and ends.sql else [run]
-        whole = {**result, **list_all_changes(runs, brief="truncated" in result)}
-        lends = task.params["lend"] is not None and task.params["lend"]["hours"] > 0
+        whole = {**result, **list_all_changes([*earlier_runs, run], brief="truncated" in result)}
+        lends = self._request is not None and self._request.hours > 0
         address = options.where.rpartition("@")[2]
         result["summary"] = [] if policy.empty and options.explain else summarize(whole, address, lends=lends)
-        if noted:
-            # Saves 10 ms without note_usage.
-            from ..report.usage import write_time
-
-            result["usage_since"] = instant(noted)
-            word = "to note" if task.check_mode else "noted"
-            result["summary"].append(f"  * {word} which privileges were used, known since {write_time(noted)}")
         if options.explain:
             # Saves 5 ms without explain.
             from ..report.explanation import describe_answers
@@ -253,17 +302,31 @@ class _DatabaseRun:
             result["summary"] += self._write_page(run, result, options, history)
         return result
 
-    def _connect(self) -> Any:
-        """Return a connection, and the options that depend on it."""
+    @contextmanager
+    def _connected(self) -> Iterator[Tuple[Connection, Store, RunOptions]]:
+        """Provide a connection, the state store, and the options that depend on the connection."""
+        with closing(connect(self._login, self._task.secrets.mask)) as connection:
+            options = self._complete_options(connection)
+            try:
+                with read_only(connection, options):
+                    identity = read_identity(connection)
+                check_cluster(identity.system_identifier, options.expected_system_identifier)
+                self.cutoff = self.cutoff or identity.clock
+                with closing(Store(identity, options)) as store:
+                    yield connection, store, options
+            except Failure as failure:
+                raise failure.with_lines(self._policy.lines) from None
+
+    def _complete_options(self, connection: Connection) -> RunOptions:
         task, login, signals = self._task, self._login, self._signals
-        connection = connect(login, task.secrets.mask)
+        address = same_server(connection)
         server, database = describe_server(connection), connection.info.dbname
 
         def connect_to(name: str) -> Any:
-            return connect(login, task.secrets.mask, {**same_server(connection), "dbname": name})
+            return connect(login, task.secrets.mask, {**address, "dbname": name})
 
         cleartext = self.options.passwords.cleartext or is_private(connection)
-        options = replace(
+        return replace(
             name_files(self.options, task.params["output_dir"], database),
             approved=None if task.check_mode else find_approved(task, database),
             passwords=replace(self.options.passwords, cleartext=cleartext),
@@ -277,98 +340,6 @@ class _DatabaseRun:
             resume=signals.resume,
             warn=lambda text: task.warn(f"{server}: {text}"),
         )
-        if self._policy.people and self._policy.first_end is not None:
-            with read_only(connection, options):
-                self._policy = leave_out_expired(self._policy, read_clock(connection))
-        ends_only = options.policy_options.mode == "ends_only"
-        only_loans = task.params["lend"] is not None or (ends_only and self._policy.empty)
-        self._loans = None
-        if only_loans or any(role.lend is not None for role in self._policy.roles.values()):
-            add_loans = self._open_loans(connect_to, options).add_loans
-            return connection, replace(options, only_loans=only_loans, add_loans=add_loans)
-
-        def add_loans_of_others(policy: Policy, state: State) -> Policy:
-            rows = find_possible_loans(policy, state)
-            return self._open_loans(connect_to, options).add_loans_of_others(policy, state, rows) if rows else policy
-
-        return connection, replace(options, add_loans=add_loans_of_others)
-
-    def _open_loans(self, connect_to: Callable[[str], Any], options: RunOptions) -> LoanBook:
-        # Saves 10 ms and a connection if nothing can be lent.
-        from .loans import LoanBook
-
-        self._loans = self._loans or LoanBook(self._task.params["loans_db"], connect_to, options)
-        return self._loans
-
-    def _close(self, connection: Any) -> None:
-        connection.close()
-        if self._loans is not None:
-            self._loans.close()
-
-    def _lend(self, connection: Any, loans: LoanBook, options: RunOptions) -> RunResult:
-        """Lend a group, or take it back. Nothing else changes, and no plan has to be approved for that."""
-        request = LoanRequest(**self._task.params["lend"].values)
-        options = replace(options, approved=None, max_revokes=None)
-        if request.hours == 0:
-            loans.take_back(connection, request)
-            return reconcile(connection, Policy(), only_ends(options))
-        policy, loan = loans.lend(connection, self._policy, request)
-        # Other loans are left to other runs.
-        options = replace(options, add_loans=lambda policy, _state: policy)
-        run = reconcile(connection, policy, replace(options, note=lambda used: loans.note(used, loan)))
-        if not (run.sql or loans.extends):
-            # Another run has just lent the same.
-            policy, loan = loans.lend(connection, self._policy, request)
-        if not (run.sql or options.check_mode):
-            loans.note(connection, loan)
-        return replace(run, loans=(loan,), extended=not run.sql)
-
-    def _note_usage(self, connection: Any, options: RunOptions) -> Optional[int]:
-        """Note which privileges were used, and return since when that is known."""
-        if not self._task.params["note_usage"]:
-            return None
-        # Saves 15 ms without note_usage.
-        from .usage import note_usage
-
-        return note_usage(connection, options)
-
-    def _take_ended(self, connection: Any, options: RunOptions) -> None:
-        """Take what has ended in a transaction of its own, so that nothing else can hold it up."""
-        first_end, loans = self._policy.first_end, self._loans
-        if self._ends_done or options.policy_options.mode == "ends_only" or (first_end is None and loans is None):
-            return
-        with read_only(connection, options):
-            if loans is not None:
-                state = read_cluster(connection, [])
-                first_end = min(filter(None, (first_end, loans.find_first_end(state, self._policy))), default=None)
-            is_over = first_end is not None and first_end <= read_clock(connection)
-        if is_over:
-            self._take(connection, options)
-
-    def _take(self, connection: Any, options: RunOptions) -> None:
-        self.ends = reconcile(connection, self._policy, only_ends(options))
-        self._ends_done = True
-        self._settle()
-
-    def _settle(self) -> None:
-        """Note which loans are over, and say what their borrowers keep."""
-        if self._loans is not None:
-            self.kept += self._loans.settle()
-
-    def _run(self, connection: Any, options: RunOptions, step: Callable[..., RunResult]) -> RunResult:
-        """Plan or apply the manifest with ``step``, after what has ended."""
-        try:
-            return step(connection, self._policy, self._skip_ended(options))
-        except EndsFirst:
-            self._take(connection, options)
-            return step(connection, self._policy, self._skip_ended(options))
-
-    def _list_unended(self, run: RunResult) -> Sequence[Problem]:
-        return run.unended or (self.ends.unended if self.ends else ())
-
-    def _skip_ended(self, options: RunOptions) -> RunOptions:
-        taken = self.ends.plan.changes if self.ends is not None and options.check_mode else ()
-        return replace(options, policy_options=replace(options.policy_options, ends_done=self._ends_done), taken=taken)
 
     def _write_page(
         self, run: RunResult, result: Mapping[str, Any], options: RunOptions, history: Sequence[Any]

@@ -29,29 +29,31 @@ from ..checks.limits import (
     find_strangers,
 )
 from ..checks.privilege_rights import hidden_types
+from ..checks.store import find_publication_guards
 from ..common.driver import Connection
 from ..common.failure import as_failure
 from ..common.problems import MISSING_RIGHT, Problem
 from ..common.records import replace
 from ..common.summary import summary
-from ..db.commit import commit
 from ..db.send import run_plan
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
 from ..report.difftext import write_diff
 from ..report.run_result import Progress, RunResult
+from ..report.state_changes import describe_state_changes
 from ..scripts.files import Scripts
 from ..sql.digest import digest
 from ..sql.locks import Locks, count_locks, explained, find_lock_problems, find_lock_warnings
 from ..sql.order import compose_statements
 from ..sql.privileges import count_inventory
 from ..sql.statement import Statement
+from ..store.store import Store
 from .approval import check_approval
 from .ask_server import find_missing_characters, find_refused_values
-from .blockers import unblocked
-from .end_sessions import end_sessions
+from .commit_plan import commit_plan
 from .other_databases import empty_roles, refuse_rehearsal
-from .send_passwords import hide_passwords, store_fingerprints, tidy_fingerprints
+from .send_passwords import hide_passwords
+from .sessions import watch_plan
 from .verify import check_access, name_event_triggers, verify, verify_handed_code
 
 STANDBY = "this server is a standby and there is something to do"
@@ -60,6 +62,7 @@ ALONE = "synchronous_standby_names is set and no synchronous standby is attached
 
 def execute(
     connection: Connection,
+    store: Store,
     policy: Policy,
     options: RunOptions,
     progress: Progress,
@@ -85,11 +88,13 @@ def execute(
     # What earlier attempts have committed in other databases belongs to the plan, too.
     plan = replace(run.plan, changes=(*progress.changes, *run.plan.changes))
     sql = progress.plan = [*progress.sql, *(statement.text for statement in statements)]
-    plan_digest = digest(state.server, policy_options, sql, statements, run.access)
-    scripts = Scripts(connection, options, decision, policy_options, state, statements, plan_digest)
+    plan_digest = digest(state.server, policy_options, sql, statements, run.access, plan.state_changes)
+    state_lines = describe_state_changes(plan.state_changes)
+    scripts = Scripts(connection, options, decision, policy_options, state, statements, plan_digest, state_lines)
+    has_work = bool(sql or state_lines)
 
     # A plan ends here if it has problems or is not the approved one.
-    if sql or options.plan_file or options.undo_file:
+    if has_work or options.plan_file or options.undo_file:
         _check_secrets(plan, sql, run, options)
     problems += _find_problems(connection, options, decision, statements, locks, state)
     if problems:
@@ -98,7 +103,7 @@ def execute(
     if other and not options.needs_rights:
         problems = other
     if options.needs_rights or other:
-        refused = problems or check_approval(options, run, statements, sql, plan_digest)
+        refused = problems or check_approval(options, run, statements, sql)
         if refused:
             scripts.write_plan(refused)
             raise as_failure(refused, plan=sql or None, database=state.server.database)
@@ -106,15 +111,17 @@ def execute(
     progress.start("guard")
     warnings = [*run.warnings, *find_lock_warnings(locks, lock_table), *_warn_about_passwords(plan, state, options)]
     warnings += _warn_about_database(connection, policy, plan, state)
-    if sql and state.server.synchronous and not read_synchronous(connection):
+    if has_work and state.server.synchronous and not read_synchronous(connection):
         warnings.append(ALONE)
     guards = [*run.guards, *find_exceeded_limits(plan, options.max_revokes)]
     if options.guarded:
-        guards += _find_changed_people(connection, plan, policy, state, options)
-    elif options.check_mode and policy.people:
-        doubts = _find_changed_people(connection, plan, policy, state, options)
+        guards += [*_find_changed_people(connection, plan, policy, state, options), *find_publication_guards(plan)]
+    elif options.check_mode:
+        doubts = find_publication_guards(plan)
+        if policy.people:
+            doubts += _find_changed_people(connection, plan, policy, state, options)
         warnings += [f"check this before you approve: {problem.message}" for problem in doubts]
-    if sql and state.server.in_recovery:
+    if has_work and state.server.in_recovery:
         guards.append(Problem(message=STANDBY, code="read_only_server"))
 
     progress.start("scripts")
@@ -130,6 +137,7 @@ def execute(
     if options.check_mode:
         scripts.write_undo()
         warnings += [f"an apply would fail here: {problem.text}" for problem in guards]
+        warnings += _warn_about_removed_users(guards, policy, state, options)
     elif not own:
         scripts.write_undo()
 
@@ -138,13 +146,11 @@ def execute(
             warnings += _apply(connection, policy, options, progress, run, statements, locks)
             if undo is not None:
                 undo.place()  # before the commit, so that nothing is committed without it
-    elif not own and options.writes and not state.server.in_recovery:
-        warnings += tidy_fingerprints(connection, run.plan, policy, state, options.passwords)
     if not options.check_mode and not state.server.in_recovery:
         progress.start("commit")
-        warnings += commit(connection, options, changed=bool(own))
-        progress.start("sessions")
-        warnings += end_sessions(connection, run.plan, options, state.server.version)
+        notices, unconfirmed = commit_plan(connection, store, policy, run, options)
+        warnings += notices
+        run = replace(run, unended=(*run.unended, *unconfirmed))
     return replace(run, plan=plan, sql=tuple(sql), own=bool(own), warnings=tuple(warnings), behind=tuple(statements))
 
 
@@ -173,18 +179,15 @@ def _apply(
         options.resume()
 
     progress.start("apply")
-    watched = unblocked(connection, state.server, plan.changes, options)
+    watched = watch_plan(connection, state.server, plan.changes, options)
     named = name_event_triggers(connection, options)
     with named, explained(locks, None, lock_table), named_if_full(plan.changes, state), watched:
         run_plan(connection, texts[None], hidden)
     verify_handed_code(connection, plan.changes, state)
-    store_fingerprints(connection, plan, policy, state, options.passwords)
 
     progress.start("verify")
     verify(connection, policy, options, state, plan, statements)
     check_access(connection, options.session_role, progress.plan)
-    if not options.check_mode:
-        options.note(connection)
     return warnings
 
 
@@ -223,6 +226,19 @@ def _find_changed_people(
     if joining:
         problems += find_adopted_roles(joining, read_used_roles(connection, [role.oid for role in joining]), state)
     return problems
+
+
+def _warn_about_removed_users(
+    guards: Sequence[Problem], policy: Policy, state: State, options: RunOptions
+) -> List[str]:
+    """Announce the part of a plan that an apply commits even if a guard stops the rest. See ``DisableRemovedUsers``."""
+    if options.policy_options.mode == "additive":
+        return []
+    logins = {role.name for role in state.roles.values() if role.login}
+    disabled = sorted((policy.leaving - policy.strangers) & logins)
+    if not disabled or {problem.code for problem in guards} != {"guard"}:
+        return []
+    return [f"an apply would still disable the logins of removed directory users: {', '.join(disabled)}"]
 
 
 def _check_secrets(plan: Plan, sql: Sequence[str], run: RunResult, options: RunOptions) -> None:

@@ -14,8 +14,6 @@ from ..catalog.cluster import read_cluster, read_settings
 from ..catalog.objects import read_attributes, read_named, read_objects, read_routine_types, read_serials
 from ..catalog.state import State
 from ..changes.bound_rules import Lookups, qualify_type
-from ..changes.ends import apply_ends
-from ..changes.people import manage_people
 from ..changes.retirements import candidates
 from ..changes.scope import Scope, fill_schema_patterns, scope_of
 from ..changes.setting_checks import list_needed_settings
@@ -40,33 +38,34 @@ class Inspected(NamedTuple):
     lookups: Lookups
 
 
+def read_roles(connection: Connection, policy: Policy, options: RunOptions) -> State:
+    """Return a state without objects, with the databases and password verifiers that the policy needs."""
+    verifiers_of = sorted(policy.roles) if options.passwords.update == "on_drift" else []
+    state = read_cluster(connection, _list_databases(policy), verifiers_of)
+    check_cluster(state.server.system_identifier, options.expected_system_identifier)
+    return state
+
+
+def _list_databases(policy: Policy) -> Set[str]:
+    names = {rule.name for rule in policy.rules if rule.kind == "database" and rule.name is not None}
+    return names | {entry.name for entry in policy.databases}
+
+
 def inspect(connection: Connection, policy: Policy, options: RunOptions) -> Inspected:
-    """Look at the database. Raises Failure.
+    """Read the roles and objects for a policy that involves neither expiries nor directory users. Raises Failure."""
+    state = read_roles(connection, policy, options)
+    return inspect_objects(connection, fill_schema_patterns(policy, state), state, options)
 
-    This takes three round trips. Rules on objects outside schemas, on routines, on columns and with INSERT take one
-    more each, and so do settings and roles that are to be dropped.
+
+def inspect_objects(connection: Connection, policy: Policy, state: State, options: RunOptions) -> Inspected:
+    """Add the objects that a resolved policy concerns to the state from ``read_roles``. Raises Failure.
+
+    This takes one round trip. Rules on objects outside schemas, on routines, on columns and with INSERT take one more
+    each, and so do settings and roles that are to be dropped.
     """
-    databases = [rule.name for rule in policy.rules if rule.kind == "database" and rule.name is not None]
-    databases += [entry.name for entry in policy.databases]
-    state = read_cluster(connection, databases, sorted(policy.roles) if options.passwords.update == "on_drift" else [])
-    _check_cluster(state, options.expected_system_identifier)
-
-    policy = fill_schema_patterns(policy, state)
-    if state.server.line_ends and not options.only_loans:
-        # Saves 5 ms and a round trip if no line ever had an end.
-        from .line_ends import add_deleted_lines, read_ends
-
-        state = replace(state, line_ends=read_ends(connection))
-        policy = add_deleted_lines(policy, state)
-        others = {rule.name for rule in policy.rules if rule.kind == "database" and rule.name} - {*databases}
-        if others:
-            read = read_cluster(connection, [*databases, *sorted(others)])
-            state = replace(state, databases=read.databases)
-    policy = apply_ends(policy, state)
-    if policy.people:
-        policy = manage_people(policy, state)
-    # After the memberships: a note is written before its membership is there.
-    policy = options.add_loans(policy, state)
+    databases = _list_databases(policy)
+    if not databases <= {database.name for database in state.databases.values()}:
+        state = replace(state, databases=read_cluster(connection, databases).databases)
     scope = scope_of(policy, state.server.database)
     inspected = [schema.oid for schema in state.schemas.values() if schema.name in scope.inspected]
     groups, default_acls, triggers = read_objects(connection, inspected)
@@ -99,11 +98,11 @@ def inspect(connection: Connection, policy: Policy, options: RunOptions) -> Insp
     return Inspected(state, scope, policy, lookups)
 
 
-def _check_cluster(state: State, expected: Optional[str]) -> None:
+def check_cluster(identifier: str, expected: Optional[str]) -> None:
     """Raise Failure unless the cluster has the expected system identifier."""
-    if expected is None or expected == state.server.system_identifier:
+    if expected is None or expected == identifier:
         return
-    found = state.server.system_identifier or "one that may not be asked for its identifier"
+    found = identifier or "one that may not be asked for its identifier"
     message = f"This is the cluster {found}, not {expected}"
     raise Failure("wrong_cluster", message, problems=[Problem(path="expected_system_identifier", message=message)])
 

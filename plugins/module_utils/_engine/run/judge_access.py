@@ -14,11 +14,14 @@ from ..catalog.access_text import AccessLine, describe_login_changes
 from ..catalog.login_rules import find_login_changes, read_login_rules
 from ..catalog.objects import read_role_usage
 from ..changes.model import AddMember, DropRole, Plan, RemoveMember
+from ..changes.roles import apply_role_changes
+from ..checks.decision import Decision
 from ..checks.guards import Losses
 from ..checks.planned_access import PlannedAccess
-from ..checks.self_protection import find_lockout, find_login_problem
+from ..checks.self_protection import find_disarmed_roles, find_lockout, find_login_problem
 from ..common.driver import Connection
 from ..common.problems import Problem
+from ..common.records import replace
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
 
@@ -51,3 +54,25 @@ def judge_access(
     losses = Losses(access, plan, policy, *(read_role_usage(connection) if lost else ({}, {})))
     guards = losses.find_guards() if options.guarded else []
     return JudgedAccess((*losses.describe(), *lines), tuple(guards), tuple(problems), tuple(losses.warn()))
+
+
+def assess_scheduled_revokes(
+    connection: Connection, access: PlannedAccess, plan: Plan, policy: Policy, options: RunOptions
+) -> JudgedAccess:
+    """Apply the guards and self-protection to the access that new or earlier expiries will revoke.
+
+    This is the only opportunity, because a recorded expiry is later enforced without them.
+    """
+    before = access.after.state
+    scheduled = Plan(plan.scheduled_revokes)
+    after = apply_role_changes(before, scheduled.changes)
+    later = PlannedAccess(before, Decision(scheduled, (), after, None, policy))
+    assessed = judge_access(connection, later, scheduled, policy, options)
+
+    def at_expiry(problem: Problem, hint: str) -> Problem:
+        return replace(problem, message=f"once the new expiry passes, {problem.message}", hint=hint)
+
+    guards = [at_expiry(guard, "Check the date, then approve the plan (option plan).") for guard in assessed.guards]
+    refused = [*find_disarmed_roles(scheduled.changes, (), before, after), *assessed.problems]
+    problems = [at_expiry(problem, "Remove until, or connect as another role.") for problem in refused]
+    return JudgedAccess(guards=tuple(guards), problems=tuple(problems))

@@ -20,7 +20,16 @@ from .fingerprint_key import read_key
 from .task import Task
 
 #: Options that ``RunOptions`` has under the same name.
-_SAME = ("rehearse", "session_role", "lock_timeout", "statement_timeout", "max_revokes", "max_leaving")
+_SAME = (
+    "rehearse",
+    "session_role",
+    "lock_timeout",
+    "statement_timeout",
+    "max_revokes",
+    "max_leaving",
+    "state_db",
+    "state_owner",
+)
 
 #: The files in ``output_dir``.
 _FILES = {"plan_file": "{database}.sql", "undo_file": "{database}-undo-{plan}.sql", "page_file": "{database}.html"}
@@ -38,14 +47,16 @@ def read_options(task: Task) -> Tuple[RunOptions, List[Problem]]:
     for name in ("output_dir", "expected_system_identifier"):
         if params[name] == "":
             problems.append(Problem(path=name, message="is empty", hint="Set it, or remove the option."))
+    if params["lend"] is not None and params["lend"]["hours"] and params["reconciliation_mode"] == "ends_only":
+        message = "cannot grant temporary access in the mode ends_only"
+        problems.append(Problem(path="lend", message=message, hint="Remove reconciliation_mode."))
     identifier = params["expected_system_identifier"]
     options = RunOptions(
         check_mode=task.check_mode,
         policy_options=PolicyOptions(params["reconciliation_mode"], params["adopt_schema_owners"]),
-        passwords=PasswordOptions(
-            params["update_password"], key, params["fingerprint_store"], cleartext=params["allow_cleartext"]
-        ),
+        passwords=PasswordOptions(params["update_password"], key, cleartext=params["allow_cleartext"]),
         expected_system_identifier=None if identifier is None else str(identifier),
+        records_usage=params["note_usage"],
         strict=task.check_mode and plan is not None,
         explain=None if params["explain"] is None else tuple(params["explain"]),
         standbys=None if params["standbys"] is None else tuple(params["standbys"]),

@@ -20,7 +20,7 @@ from ..catalog.cluster import read_cluster
 from ..catalog.dependency_queries import read_belongings
 from ..catalog.queries import fetch
 from ..catalog.state import RoleRef, State
-from ..changes.model import DropOwned, DropRole, Plan, ReassignOwned, TakeStore
+from ..changes.model import DropOwned, DropRole, Plan, ReassignOwned
 from ..changes.retirements import candidates
 from ..checks.other_databases import changes_to_empty, roles_to_empty, without_shared
 from ..common.driver import Connection
@@ -33,7 +33,7 @@ from ..db.transaction import begin, ending, take_turn
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
 from ..report.run_result import Progress, RunResult
-from .blockers import unblocked
+from .sessions import watch_plan
 from .verify import verify_handed_code
 
 # The database and its server: a host's name can lead to several servers, and a pooler's database to any.
@@ -70,7 +70,7 @@ def empty_roles(
     ``connection`` is the main one. Raises Failure; then nothing is changed in the other database.
     """
     changes = [change for change in run.plan.changes if getattr(change, "database", None) == database]
-    planned = [change for change in changes if isinstance(change, (TakeStore, ReassignOwned, DropOwned))]
+    planned = [change for change in changes if isinstance(change, (ReassignOwned, DropOwned))]
     roles = roles_to_empty(policy, run.state, candidates(policy, run.state))[database]
     try:
         with _connect(connection, database, options) as other:
@@ -79,7 +79,7 @@ def empty_roles(
             acls = run.state.elsewhere[database].belongings.acls
             if changes_to_empty(database, state, run.plan.changes) != planned or state.belongings.acls != acls:
                 raise Failure("collision", "Another session changed what the plan is about, run again")
-            with unblocked(other, state.server, changes, options):
+            with watch_plan(other, state.server, run.plan.changes, options):
                 run_plan(other, sql, {})
             verify_handed_code(other, changes, state)
             _verify(_read(other, database, roles, policy), run.plan)
@@ -98,8 +98,6 @@ def _connect(main: Connection, database: str, options: RunOptions) -> Iterator[C
         database.encode()
     except UnicodeEncodeError:
         raise Failure("not_supported", "its name holds bytes that are not UTF-8") from None
-    if options.connect_to is None:
-        raise Failure("connection_failed", "there is no way to connect to it")
     ((expected,),) = fetch(main, [(_IDENTITY, ())])
     other: Connection = options.connect_to(database)
     try:

@@ -26,7 +26,7 @@ from ..changes.filters import Context, apply_filters, override, wait_for_owner
 from ..changes.later import Creators, add_later_rules
 from ..changes.memberships import check_options, compare_memberships, with_membership_changes
 from ..changes.model import Change, CreateRole, DropRole, Grant, Plan, RemoveMember, Revoke, RevokeDefault
-from ..changes.passwords import find_password_changes, find_store_changes
+from ..changes.passwords import find_password_changes
 from ..changes.privileges import privilege_changes
 from ..changes.retirements import Leaving, explain_missing, find_retirement_changes, leave_out_destroyed
 from ..changes.roles import (
@@ -44,7 +44,7 @@ from ..checks.password_checks import password_problems
 from ..common.grouping import select
 from ..common.problems import MISSING_RIGHT, Problem
 from ..common.records import replace
-from ..manifest.options import PasswordOptions, PolicyOptions
+from ..manifest.options import EXPIRY_MODE, PasswordOptions, PolicyOptions
 from ..manifest.policy import Policy
 
 
@@ -68,8 +68,8 @@ def make_plan(
         # Saves 50 ms if nothing differs.
         from .check_changes import check_changes
 
-        changes, problems, powers, others = check_changes(differences, policy, scope, options, passwords)
-        if problems and (options.mode == "ends_only" or policy.people):
+        changes, problems, powers, others = check_changes(differences, policy, scope, options)
+        if problems and (options.mode == EXPIRY_MODE or policy.people):
             # What this login cannot take does not hold up what it can take.
             left = {(problem.role, problem.object): problem for problem in problems if problem.code == MISSING_RIGHT}
             members = tuple(
@@ -80,7 +80,7 @@ def make_plan(
             if len(members) < len(differences.members):
                 unended = tuple(left.values())
                 possible = replace(differences, members=members)
-                changes, problems, powers, others = check_changes(possible, policy, scope, options, passwords)
+                changes, problems, powers, others = check_changes(possible, policy, scope, options)
         warnings += others
     warnings += [
         *few(warn.login_lost(changes), "roles lose LOGIN"),
@@ -126,7 +126,6 @@ def find_differences(
     created = [change.role for change in wanted if isinstance(change, CreateRole)]
     wanted += find_password_changes(policy, state, passwords, created)
     roles, withheld = apply_filters(wanted, Context(policy, state, options))
-    roles += find_store_changes(roles, policy, state, passwords)
     wrong_roles += password_problems(roles, policy, state, passwords)
     with_roles = apply_role_changes(state, roles)
 

@@ -11,30 +11,42 @@ If other sessions change the same things meanwhile, it starts again from a new i
 
 from __future__ import annotations
 
-from typing import Collection, List, Optional
+from typing import Collection, List, Optional, Sequence
 
 from ..catalog.state import State
 from ..catalog.superuser_code import read_risky_users
 from ..changes.loans import list_lasting
-from ..changes.model import Change, CreateStore, DropOwned, Revoke, RevokeDefault
-from ..changes.passwords import plan_records
+from ..changes.model import Change, DropOwned, Revoke, RevokeDefault
+from ..changes.passwords import plan_fingerprints
 from ..changes.retirements import candidates, leave_out_other_databases
 from ..changes.superuser_code import find_superuser_code, granted_relations, superuser_code_warnings
 from ..checks.decision import Decision
+from ..checks.planned_access import PlannedAccess
+from ..checks.resulting_state import assume_privilege_changes, assume_role_changes
+from ..checks.store import check_store_use
 from ..common.driver import Connection
-from ..common.failure import Failure, internal_failure
+from ..common.failure import Failure, as_failure, internal_failure
 from ..common.grouping import select
 from ..common.problems import MISSING_RIGHT, join_names
 from ..common.records import replace
 from ..common.versions import SUPPORTED_SERVERS
-from ..db.send import COLLISION
+from ..db.blockers import name_read_blockers
+from ..db.send import COLLISION, run_plan
 from ..db.signals import Interrupted
 from ..db.transaction import begin, ending, take_turn
+from ..expiry.due import assume_closed
+from ..expiry.renames import follow_renames
 from ..manifest.options import RunOptions
-from ..manifest.policy import Policy
+from ..model.records import Records
+from ..report.reading import with_everything
 from ..report.run_result import Progress, RunResult
-from .inspect import inspect
+from ..report.usage import UsageReport
+from ..store.store import Store
+from .goals import Goal
+from .inspect import Inspected, inspect_objects, read_roles
+from .judge_access import assess_scheduled_revokes, judge_access
 from .plan import make_plan
+from .usage import look_up_usage, plan_snapshot
 
 #: How often a run starts if other sessions keep changing the same things.
 ATTEMPTS = 3
@@ -43,19 +55,8 @@ ATTEMPTS = 3
 _OF_CLUSTER = ("roles", "memberships", "retirements")
 
 
-class EndsFirst(Exception):
-    """Access has ended that only a note knows. It is taken before all else, in a run of its own."""
-
-
-def only_ends(options: RunOptions) -> RunOptions:
-    """Return the options for a run that only takes what has ended. It needs no approval, and writes no files."""
-    policy_options = replace(options.policy_options, mode="ends_only")
-    options = replace(options, policy_options=policy_options, approved=None, max_revokes=None, explain=None)
-    return replace(options, plan_file=None, undo_file=None, page_file=None)
-
-
-def reconcile(connection: Connection, policy: Policy, options: RunOptions) -> RunResult:
-    """Make the connected database match the policy, or in check mode find out what that takes.
+def reconcile(connection: Connection, store: Store, goal: Goal, options: RunOptions) -> RunResult:
+    """Make the connected database match the goal, or in check mode find out what that takes.
 
     If other sessions change the same things meanwhile, start again from a new inspection. Raises Failure. Nothing is
     applied then, but for what the failure names in other databases.
@@ -65,18 +66,16 @@ def reconcile(connection: Connection, policy: Policy, options: RunOptions) -> Ru
     for attempt in range(1, ATTEMPTS + 1):
         try:
             with ending(connection):
-                run = _attempt(connection, policy, options, progress)
+                run = _attempt(connection, store, goal, options, progress)
             break
         except Failure as failure:
             if connection.closed or failure.code not in ("collision", "not_converged"):
-                raise progress.explain(failure) from None
+                raise progress.explain(name_read_blockers(failure, connection, options)) from None
             if attempt == ATTEMPTS:
                 raise progress.explain(_blame_others(failure, earlier)) from None
             earlier = failure
         except Interrupted as interrupted:
             raise progress.explain(interrupted.failure) from None
-        except EndsFirst:
-            raise
         except Exception as exc:
             if not progress.sql:
                 raise
@@ -99,17 +98,45 @@ def _blame_others(failure: Failure, earlier: Optional[Failure]) -> Failure:
     return Failure("collision", message, problems=failure.problems, plan=failure.plan)
 
 
-def _attempt(connection: Connection, policy: Policy, options: RunOptions, progress: Progress) -> RunResult:
-    """Do everything in one transaction, from its beginning to its commit."""
+def _begin(connection: Connection, options: RunOptions, progress: Progress) -> Sequence[Change]:
+    """Begin the transaction. Return the changes of earlier expiry plans that the plan still has to assume."""
     progress.start("begin")
-    if begin(connection, options):
+    options.resume()
+    if not begin(connection, options):
+        return options.assumed.changes
+    # A run that is stuck while it holds the advisory lock must not delay an expiry.
+    if not options.enforces_expiry:
         progress.start("turn")
         take_turn(connection, options)
+    if options.assumed.sql:
+        # A trial apply has rolled these statements back, but its main plan builds on them.
+        run_plan(connection, options.assumed.sql, {})
+    return ()
+
+
+def _read(
+    connection: Connection, store: Store, goal: Goal, assumed: Sequence[Change], options: RunOptions
+) -> tuple[Inspected, Records]:
+    """Read the catalogs and the store, and resolve the goal against them. Raises Failure."""
+    state = assume_role_changes(read_roles(connection, goal.policy, options), assumed)
+    # A record is committed before its grant, so in this order no grant is ever seen without its record.
+    records = follow_renames(connection, store.read())
+    records = assume_closed(records, options.assumed.state_changes)
+    problem = records.status.read_problem
+    # Missing privileges are reported with the plan, which a reviewer may still want to see.
+    if problem is not None and goal.needs_store(options) and (problem.code != MISSING_RIGHT or options.records_usage):
+        raise as_failure([problem])
+    state = state.with_fingerprints(records.fingerprints)
+    inspected = inspect_objects(connection, goal.resolve(connection, state, records), state, options)
+    return inspected._replace(state=assume_privilege_changes(inspected.state, assumed)), records
+
+
+def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptions, progress: Progress) -> RunResult:
+    """Do everything in one transaction, from its beginning to its commit."""
+    assumed = _begin(connection, options, progress)
 
     progress.start("inspect")
-    state, scope, policy, lookups = inspect(connection, policy, options)
-    if policy.noted_ends and not options.policy_options.ends_done and options.policy_options.mode != "ends_only":
-        raise EndsFirst
+    (state, scope, policy, lookups), records = _read(connection, store, goal, assumed, options)
     if options.only_own:
         # The first run of the task empties all other databases of retired roles.
         state = leave_out_other_databases(state)
@@ -123,6 +150,19 @@ def _attempt(connection: Connection, policy: Policy, options: RunOptions, progre
 
     progress.start("plan")
     decision = make_plan(policy, state, scope, lookups, options.policy_options, options.passwords)
+    plan = goal.plan_state(decision, state, lookups, records, options)
+    state_changes = [*plan.state_changes, *plan_fingerprints(plan.changes, records, options.passwords)]
+    usage = None
+    if plan.suppressed or options.page_file is not None or options.records_usage:
+        progress.start("usage")
+        usage = look_up_usage(connection, store, records.status, state, options)
+        if options.records_usage:
+            state_changes.append(plan_snapshot(usage, state))
+        progress.start("plan")
+    if options.only_own:
+        state_changes = [change for change in state_changes if not change.cluster_wide]
+    decision = replace(decision, plan=replace(plan, state_changes=tuple(state_changes)))
+    decision = check_store_use(decision, records.status, options, needed=goal.needs_store(options))
     impossible = any(options.needs_rights or problem.code != MISSING_RIGHT for problem in decision.problems)
     lent = find_superuser_code(policy, decision.after, scope, decision.plan.changes)
     if lent:
@@ -131,22 +171,25 @@ def _attempt(connection: Connection, policy: Policy, options: RunOptions, progre
     warnings += _warn_about_server(state)
     run = RunResult(decision.plan, (), state.server, state, options.session_role, tuple(warnings), progress.timings)
     run = replace(run, after=decision.after, ended=policy.ended, ends=policy.ends)
-    run = replace(run, loans=list_lasting(policy, decision.plan), unended=decision.unended)
+    run = replace(run, loans=list_lasting(policy, decision.plan), unended=decision.unended, records=records)
+    if usage is not None:
+        run = replace(run, usage=UsageReport(usage, state))
     explains = options.explain is not None or options.page_file is not None or bool(policy.guarantees)
-    if explains or (decision.plan.changes and not impossible):
-        # Saves 20 ms if there is nothing to do.
-        from ..checks.planned_access import PlannedAccess
-        from ..report.reading import with_everything
-        from .judge_access import judge_access
-
+    if explains or ((plan.changes or plan.scheduled_revokes) and not impossible):
         progress.start("access")
-        everything = with_everything(connection, state, scope, decision.plan.changes)
+        # A locked view must not delay an expiry, for which the analysis only adds detail to the report.
+        everything = with_everything(connection, state, scope, plan.changes, views_optional=options.enforces_expiry)
+        everything = assume_privilege_changes(everything, assumed)
         options.seen(everything)
-        access = None if impossible else PlannedAccess(everything, decision, options.taken)
+        access = None if impossible else PlannedAccess(everything, decision)
         if access is not None and decision.plan.changes:
             judged = judge_access(connection, access, decision.plan, policy, options)
             decision = replace(decision, problems=(*decision.problems, *judged.problems))
             run = replace(run, access=judged.lines, guards=judged.guards, warnings=(*run.warnings, *judged.warnings))
+        if access is not None and plan.scheduled_revokes:
+            scheduled = assess_scheduled_revokes(connection, access, plan, policy, options)
+            decision = replace(decision, problems=(*decision.problems, *scheduled.problems))
+            run = replace(run, guards=(*run.guards, *scheduled.guards))
     if policy.guarantees and access is not None:
         # Saves 10 ms without guarantees.
         from .judge_guarantees import judge_guarantees
@@ -166,25 +209,17 @@ def _attempt(connection: Connection, policy: Policy, options: RunOptions, progre
         if options.page_file is not None and access is not None:
             run = replace(run, survey=survey(decision.policy, access, decision, lookups))
 
-    if decision.plan.suppressed or run.survey is not None:
-        # Saves 10 ms if no override keeps anything.
-        from ..report.usage import UsageReport
-        from .usage import look_up_usage
-
-        progress.start("usage")
-        run = replace(run, usage=UsageReport(look_up_usage(connection, state, options), state))
-
     if options.only_own:
         swept = {change.role.oid for change in select(decision.plan.changes, DropOwned)}
         own = [change for change in decision.plan.changes if not _is_of_cluster(change, swept)]
         lines = [line for line in run.access if line.kind != "role" and (line.kind or line.object_count)]
         decision = replace(decision, plan=replace(decision.plan, changes=tuple(own)))
         run = replace(run, plan=decision.plan, access=tuple(lines))
-    if run.access or run.guards or _is_something_to_do(policy, options, progress, decision, state):
+    if run.access or run.guards or _is_something_to_do(options, progress, decision):
         # Saves 80 ms if there is nothing to do.
         from .execute import execute
 
-        run = execute(connection, policy, options, progress, decision, run)
+        run = execute(connection, store, policy, options, progress, decision, run)
     return run
 
 
@@ -194,17 +229,13 @@ def _is_of_cluster(change: Change, swept: Collection[int]) -> bool:
     """
     if isinstance(change, (Revoke, RevokeDefault)):
         return change.grantee.oid in swept
-    return change.diff_section in _OF_CLUSTER or isinstance(change, CreateStore)
+    return change.diff_section in _OF_CLUSTER
 
 
-def _is_something_to_do(
-    policy: Policy, options: RunOptions, progress: Progress, decision: Decision, state: State
-) -> bool:
-    if decision.plan.changes or decision.problems or progress.sql or options.plan_file or options.undo_file:
+def _is_something_to_do(options: RunOptions, progress: Progress, decision: Decision) -> bool:
+    if decision.plan.changes or decision.plan.state_changes or decision.problems:
         return True
-    # Fingerprints can be in the wrong store, or belong to dropped roles. That is no part of a plan.
-    writable = options.writes and not state.server.in_recovery
-    return writable and bool(plan_records((), policy, state, options.passwords, {}))
+    return bool(progress.sql or options.plan_file or options.undo_file)
 
 
 def _warn_about_server(state: State) -> List[str]:

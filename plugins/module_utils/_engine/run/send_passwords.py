@@ -4,27 +4,21 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compose the statements that set passwords, and store the fingerprints of what was sent."""
+"""Compose the statements that set passwords."""
 
 from __future__ import annotations
 
-from typing import Dict, List, Mapping, NamedTuple, Sequence
+from typing import Dict, Mapping, NamedTuple, Sequence
 
-from ..catalog.cluster import read_role_oids
-from ..catalog.fingerprint_store import BATCH
 from ..catalog.queries import fetch
 from ..catalog.quoting import to_text
 from ..catalog.state import State
 from ..changes.model import Plan, SetPassword, select_sent_passwords
-from ..changes.passwords import declared, is_hashed_by_server, plan_records
+from ..changes.passwords import declared, is_hashed_by_server
 from ..common.driver import Connection, sql
-from ..common.failure import Failure
 from ..common.records import replace
-from ..db.send import send
-from ..manifest.options import PasswordOptions
 from ..manifest.policy import Password, Policy
 from ..manifest.secrets import MASK
-from ..sql import fingerprint_store as store
 from ..sql.sealed import PRELUDE, seal
 
 
@@ -80,51 +74,3 @@ def _create_sealing_key(connection: Connection) -> str:
 
 def _seal(key: str, secrets: Sequence[_Secret]) -> Dict[str, str]:
     return {secret.shown: seal(key, number, secret.statement, secret.locking) for number, secret in enumerate(secrets)}
-
-
-def store_fingerprints(
-    connection: Connection, plan: Plan, policy: Policy, state: State, passwords: PasswordOptions
-) -> None:
-    """Store the fingerprints of the passwords that the plan sends, in the same transaction.
-
-    This takes up to three round trips, and none if there is nothing to write. Raises Failure.
-    """
-    new = [change.role.name for change in plan.changes if isinstance(change, SetPassword) and change.created]
-    work = plan_records(plan.changes, policy, state, passwords, read_role_oids(connection, new) if new else {})
-    if not work:
-        return
-    plain: List[str] = []
-    if work.rows or work.delete:
-        plain.append(to_text(store.lock_table()))
-    if work.delete:
-        plain.append(to_text(store.delete_rows(work.delete)))
-    secrets: List[_Secret] = []
-    for start in range(0, len(work.rows), BATCH):
-        rows, cluster = work.rows[start : start + BATCH], state.server.system_identifier
-        shown = to_text(store.write_rows(rows, cluster, masked=True))
-        secrets.append(_Secret(shown, to_text(store.write_rows(rows, cluster)), "NULL"))
-    for name, comment in work.comments.items():
-        # To set a comment takes the same locks as to remove it.
-        shown, locking = to_text(store.set_comment(name, MASK)), to_text(store.set_comment(name, None))
-        secrets.append(_Secret(shown, to_text(store.set_comment(name, comment)), locking))
-    replaced = {secret.shown: secret.statement for secret in secrets}
-    if secrets and state.passwords.sealing:
-        replaced = _seal(_create_sealing_key(connection), secrets)
-    send(connection, [*plain, *replaced], replaced=replaced)
-
-
-def tidy_fingerprints(
-    connection: Connection, plan: Plan, policy: Policy, state: State, passwords: PasswordOptions
-) -> List[str]:
-    """Move fingerprints from the other store, and delete those of dropped roles. Return a warning if that fails."""
-    if not plan_records(plan.changes, policy, state, passwords, {}):
-        return []
-    connection.execute("SAVEPOINT records")
-    try:
-        store_fingerprints(connection, plan, policy, state, passwords)
-    except Failure as failure:
-        if connection.closed:
-            raise
-        connection.execute("ROLLBACK TO records")
-        return [f"the fingerprints of passwords could not be tidied up: {failure.message}"]
-    return []

@@ -29,10 +29,12 @@ from ..db.send import COLLISION
 from ..db.transaction import read_only
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
+from ..model.state_changes import DeleteFingerprint
 from ..sql.digest import behind_schemas
 from ..sql.order import compose_statements
 from ..sql.statement import Statement
-from .inspect import inspect
+from .commit_plan import compute_fingerprints
+from .inspect import inspect_objects, read_roles
 from .plan import make_plan
 
 
@@ -50,7 +52,14 @@ def verify(
     start again. The codes are ``not_converged`` and ``collision``.
     """
     options = replace(options, passwords=verifying(options.passwords))
-    state, scope, policy, lookups = inspect(connection, policy, options)
+    state = read_roles(connection, policy, options)
+    # The store gets the new fingerprints only after the commit.
+    fingerprints = dict(before.passwords.fingerprints)
+    for deleted in select(plan.state_changes, DeleteFingerprint):
+        fingerprints.pop(deleted.role, None)
+    role_oids = {role.name: role.oid for role in state.roles.values()}
+    fingerprints.update(compute_fingerprints(plan, policy, state, role_oids, options.passwords.key))
+    state, scope, policy, lookups = inspect_objects(connection, policy, state.with_fingerprints(fingerprints), options)
     _check_reach(before, state, statements)
     decision = make_plan(policy, state, scope, lookups, options.policy_options, passwords=options.passwords)
     if not decision.problems and not decision.plan.changes:

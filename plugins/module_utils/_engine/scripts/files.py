@@ -111,6 +111,8 @@ class Scripts:
     state: State
     statements: Sequence[Statement]
     digest: str
+    #: The descriptions of the plan's state changes.
+    state_lines: Sequence[str] = ()
 
     def write_plan(self, refused: Sequence[Problem] = ()) -> None:
         """Write the plan, even if it is empty. ``refused``: why a run of it stops. Raises Failure."""
@@ -118,7 +120,10 @@ class Scripts:
             # Saves 20 ms without scripts.
             from .psql_script import write_plan_script
 
-            write("output_dir", self.settings.plan_file, write_plan_script(self._frame(), self.statements, refused))
+            script = write_plan_script(
+                self._frame(), self.statements, refused, self.decision.plan.state_changes, self.state_lines
+            )
+            write("output_dir", self.settings.plan_file, script)
 
     def write_undo(self) -> None:
         """Write what undoes a plan that is not applied here. Raises Failure."""
@@ -142,6 +147,8 @@ class Scripts:
 
         decision, role = self.decision, self.settings.session_role
         undo = compose_undo(decision.plan, self.state, decision.after, decision.powers, session_role=role)
+        unchanged = [f"this change to the state store stays: {text}" for text in self.state_lines]
+        undo = replace(undo, left=(*undo.left, *unchanged))
         script = write_undo_script(replace(self._frame(), leaks=self.settings.leaks), undo)
         with closing(Draft("output_dir", path, script)) as draft:
             yield draft

@@ -19,13 +19,13 @@ from typing import Callable, Dict, Iterable, Iterator, List, Optional, Sequence,
 from ..catalog.queries import PIN
 from ..catalog.quoting import compose, quote, to_text
 from ..catalog.state import State
-from ..changes.model import Change, CommentRole, ReassignOwned, select_sent_passwords
+from ..changes.model import Change, ReassignOwned, select_sent_passwords
 from ..common.driver import sql
 from ..common.grouping import select
 from ..common.problems import Problem, join_names, visible
 from ..common.records import dataclass, field
-from ..manifest.options import COMMENT_STORE, PolicyOptions, RunOptions
-from ..sql.fingerprint_store import set_visible_comment
+from ..manifest.options import PolicyOptions, RunOptions
+from ..model.state_changes import OpenTemporaryAccess, SetExpiry, StateChange
 from ..sql.session_settings import TRY_TURN, pins, set_role, waits
 from ..sql.statement import Statement
 from .undo import DROP_ROLES, Undo
@@ -60,18 +60,19 @@ class Frame:
     encoding: str = "UTF8"
     leaks: Callable[[str], bool] = lambda _text: False
 
-    def may_have_fingerprint(self, role: int) -> bool:
-        """Return whether the comment of a role can end with the fingerprint of its password, which has to stay."""
-        records = self.state.passwords.records.get(role, ())
-        stores = [self.settings.passwords.store if self.settings.passwords.keyed else "", *(r.store for r in records)]
-        return COMMENT_STORE in stores
 
-
-def write_plan_script(frame: Frame, statements: Sequence[Statement], refused: Sequence[Problem] = ()) -> str:
+def write_plan_script(
+    frame: Frame,
+    statements: Sequence[Statement],
+    refused: Sequence[Problem] = (),
+    state_changes: Sequence[StateChange] = (),
+    state_lines: Sequence[str] = (),
+) -> str:
     """Return a plan as a script. ``refused``: why a run of the plan stops before its first statement.
 
     All statements are in comments if problems make the plan incomplete, or if it gives code to an heir with more
-    rights, because only a run can check that code.
+    rights, because only a run can check that code. The same goes for ``state_changes`` that record an expiry.
+    ``state_lines`` describes the state changes.
     """
     problems = [f"An apply would fail ({problem.code}): {problem.text}" for problem in refused]
     lines = [*_heading(frame, "Plan"), *comments(problems[:MOST_PROBLEMS], more=len(problems) - MOST_PROBLEMS)]
@@ -81,12 +82,19 @@ def write_plan_script(frame: Frame, statements: Sequence[Statement], refused: Se
         for change in select(statement.changes, ReassignOwned)
         if change.stronger
     ]
+    lines += comments(f"An apply first revokes expired access: {text}" for text in frame.settings.assumed.sql)
+    lines += comments(f"Only an apply makes this change to the state store: {text}" for text in state_lines)
+    if any(isinstance(change, (SetExpiry, OpenTemporaryAccess)) for change in state_changes):
+        unchecked.append("A script cannot record the plan's expiries")
     if any(problem.code not in _STOP_COMPLETE_PLANS for problem in refused):
         unchecked.insert(0, "The plan is incomplete")
     if unchecked:
         lines += comments([f"{unchecked[0]}, so its statements are only here to be read."])
     if not statements:
-        return _join(frame, [*lines, *comments(["There are no statements." if refused else "There is nothing to do."])])
+        is_empty = not (refused or state_lines or frame.settings.assumed.sql)
+        return _join(
+            frame, [*lines, *comments(["There is nothing to do." if is_empty else "There are no statements."])]
+        )
     parts = [(database, _body(frame, part)) for database, part in groupby(statements, lambda item: item.database)]
     if unchecked:
         read_only = [line and f"-- {line}" for _database, body in parts for line in body]
@@ -207,7 +215,7 @@ def _begin(frame: Frame, database: Optional[str] = None) -> Iterator[str]:
     yield r"\else"
     yield r"\warn 'Another session holds the lock that lets one run work at a time. If it is a run, this can fail.'"
     yield r"\endif"
-    yield from (f"{statement};" for statement in waits(frame.settings.statement_timeout))
+    yield from (f"{statement};" for statement in waits(frame.settings.statement_timeout, frame.settings.lock_wait))
 
 
 def _check(what: str, actual: str, expected: str) -> str:
@@ -231,16 +239,13 @@ def _body(frame: Frame, statements: Iterable[Statement]) -> List[str]:
 
 
 def _write(frame: Frame, statement: Statement) -> List[str]:
-    text, end = statement.text, ";"
+    text = statement.text
     for password in select_sent_passwords(statement.changes):
         # psql asks for it and sends a hash, as the server's password_encryption says.
         return comments([rf"\password {to_text(quote(password.role))}"])
-    for change in statement.changes:
-        if isinstance(change, CommentRole) and frame.may_have_fingerprint(change.role.oid):
-            text, end = to_text(set_visible_comment(change.role.name, change.comment)), r" \gexec"
     if frame.leaks(text):
         return comments(["A statement is left out here: it would show a secret."])
-    return [text + end]
+    return [text + ";"]
 
 
 def list_reasons(changes: Iterable[Change]) -> Tuple[str, ...]:

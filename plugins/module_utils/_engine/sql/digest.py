@@ -13,8 +13,9 @@ import json
 from typing import TYPE_CHECKING, Iterable, Iterator, List, Sequence
 
 from ..catalog.state import Server
-from ..changes.model import CreateStore, Grant, PrivilegeChange, Revoke, SetPassword
+from ..changes.model import Grant, PrivilegeChange, Revoke, SetPassword
 from ..manifest.options import PolicyOptions
+from ..model.state_changes import StateChange
 
 if TYPE_CHECKING:
     from ..catalog.access_text import AccessLine
@@ -30,9 +31,10 @@ def digest(
     sql: Sequence[str],
     statements: Iterable[Statement] = (),
     access: Iterable[AccessLine] = (),
+    state_changes: Iterable[StateChange] = (),
 ) -> str:
-    """Return a digest of where a plan belongs, its options, its statements in their order, and who loses and gains
-    what.
+    """Return a digest of where a plan belongs, its options, its statements in their order, who loses and gains
+    what, and the state changes that need approval.
 
     ``sql`` and ``statements``: see ``list_to_approve``. ``access``: whether the roles in it are connected does not
     matter.
@@ -47,6 +49,7 @@ def digest(
     where = [DIGEST_VERSION, server.system_identifier, server.database]
     how = [options.mode, options.adopt_schema_owners]
     what = [*where, *how, list_to_approve(sql, statements), *([sorted(reached)] if reached else []), changed]
+    what += list_state_to_approve(state_changes)
     return "sha256:" + hashlib.sha256(json.dumps(what, ensure_ascii=True).encode()).hexdigest()
 
 
@@ -60,10 +63,15 @@ def list_to_approve(sql: Sequence[str], statements: Sequence[Statement]) -> List
     return [*earlier, *(statement.text for statement in statements if not _sets_passwords(statement))]
 
 
+def list_state_to_approve(state_changes: Iterable[StateChange]) -> List[str]:
+    """Return the state changes that need approval, in a canonical form and order."""
+    keys = [change.approval_key for change in state_changes]
+    return sorted({json.dumps(key) for key in keys if key is not None})
+
+
 def _sets_passwords(statement: Statement) -> bool:
     return bool(statement.changes) and all(
-        isinstance(change, CreateStore) or (isinstance(change, SetPassword) and not change.clear)
-        for change in statement.changes
+        isinstance(change, SetPassword) and not change.clear for change in statement.changes
     )
 
 

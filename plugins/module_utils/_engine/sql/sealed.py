@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import hashlib
 
-from ..catalog.fingerprint_store import NESTED_LOGS
+from ..catalog.queries import NESTED_LOGS
 
 #: The setting that has the key until the transaction ends.
 KEY_SETTING = "role_reconcile.key"

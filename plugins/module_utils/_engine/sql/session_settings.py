@@ -42,9 +42,6 @@ PINS: Mapping[str, str] = {
     "idle_in_transaction_session_timeout": "0",
 }
 
-#: Seconds that a statement waits for a lock. Until it gets the lock, it blocks applications that ask for the same one.
-STATEMENT_LOCK_TIMEOUT = 3
-
 #: The keys of the advisory lock that lets one run work at a time: "pgar" and "turn" in ASCII.
 TURN = (0x70676172, 0x7475726E)
 
@@ -71,10 +68,13 @@ def set_role(session_role: Optional[str]) -> str:
     return to_text(compose("SET LOCAL ROLE {}", session_role or sql.SQL("NONE")))
 
 
-def waits(statement_timeout: int) -> List[str]:
-    """Return the statements that limit how long others wait and run. ``statement_timeout``: seconds; 0 is no limit."""
+def waits(statement_timeout: int, lock_wait: int) -> List[str]:
+    """Return the statements that limit how long others wait and run. ``statement_timeout``: seconds; 0 is no limit.
+
+    ``lock_wait`` is in milliseconds. While a statement waits for a lock, it blocks applications that need the same one.
+    """
     return [
-        f"SET LOCAL lock_timeout = '{STATEMENT_LOCK_TIMEOUT}s'",
+        f"SET LOCAL lock_timeout = {lock_wait}",
         f"SET LOCAL statement_timeout = {statement_timeout * 1000}",
     ]
 

@@ -1,0 +1,85 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Decide whose sessions a plan may terminate."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from ..catalog.state import RoleRef
+from ..common.grouping import select
+from .model import AlterRole, Change, DropRole, RemoveMember, Revoke
+
+
+class Termination(NamedTuple):
+    """The sessions of one role that an apply terminates.
+
+    Attributes:
+        role: The role.
+        reason: A clause that follows "because".
+        only_in_transaction: Whether sessions outside a transaction are spared.
+    """
+
+    role: RoleRef
+    reason: str
+    only_in_transaction: bool = False
+
+
+def plan_terminations(changes: Sequence[Change], version: int) -> dict[int, Termination]:
+    """Return the sessions to terminate when the changes commit, by role OID. ``version`` is the major version."""
+    terminations = {}
+    for change in select(changes, RemoveMember):
+        if _revokes_temporary_membership(change):
+            # A prepared statement in an open transaction does not notice a REVOKE. Before PostgreSQL 16, every member
+            # can also SET ROLE to the group, which outlasts the membership.
+            reason = f'role "{change.member.name}" could keep using its membership in "{change.group.name}"'
+            terminations[change.member.oid] = Termination(change.member, reason, only_in_transaction=version >= 16)
+    terminations.update(_find_disabled_roles(changes))
+    return terminations
+
+
+def find_terminable_blockers(changes: Sequence[Change]) -> dict[int, str]:
+    """Return the roles whose sessions may be terminated for blocking the changes: a reason for each OID."""
+    reasons = {oid: termination.reason for oid, termination in _find_disabled_roles(changes).items()}
+    # The server does not say which statement is waiting. A session is known to block the revocation of its own access
+    # only if the transaction does nothing else.
+    holders = {_find_expired_holder(change) for change in changes if not change.again}
+    if len(holders) == 1:
+        holder = holders.pop()
+        if holder is not None:
+            reasons.setdefault(holder, "it blocked the revocation of its own expired or temporary access")
+    return reasons
+
+
+def _find_disabled_roles(changes: Sequence[Change]) -> dict[int, Termination]:
+    terminations = {}
+    for change in changes:
+        if isinstance(change, AlterRole) and change.ends_sessions and change.ended:
+            reason = f'role "{change.role.name}" has expired'
+        elif (isinstance(change, AlterRole) and change.ends_sessions) or (
+            isinstance(change, DropRole) and change.terminate
+        ):
+            reason = f'the manifest sets terminate_sessions for role "{change.role.name}"'
+        else:
+            continue
+        terminations[change.role.oid] = Termination(change.role, reason)
+    return terminations
+
+
+def _revokes_temporary_membership(change: RemoveMember) -> bool:
+    if change.option or change.replaced:
+        return False
+    return change.lent or change.expired
+
+
+def _find_expired_holder(change: Change) -> int | None:
+    if isinstance(change, RemoveMember) and _revokes_temporary_membership(change):
+        return change.member.oid
+    if isinstance(change, Revoke) and change.expired:
+        return change.grantee.oid
+    return None

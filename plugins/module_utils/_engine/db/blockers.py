@@ -1,0 +1,179 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Identify the sessions that block a statement.
+
+``pg_blocking_pids`` works only while the statement waits, so a thread asks on a second connection.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from typing import NamedTuple
+
+from ..catalog.lock_waits import SESSION
+from ..catalog.queries import fetch
+from ..common.driver import Connection
+from ..common.failure import Failure
+from ..common.privileges import STORE_SCHEMA
+from ..manifest.options import RunOptions
+from .sessions import Session, terminate_sessions
+from .transaction import read_only
+
+#: Seconds before the second connection is opened, and between its queries.
+FIRST, INTERVAL = 1.0, 0.5
+
+_BLOCKED_BY = "Blocked by:"
+
+_IN_THIS_DATABASE = "l.database = (SELECT oid FROM pg_database WHERE datname = current_database())"
+
+# The lock modes that do not count as explicit are those of SELECT and pg_dump, of DML, and of VACUUM and ANALYZE. A lock
+# that is only requested counts, because later requests queue behind it. Process 0 stands for any prepared transaction.
+_DESCRIBE = f"""
+SELECT b.pid, coalesce(a.usesysid::int8, 0), a.usename,
+       coalesce({SESSION}, p.names, 'session ' || b.pid),
+       coalesce('SELECT pg_terminate_backend(' || a.pid || ')', p.remedy),
+       coalesce(r.rolsuper OR r.rolname IN (session_user, current_user), false),
+       EXISTS (SELECT FROM pg_locks AS l
+               JOIN pg_class AS c ON c.oid = l.relation JOIN pg_namespace AS n ON n.oid = c.relnamespace
+               WHERE l.pid = b.pid AND l.locktype = 'relation' AND n.nspname = '{STORE_SCHEMA}' AND {_IN_THIS_DATABASE}
+                 AND l.mode NOT IN ('AccessShareLock', 'SIReadLock', 'RowExclusiveLock', 'ShareUpdateExclusiveLock'))
+FROM blocking AS b
+LEFT JOIN pg_stat_activity AS a ON a.pid = b.pid
+LEFT JOIN pg_roles AS r ON r.oid = a.usesysid
+LEFT JOIN (
+    SELECT string_agg('prepared transaction ' || quote_literal(gid) || ' of ' || quote_ident(owner), ' or ') AS names,
+           string_agg('ROLLBACK PREPARED ' || quote_literal(gid), ' or ') AS remedy
+    FROM pg_prepared_xacts
+) AS p ON b.pid = 0
+ORDER BY b.pid
+"""
+
+# Behind a load balancer, the second connection can reach a server on which the process ID belongs to another login.
+_BLOCKERS = f"""
+WITH blocking AS (
+    SELECT DISTINCT unnest(pg_blocking_pids(pid)) AS pid FROM pg_stat_activity
+    WHERE pid = %s AND usename = session_user AND datname = current_database()
+) {_DESCRIBE}
+"""
+
+_READ_BLOCKERS = f"""
+WITH blocking AS (
+    SELECT DISTINCT coalesce(l.pid, 0) AS pid FROM pg_locks AS l
+    WHERE l.locktype = 'relation' AND l.mode = 'AccessExclusiveLock' AND {_IN_THIS_DATABASE}
+) {_DESCRIBE}
+"""
+
+
+class Blocker(NamedTuple):
+    """A session or prepared transaction that the run waits for.
+
+    Attributes:
+        process: The process ID, or 0 for a prepared transaction.
+        role_oid: The OID of the session's role, or 0.
+        role: The name of that role, if it exists.
+        description: The process ID, role and application, for messages.
+        remedy: The statement with which an operator can remove it.
+        privileged: Whether the role is a superuser or the admin login.
+        locks_state_table: Whether it holds or has requested an explicit lock on a state table.
+    """
+
+    process: int
+    role_oid: int
+    role: str | None
+    description: str
+    remedy: str | None
+    privileged: bool
+    locks_state_table: bool
+
+
+@contextmanager
+def watch_blockers(
+    database: str, process: int, options: RunOptions, find_reason: Callable[[Blocker], str | None]
+) -> Iterator[None]:
+    """Watch a session's lock waits while the block runs, and name the blockers if it fails with ``lock_timeout``.
+
+    Args:
+        database: The database of the watched session, as the client names it.
+        process: The server process of that session.
+        options: The run's options.
+        find_reason: Returns why a blocker may be terminated, or None if it must not be.
+    """
+    watcher = _Watcher(database, process, options, find_reason)
+    watcher.start()
+    try:
+        yield
+    except Failure as failure:
+        raise _with_blockers(failure, watcher.blockers) from None
+    finally:
+        watcher.stop()
+
+
+def name_read_blockers(failure: Failure, connection: Connection, options: RunOptions) -> Failure:
+    """Add the likely blockers to the lock timeout of a query, which only ACCESS EXCLUSIVE locks can block."""
+    if failure.code != "lock_timeout" or failure.statement is not None or _BLOCKED_BY in failure.message:
+        return failure
+    with suppress(Failure), read_only(connection, options):
+        (rows,) = fetch(connection, [(_READ_BLOCKERS, ())])
+        return _with_blockers(failure, [Blocker(*row) for row in rows])
+    return failure
+
+
+class _Watcher(threading.Thread):
+    def __init__(
+        self, database: str, process: int, options: RunOptions, find_reason: Callable[[Blocker], str | None]
+    ) -> None:
+        super().__init__(daemon=True)
+        self.blockers: list[Blocker] = []
+        self._database = database
+        self._process = process
+        self._options = options
+        self._find_reason = find_reason
+        self._finished = threading.Event()
+        self._terminating = threading.Lock()
+
+    def stop(self) -> None:
+        """Prevent further terminations, and wait until any in progress has been reported."""
+        with self._terminating:
+            self._finished.set()
+
+    def run(self) -> None:
+        if self._finished.wait(FIRST):
+            return
+        # Without a second connection, the statement simply times out.
+        with suppress(Failure), self._options.connect_to(self._database) as connection:
+            previous: set[int] = set()
+            while not self._finished.wait(INTERVAL):
+                with read_only(connection, self._options):
+                    previous = self._poll(connection, previous)
+
+    def _poll(self, connection: Connection, previous: set[int]) -> set[int]:
+        """Return the blocking processes. Only those that also blocked in the ``previous`` poll can be terminated."""
+        (rows,) = fetch(connection, [(_BLOCKERS, (self._process,))])
+        current = [Blocker(*row) for row in rows]
+        self.blockers = current or self.blockers
+        reasons = {}
+        for blocker in current:
+            reason = self._find_reason(blocker)
+            if reason is not None and blocker.process in previous:
+                reasons[Session(blocker.process, blocker.role_oid, blocker.description)] = reason
+        with self._terminating:
+            if not self._finished.is_set():
+                terminate_sessions(connection, reasons, self._options)
+        return {blocker.process for blocker in current}
+
+
+def _with_blockers(failure: Failure, blockers: Sequence[Blocker]) -> Failure:
+    if failure.code != "lock_timeout" or not blockers:
+        return failure
+    names = "; ".join(blocker.description for blocker in blockers)
+    named = failure.with_message(f"{failure.message}. {_BLOCKED_BY} {names}")
+    remedies = "; ".join(blocker.remedy for blocker in blockers if blocker.remedy)
+    if not remedies:
+        return named
+    return named.with_hint(f"Wait for the blocking transaction to finish and run again, or terminate it: {remedies}")

@@ -1,0 +1,86 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Terminate sessions. No other module may call ``pg_terminate_backend``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from ..catalog.lock_waits import SESSION
+from ..catalog.queries import fetch
+from ..common.driver import Connection, psycopg
+from ..manifest.options import RunOptions
+
+_SESSIONS = f"""
+SELECT a.pid, a.usesysid::int8, {SESSION}, a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'relation')
+FROM pg_stat_activity AS a
+WHERE a.usesysid = ANY(%s::oid[]) AND a.pid <> pg_backend_pid()
+ORDER BY a.pid
+"""
+
+# Comparing the role protects a new session that has been given the same process ID.
+_TERMINATE = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = %s AND usesysid = %s::oid"
+
+# A transaction otherwise keeps seeing the sessions that existed when it first looked.
+_REFRESH = "SELECT pg_stat_clear_snapshot()"
+
+
+class Session(NamedTuple):
+    """A session of the server.
+
+    Attributes:
+        process: Its process ID.
+        role_oid: The OID of the role that logged in, which may since have been dropped.
+        description: Its process ID, role and application, for messages.
+        holds_locks: Whether it has locked a relation, and is thus inside a transaction.
+    """
+
+    process: int
+    role_oid: int
+    description: str
+    holds_locks: bool = True
+
+
+def read_sessions(connection: Connection, role_oids: list[int]) -> list[Session]:
+    """Return the other sessions of these roles, in all databases. Requires an open transaction."""
+    _refreshed, rows = fetch(connection, [(_REFRESH, ()), (_SESSIONS, (role_oids,))])
+    return [Session(*row) for row in rows]
+
+
+def terminate_sessions(connection: Connection, reasons: Mapping[Session, str], options: RunOptions) -> list[Session]:
+    """Signal sessions to terminate, and report each outcome as a warning. Check mode and trial applies signal none.
+
+    Args:
+        connection: A connection in an open transaction, which remains usable if the server refuses.
+        reasons: Why each session is terminated, as a clause that follows "because".
+        options: The run's options.
+
+    Returns:
+        The sessions that were signaled. They exit when they next check for interrupts.
+
+    Raises:
+        psycopg.Error: The connection was lost.
+    """
+    if options.check_mode:
+        return []
+    signaled = []
+    # One query per session, because an error would hide which of several sessions had already been signaled.
+    for session, reason in reasons.items():
+        queries = [(_REFRESH, ()), (_TERMINATE, (session.process, session.role_oid))]
+        try:
+            _refreshed, rows = fetch(connection, queries, recover=True)
+        except psycopg.errors.InsufficientPrivilege:
+            options.warn(
+                f"could not terminate {session.description}, although {reason}: the admin login needs "
+                "pg_signal_backend, and only a superuser can terminate a superuser's session"
+            )
+            continue
+        if rows == [(True,)]:
+            options.warn(f"terminated {session.description}, because {reason}")
+            signaled.append(session)
+    return signaled

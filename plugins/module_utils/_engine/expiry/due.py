@@ -1,0 +1,126 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Find the recorded expiries that are due, and describe their revocation as a policy."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from typing import Union
+
+from ..catalog.state import State
+from ..changes.loans import apply_loans
+from ..common.grouping import group_by, select
+from ..common.privileges import KINDS
+from ..common.records import replace
+from ..manifest.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy, Rule
+from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
+from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
+
+#: Stands in messages where a manifest entry would.
+SOURCE = "recorded expiry"
+
+DueRecord = Union[Expiry, TemporaryAccess]
+
+
+def find_due(records: Records, cutoff: int) -> list[DueRecord]:
+    """Return the records to enforce or close at ``cutoff``, in microseconds since 1970 UTC.
+
+    A record whose grant has yet to commit is not due: closing it would leave that grant without an expiry.
+    """
+    due: list[DueRecord] = []
+    for access in records.open_temporary_access:
+        is_over = access.until <= cutoff or access.restored or not access.grantors
+        if is_over and not access.in_flight:
+            due.append(access)
+    for expiry in records.expiries:
+        if expiry.until <= cutoff and not expiry.revoked and not expiry.in_flight:
+            due.append(expiry)
+    return due
+
+
+def split_by_holder(due: Sequence[DueRecord]) -> list[list[DueRecord]]:
+    """Split records into batches that each concern one role: the role itself, a membership, or its privileges."""
+
+    def batch_of(record: DueRecord) -> tuple[int, str, str]:
+        if isinstance(record, TemporaryAccess):
+            return 1, record.member, record.group
+        subject = record.subject
+        if subject.is_privilege:
+            return 2, subject.role, ""
+        return int(subject.kind == MEMBERSHIP), subject.role, subject.name
+
+    batches = group_by(due, batch_of)
+    return [batches[key] for key in sorted(batches)]
+
+
+def split_by_object(batch: Sequence[DueRecord]) -> list[list[DueRecord]]:
+    """Return two halves of a batch that share no object, or an empty list if the batch concerns only one."""
+    by_object = group_by(select(batch, Expiry), lambda record: (record.subject.schema, record.subject.name))
+    if len(by_object) < 2:
+        return []
+    halves: list[list[DueRecord]] = [[], []]
+    for position, key in enumerate(sorted(by_object)):
+        halves[2 * position // len(by_object)] += by_object[key]
+    return halves
+
+
+def make_revocation_policy(ids: Collection[str], state: State, records: Records) -> Policy:
+    """Return a policy that revokes the access behind the records with these IDs, and manages nothing else."""
+    roles = {}
+    edges = set()
+    privileges = []
+    for record in records.expiries:
+        if record.id not in ids or record.orphaned or record.revoked:
+            continue
+        subject = record.subject
+        oid = state.role_oid(subject.role)
+        if subject.is_privilege:
+            privileges.append(subject)
+        elif subject.kind == MEMBERSHIP:
+            edges.add((subject.name, subject.role))
+        elif oid is not None:
+            attributes = {name: getattr(state.roles[oid], name) for name in ATTRIBUTE_DEFAULTS}
+            attributes["login"] = False
+            roles[subject.role] = DesiredRole(subject.role, SOURCE, attributes=attributes, ended=True, person=True)
+    policy = Policy(roles=roles, ended_edges=frozenset(edges), rules=tuple(_make_rules(privileges)))
+    return apply_loans(policy, state, records.open_temporary_access, ids)
+
+
+def _make_rules(subjects: Sequence[Subject]) -> list[Rule]:
+    names: dict[Subject, set[str]] = defaultdict(set)
+    for subject in subjects:
+        shared = subject._replace(name="") if KINDS[subject.kind].in_schema else subject
+        names[shared].add(subject.name)
+    return [
+        Rule(
+            roles=(subject.role,),
+            privileges=frozenset({subject.privilege}),
+            kinds=(subject.kind,),
+            schema=subject.schema or None,
+            name=subject.name,
+            source=SOURCE,
+            present=False,
+            columns=(subject.column,) if subject.column else (),
+            ended=True,
+            recorded_objects=frozenset(labels),
+        )
+        for subject, labels in names.items()
+    ]
+
+
+def assume_closed(records: Records, changes: Sequence[StateChange]) -> Records:
+    """Return the records as they will be after the state changes of an expiry plan."""
+    closed = {change.record.id for change in changes if isinstance(change, (CloseExpiry, CloseTemporaryAccess))}
+    expiries = []
+    for record in records.expiries:
+        if record.id not in closed:
+            expiries.append(record)
+        elif record.subject.kind == ROLE:
+            expiries.append(replace(record, revoked=True))
+    temporary = tuple(record for record in records.temporary_access if record.id not in closed)
+    return replace(records, expiries=tuple(expiries), temporary_access=temporary)

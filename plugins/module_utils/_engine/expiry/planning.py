@@ -1,0 +1,267 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Compare the expiries that a manifest declares with the recorded ones.
+
+Expiries are recorded per role, membership and object privilege, after patterns and overlapping entries have been
+resolved. Enforcing them therefore needs no manifest, and an unapproved edit can neither delay nor trigger them.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+from ..catalog.acl_lookup import shared_groups
+from ..catalog.state import Group, Object, State
+from ..changes.bound_rules import Lookups, Wanted, bind
+from ..changes.memberships import remove_row
+from ..changes.model import AlterRole, Change, Revoke, Target
+from ..changes.privileges import find_columns_without_acl, split_by_rules
+from ..common.grouping import group_by
+from ..common.privileges import PUBLIC, PUBLIC_OID
+from ..common.records import replace
+from ..manifest.policy import Policy
+from ..model.records import MEMBERSHIP, ROLE, Records, Subject
+from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange
+
+
+class ExpiryChange(NamedTuple):
+    """State changes that are made or skipped together.
+
+    Attributes:
+        state_changes: The writes to the store.
+        revokes: The existing access that they cut short. The mode, the guards and the limits treat it as revoked now.
+    """
+
+    state_changes: Sequence[StateChange]
+    revokes: Sequence[Change] = ()
+
+
+def plan_expiries(
+    policy: Policy, before: State, after: State, lookups: Lookups, records: Records
+) -> list[ExpiryChange]:
+    """Return the changes that make the recorded expiries match the manifest. Deleted entries keep their records.
+
+    Args:
+        policy: The resolved policy, in which entries with a past date have become revocations.
+        before: The state before the plan.
+        after: The state with the plan's roles and schemas, but without its privilege changes.
+        lookups: The server's answers about names in the policy.
+        records: The contents of the store.
+    """
+    if policy.first_end is None and not records.expiries and not records.temporary_access:
+        return []
+    comparison = _Comparison(policy, before, after, records)
+    return [
+        *comparison.compare_roles(),
+        *comparison.compare_memberships(),
+        *comparison.compare_temporary_access(),
+        *comparison.compare_privileges(lookups),
+    ]
+
+
+def _latest(times: Iterable[int | None]) -> int | None:
+    """Return the last of one or more expiries, where None means never."""
+    finite = []
+    for time in times:
+        if time is None:
+            return None
+        finite.append(time)
+    return max(finite)
+
+
+def _earliest(times: Iterable[int | None]) -> int | None:
+    """Return the first of any number of expiries, where None means never."""
+    return min((time for time in times if time is not None), default=None)
+
+
+class _Comparison:
+    def __init__(self, policy: Policy, before: State, after: State, records: Records) -> None:
+        self._policy = policy
+        self._before = before
+        self._after = after
+        usable = [record for record in records.expiries if not record.orphaned]
+        self._recorded = group_by(usable, lambda record: record.subject)
+        active = [record for record in records.open_temporary_access if record.grantors]
+        self._temporary = group_by(active, lambda record: (record.group, record.member))
+        self._rows_by_member = group_by(before.memberships, lambda row: row.member)
+        self._entry_expiry = {rule.source: rule.until for rule in policy.rules}
+        self._schema_entries = _index_schema_entries(policy)
+        self._object_counts: Counter[tuple[str, int | None]] = Counter()
+        for group in after.groups:
+            if group.column is None:
+                self._object_counts[group.kind, group.schema] += group.members.count
+
+    def _recorded_expiry(self, subject: Subject) -> int | None:
+        return _earliest(record.until for record in self._recorded.get(subject, ()))
+
+    def _compare(self, subject: Subject, until: int | None, entry: str, *, granting: bool) -> SetExpiry | None:
+        """Return the change for one subject, if any.
+
+        Access that the plan is ``granting`` always gets a new row, since a concurrent run may delete the current one.
+        """
+        before = self._recorded_expiry(subject)
+        needs_new_row = granting and until is not None
+        if until == before and not needs_new_row:
+            return None
+        replaces = tuple(record.id for record in self._recorded.get(subject, ()))
+        return SetExpiry(subject, until, before, replaces, entry)
+
+    def _revoke_memberships(self, member: str, group: str | None = None) -> list[Change]:
+        """Return the revocations of a role's current membership in one group, or in all."""
+        state = self._before
+        revokes: list[Change] = []
+        for row in self._rows_by_member.get(state.role_oid(member) or PUBLIC_OID, ()):
+            if group in (None, state.ref(row.group).name):
+                revokes.append(remove_row(row, state, ended=True))
+        return revokes
+
+    def compare_roles(self) -> Iterator[ExpiryChange]:
+        for name, role in self._policy.roles.items():
+            if role.external or role.ended or name in self._policy.leaving:
+                continue
+            oid = self._before.role_oid(name)
+            change = self._compare(Subject(ROLE, name), role.until, role.source, granting=oid is None)
+            if change is None:
+                continue
+            revokes: list[Change] = []
+            if change.shortens and oid is not None:
+                revokes += self._revoke_memberships(name)
+                current = self._before.roles[oid]
+                if current.login:
+                    nologin = AlterRole(current.ref, {"login": False}, {"login": True}, frozenset(), role.source)
+                    revokes.append(replace(nologin, ended=True))
+            yield ExpiryChange([change], revokes)
+
+    def compare_memberships(self) -> Iterator[ExpiryChange]:
+        for (group, member), edge in self._policy.edges.items():
+            subject = Subject(MEMBERSHIP, member, group)
+            temporary = self._temporary.get((group, member), [])
+            if edge.until is None and subject not in self._recorded and not temporary:
+                continue
+            closed = [CloseTemporaryAccess(record, declared=True) for record in temporary]
+            existing = self._revoke_memberships(member, group)
+            change = self._compare(subject, edge.until, edge.source, granting=not existing)
+            if change is None:
+                yield ExpiryChange(closed)
+                continue
+            if temporary:
+                change = replace(change, before=min(record.until for record in temporary))
+            yield ExpiryChange([change, *closed], existing if change.shortens else ())
+
+    def compare_temporary_access(self) -> Iterator[ExpiryChange]:
+        """Shorten the temporary memberships that exceed the maximum duration that the manifest now allows."""
+        for (group, member), records in self._temporary.items():
+            role = self._policy.roles.get(group)
+            if role is None or role.lend is None or (group, member) in self._policy.edges:
+                continue
+            record = min(records, key=lambda record: record.until)
+            limit = role.lend.latest_expiry(record.first_granted_at)
+            if (self._before.server.clock or 0) < limit < record.until:
+                yield ExpiryChange([ShortenTemporaryAccess(record, limit)], self._revoke_memberships(member, group))
+
+    def compare_privileges(self, lookups: Lookups) -> Iterator[ExpiryChange]:
+        concerned = self._find_concerned_grantees()
+        if not concerned:
+            return
+        state = self._after
+        rules, _problems = bind(self._policy, state, lookups)
+        for group in (*shared_groups(state), *state.groups, *find_columns_without_acl(state, rules, lookups)):
+            schema = None if group.schema is None else state.schemas[group.schema].name
+            for part in split_by_rules(group, schema, rules):
+                # Patterns do not reach extension objects, and an owner's privileges are never revoked.
+                grantees = part.named if group.extension else part.grantees
+                for grantee in sorted((grantees.keys() & concerned) - {group.owner}):
+                    wanted = grantees[grantee]
+                    objects = part.objects or group.members.objects()
+                    for privilege in sorted(wanted.given | wanted.needed):
+                        yield from self._compare_privilege(group, schema, objects, grantee, wanted, privilege)
+
+    def _find_concerned_grantees(self) -> set[int]:
+        """Return the OIDs of the grantees that have a declared or recorded expiry."""
+        names = {subject.role for subject in self._recorded if subject.is_privilege}
+        names.update(name for name, role in self._policy.roles.items() if role.until is not None)
+        for rule in self._policy.rules:
+            if rule.until is not None:
+                names.update(rule.roles)
+        oids = {role.oid for role in self._after.roles.values() if role.name in names}
+        if PUBLIC in names:
+            oids.add(PUBLIC_OID)
+        return oids
+
+    def _compare_privilege(
+        self, group: Group, schema: str | None, objects: list[Object], grantee: int, wanted: Wanted, privilege: str
+    ) -> Iterator[ExpiryChange]:
+        """Compare one privilege of one grantee on objects that share their ACL and their entries."""
+        state = self._after
+        role = PUBLIC if grantee == PUBLIC_OID else state.ref(grantee).name
+        grantors = group.acl.of(grantee).get(privilege, {})
+        entries = list(wanted.rules[privilege])
+        if group.kind == "schema" and privilege == "USAGE":
+            entries += self._schema_entries.get((objects[0].name, role), ())
+        until = self._declared_expiry(role, entries)
+        role_expiry = self._recorded_expiry(Subject(ROLE, role))
+
+        harmless: list[SetExpiry] = []
+        shortened: dict[Object, SetExpiry] = {}
+        for item in objects:
+            subject = Subject(group.kind, role, item.label, schema or "", group.column or "", privilege)
+            change = self._compare(subject, until, entries[0], granting=not grantors and privilege in wanted.given)
+            if change is None or self._keeps_record(change, wanted, role_expiry):
+                continue
+            change = replace(
+                change,
+                object_oid=item.oid if item.oid > 0 else None,
+                objects_in_schema=self._object_counts[group.kind, group.schema],
+            )
+            # Nothing is cut short by a date on which the whole role is already recorded to expire.
+            if grantors and change.shortens and until != role_expiry:
+                shortened[item] = change
+            else:
+                harmless.append(change)
+        yield ExpiryChange(harmless)
+
+        if shortened:
+            columns = (group.column,) if group.column else ()
+            target = Target(group.kind, schema, tuple(shortened), state.ref(group.owner), columns)
+            revokes = []
+            for grantor in map(state.ref, grantors):
+                privileges = frozenset({privilege})
+                revokes.append(Revoke(target, state.ref(grantee), privileges, grantor, run_as=grantor, ended=True))
+            yield ExpiryChange(list(shortened.values()), revokes)
+
+    def _declared_expiry(self, role: str, entries: list[str]) -> int | None:
+        """Return when the last of these entries expires, or when the role does if that is earlier."""
+        until = _latest(self._entry_expiry.get(entry) for entry in entries)
+        declared = self._policy.roles.get(role)
+        if declared is None:
+            return until
+        return _earliest([until, declared.until])
+
+    def _keeps_record(self, change: SetExpiry, wanted: Wanted, role_expiry: int | None) -> bool:
+        """Return whether the record of a privilege stays as it is, although the entries imply another expiry."""
+        if change.shortens:
+            # Implied USAGE on a schema or sequence may also serve grants that the manifest does not know.
+            return change.subject.privilege not in wanted.given
+        # Deleting a role's entry keeps the expiry that its privileges derive from it.
+        declared = self._policy.roles.get(change.subject.role)
+        is_undeclared = declared is None or declared.external
+        return is_undeclared and change.before == role_expiry
+
+
+def _index_schema_entries(policy: Policy) -> dict[tuple[str | None, str], list[str]]:
+    """Return the entries that imply USAGE on a schema, by schema and role name."""
+    entries: dict[tuple[str | None, str], list[str]] = defaultdict(list)
+    for rule in policy.rules:
+        if rule.present and not rule.alone:
+            for role in rule.roles:
+                entries[rule.schema, role].append(rule.source)
+    for default in policy.default_rules:
+        if default.present and not default.alone:
+            entries[default.schema, default.role].append(default.source)
+    return entries

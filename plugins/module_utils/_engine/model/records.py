@@ -1,0 +1,198 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The contents of the state store, as plain data.
+
+Roles appear under their current names. Times are microseconds since 1970-01-01 00:00 UTC.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from ..common.problems import Problem
+
+#: The values of ``Subject.kind`` that belong to the cluster. Every other value is an object type.
+ROLE = "role"
+MEMBERSHIP = "membership"
+
+
+class Subject(NamedTuple):
+    """The smallest unit of access that can expire: a role, a membership, or one privilege on one object.
+
+    Attributes:
+        kind: ``ROLE``, ``MEMBERSHIP`` or an object type such as ``table``.
+        role: The role, member or grantee. PUBLIC is ``public``.
+        name: The group or the object. A routine's name includes its argument types.
+        schema: The object's schema, or an empty string.
+        column: The column, or an empty string.
+        privilege: The privilege, or an empty string.
+    """
+
+    kind: str
+    role: str
+    name: str = ""
+    schema: str = ""
+    column: str = ""
+    privilege: str = ""
+
+    @property
+    def is_privilege(self) -> bool:
+        return self.kind not in (ROLE, MEMBERSHIP)
+
+
+@dataclass(frozen=True)
+class Expiry:
+    """A row of ``entry_expiry``. If a subject has several rows, the earliest one applies.
+
+    Attributes:
+        id: The row's primary key.
+        subject: The access that expires.
+        until: When it expires.
+        object_oid: The object's OID, if it was recorded in this very database.
+        revoked: Whether the expiry has been enforced. Only the rows of roles are kept after that.
+        in_flight: Whether the transaction that this row precedes is still running.
+        orphaned: Whether the role or the group no longer exists.
+    """
+
+    id: str
+    subject: Subject
+    until: int
+    object_oid: int | None = None
+    revoked: bool = False
+    in_flight: bool = False
+    orphaned: bool = False
+
+
+@dataclass(frozen=True)
+class TemporaryAccess:
+    """A row of ``temporary_access``.
+
+    Attributes:
+        id: The row's primary key.
+        group: The group that was granted.
+        member: The login that received it.
+        first_granted_at: The start of the series of grants and renewals that this row belongs to.
+        until: When the membership expires.
+        revoked_at: When the row was closed, or None while it is open.
+        reason: Why the membership was requested.
+        requested_by: Who requested it.
+        approved_by: Who approved it.
+        row_version: The ``xmin`` of the membership's row in ``pg_auth_members``.
+        grantors: The grantor OID of each matching row in ``pg_auth_members``; empty if the membership is gone.
+        restored: Whether the row came from another cluster, through a restore or an upgrade.
+        in_flight: Whether the transaction that grants the membership is still running.
+    """
+
+    id: str
+    group: str
+    member: str
+    first_granted_at: int
+    until: int
+    revoked_at: int | None
+    reason: str | None
+    requested_by: str | None
+    approved_by: str | None
+    row_version: str
+    grantors: Sequence[int]
+    restored: bool
+    in_flight: bool
+
+
+@dataclass(frozen=True)
+class DirectoryUser:
+    """A row of ``directory_user``: a login that was listed in a group with ``manage_logins``.
+
+    Attributes:
+        id: The row's primary key.
+        group: The group.
+        member: The login.
+        removed: Whether an apply has since disabled the login and revoked the membership.
+    """
+
+    id: str
+    group: str
+    member: str
+    removed: bool
+
+
+@dataclass(frozen=True)
+class UsageSnapshot:
+    """The recorded privilege usage of one database.
+
+    Attributes:
+        seen: Tuples of role, privilege, schema, object, statement types and the time of last use.
+        began: When tracking began; 0 if the snapshot came with a copy of the database.
+        recorded_at: When the snapshot was taken.
+        since: The start of the period for which no statement was lost.
+        counters: The reset and eviction counters of ``pg_stat_statements``, by server.
+        calls: The number of calls, by statement key.
+    """
+
+    seen: Sequence[tuple[Any, ...]]
+    began: int
+    recorded_at: int
+    since: int
+    counters: Mapping[str, Sequence[Any]]
+    calls: Mapping[str, int]
+
+
+@dataclass(frozen=True)
+class StoreStatus:
+    """Whether the admin login can use the store.
+
+    Attributes:
+        database: The value of ``state_db``.
+        reachable: Whether that database accepted the connection.
+        exists: Whether the state tables exist.
+        read_problem: Why the store must not or cannot be read.
+        fingerprint_problem: Why the password fingerprints cannot be read.
+        write_problem: Why the store cannot be created or written to.
+        owners: The owners of the schema and its objects.
+        trusted: The roles that may own them.
+        publications: The publications that would include new state tables.
+        shares_database: Whether the database also holds application tables.
+    """
+
+    database: str = ""
+    reachable: bool = True
+    exists: bool = False
+    read_problem: Problem | None = None
+    fingerprint_problem: Problem | None = None
+    write_problem: Problem | None = None
+    owners: frozenset[str] = frozenset()
+    trusted: frozenset[str] = frozenset()
+    publications: tuple[str, ...] = ()
+    shares_database: bool = False
+
+
+@dataclass(frozen=True)
+class Records:
+    """The records of the cluster and of one database. They are empty if the store is missing or unusable.
+
+    Attributes:
+        status: The condition of the store.
+        expiries: The expiries of roles, memberships and this database's privileges.
+        overdue_databases: Other databases in which recorded privileges have expired.
+        temporary_access: Open rows and those closed within the last hour, oldest first.
+        directory_users: The directory users whose login and group still exist.
+        fingerprints: By role name. None means that the collection set the password, but its value is uncertain.
+        orphaned_fingerprints: The recorded name of each role that no longer exists, by its recorded OID.
+    """
+
+    status: StoreStatus = field(default_factory=StoreStatus)
+    expiries: tuple[Expiry, ...] = ()
+    overdue_databases: tuple[str, ...] = ()
+    temporary_access: tuple[TemporaryAccess, ...] = ()
+    directory_users: tuple[DirectoryUser, ...] = ()
+    fingerprints: Mapping[str, bytes | None] = field(default_factory=dict, repr=False)
+    orphaned_fingerprints: Mapping[int, str] = field(default_factory=dict)
+
+    @property
+    def open_temporary_access(self) -> list[TemporaryAccess]:
+        return [record for record in self.temporary_access if record.revoked_at is None]

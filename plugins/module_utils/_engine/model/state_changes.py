@@ -1,0 +1,182 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The changes that a plan makes to the state store. Times are microseconds since 1970-01-01 00:00 UTC."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from .records import DirectoryUser, Expiry, Subject, TemporaryAccess, UsageSnapshot
+
+
+class StateChange:
+    """A planned write to the state store."""
+
+    @property
+    def approval_key(self) -> tuple[object, ...] | None:
+        """The data that the plan digest covers, or None if the change needs no approval."""
+        return None
+
+    @property
+    def cluster_wide(self) -> bool:
+        """Whether the plans of all databases share the change, so that only the first one makes it."""
+        return True
+
+
+@dataclass(frozen=True)
+class CreateStore(StateChange):
+    """Create the state tables, and their schema if it is missing.
+
+    Attributes:
+        database: Where they are created.
+        publications: The publications that will include them.
+    """
+
+    database: str
+    publications: tuple[str, ...] = ()
+
+    @property
+    def approval_key(self) -> tuple[object, ...]:
+        return "store", self.database, self.publications
+
+    @property
+    def cluster_wide(self) -> bool:
+        return False  # The first database of a task may not need the store.
+
+
+@dataclass(frozen=True)
+class SetExpiry(StateChange):
+    """Add, move or remove an expiry.
+
+    Attributes:
+        subject: The access concerned.
+        until: The new expiry, or None to make the access permanent.
+        before: The current expiry, or None.
+        replaces: The IDs of the subject's current rows.
+        entry: The manifest entry that asks for the change.
+        object_oid: The object's OID, if it already exists.
+        objects_in_schema: How many objects of the subject's type its schema contains.
+    """
+
+    subject: Subject
+    until: int | None
+    before: int | None = None
+    replaces: tuple[str, ...] = ()
+    entry: str = ""
+    object_oid: int | None = None
+    objects_in_schema: int = 0
+
+    @property
+    def shortens(self) -> bool:
+        """Whether the access expires earlier than it would without this change."""
+        if self.until is None:
+            return False
+        return self.before is None or self.until < self.before
+
+    @property
+    def approval_key(self) -> tuple[object, ...]:
+        return "expiry", *self.subject, self.until, self.before
+
+    @property
+    def cluster_wide(self) -> bool:
+        return not self.subject.is_privilege
+
+
+@dataclass(frozen=True)
+class CloseExpiry(StateChange):
+    """Record that an expiry has been enforced, so that it does not fire again."""
+
+    record: Expiry
+
+
+@dataclass(frozen=True)
+class OpenTemporaryAccess(StateChange):
+    """Record a new or renewed temporary membership. ``replaces`` holds the IDs of the rows that it supersedes."""
+
+    group: str
+    member: str
+    first_granted_at: int
+    until: int
+    reason: str | None
+    requested_by: str | None
+    approved_by: str | None
+    replaces: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class ShortenTemporaryAccess(StateChange):
+    """Move the expiry of a temporary membership to the earlier time ``until``."""
+
+    record: TemporaryAccess
+    until: int
+
+    @property
+    def approval_key(self) -> tuple[object, ...]:
+        return "shorten", self.record.group, self.record.member, self.until
+
+
+@dataclass(frozen=True)
+class CloseTemporaryAccess(StateChange):
+    """Close the record of a temporary membership that is revoked, or that the manifest now ``declared``."""
+
+    record: TemporaryAccess
+    declared: bool = False
+
+    @property
+    def approval_key(self) -> tuple[object, ...]:
+        return "close", self.record.group, self.record.member, self.declared
+
+
+@dataclass(frozen=True)
+class AddDirectoryUser(StateChange):
+    """Record a directory user. ``replaces`` holds the row IDs from the user's earlier time in the group."""
+
+    group: str
+    member: str
+    replaces: tuple[str, ...] = ()
+
+    @property
+    def approval_key(self) -> tuple[object, ...]:
+        return "add user", self.group, self.member
+
+
+@dataclass(frozen=True)
+class RemoveDirectoryUser(StateChange):
+    """Record that a user has left a group. The row is kept if the login is ``disabled``, and deleted otherwise."""
+
+    record: DirectoryUser
+    disabled: bool
+
+    @property
+    def approval_key(self) -> tuple[object, ...]:
+        return "remove user", self.record.group, self.record.member, self.disabled
+
+
+@dataclass(frozen=True)
+class SetFingerprint(StateChange):
+    """Record the fingerprint of the password that the plan sets. The value itself is never part of a plan."""
+
+    role: str
+
+
+@dataclass(frozen=True)
+class DeleteFingerprint(StateChange):
+    """Delete a fingerprint that no longer describes the role's password."""
+
+    role: str
+    role_oid: int
+
+
+@dataclass(frozen=True)
+class RecordUsage(StateChange):
+    """Add a usage snapshot to the records of the connected database."""
+
+    snapshot: UsageSnapshot
+
+    @property
+    def cluster_wide(self) -> bool:
+        return False

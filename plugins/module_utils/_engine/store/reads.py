@@ -1,0 +1,173 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Query the state tables. Only ``Store`` calls these functions, after its trust check.
+
+A record names each role by OID and by name. The OID applies in the cluster that wrote the record, so a renamed role
+keeps its records and a new role of the same name gets none. After a restore or an upgrade, the name applies.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ..catalog.queries import fetch
+from ..catalog.state import Identity
+from ..common.driver import Connection
+from ..common.privileges import STORE_SCHEMA
+from ..model.records import DirectoryUser, Expiry, Records, StoreStatus, Subject, TemporaryAccess, UsageSnapshot
+
+
+def _microseconds(column: str) -> str:
+    return f"(extract(epoch FROM {column}) * 1000000)::int8"
+
+
+def _table(name: str) -> str:
+    """Return a FROM item ``r`` with the extra column ``local``. Its parameter is the system identifier."""
+    # The identifier is empty if the login may not call pg_control_system().
+    return f"(SELECT *, system_identifier = nullif(%s, '') AS local FROM {STORE_SCHEMA}.{name}) AS r"
+
+
+def _join_role(alias: str, column: str) -> str:
+    """Return a join to the row of ``pg_roles`` that a pair of name and OID columns identifies."""
+    by_name = f"(SELECT oid FROM pg_roles WHERE rolname = r.{column}::name)"
+    return f"LEFT JOIN pg_roles AS {alias} ON {alias}.oid = CASE WHEN r.local THEN r.{column}_oid ELSE {by_name} END"
+
+
+# The store's own transaction got a later ID and has committed, so the snapshot lists the main one while it runs.
+_IN_FLIGHT = """
+(r.local IS NOT FALSE AND r.transaction_id IN (SELECT pg_snapshot_xip(pg_current_snapshot())::text::int8))
+"""
+
+# For databases the name takes precedence, because a restored copy that takes over the name has the same grants.
+_DATABASE = """
+coalesce((SELECT datname FROM pg_database WHERE datname = r.database::name),
+         (SELECT datname FROM pg_database WHERE r.local AND oid = r.database_oid))
+"""
+
+_EXPIRIES = f"""
+SELECT r.id::text, r.kind, coalesce(u.rolname::text, r.role), coalesce(g.rolname::text, r.object, ''),
+       coalesce(r.schema, ''), coalesce(r.column_name, ''), coalesce(r.privilege, ''), {_microseconds("r.until")},
+       CASE WHEN r.local AND r.database_oid = %s::oid THEN r.object_oid::int8 END,
+       r.revoked_at IS NOT NULL, {_IN_FLIGHT},
+       r.role_oid <> 0 AND u.oid IS NULL OR r.kind = 'membership' AND g.oid IS NULL
+FROM {_table("entry_expiry")}
+{_join_role("u", "role")}
+{_join_role("g", "object")} AND r.kind = 'membership'
+WHERE r.database IS NULL OR {_DATABASE} = %s
+ORDER BY r.until, 2, 3, 4, 5, 6, 7
+"""
+
+_OVERDUE_DATABASES = f"""
+SELECT DISTINCT {_DATABASE} FROM {_table("entry_expiry")} WHERE r.until <= now() AND {_DATABASE} <> %s ORDER BY 1
+"""
+
+# A record applies to one version of one row, so it never covers a membership that was revoked and granted again.
+# A restore creates new rows, and then every row that could be the temporary one counts.
+_TEMPORARY_ACCESS = f"""
+SELECT r.id::text, coalesce(g.rolname::text, r.role), coalesce(u.rolname::text, r.member),
+       {_microseconds("r.first_granted_at")}, {_microseconds("r.until")}, {_microseconds("r.revoked_at")},
+       r.reason, r.requested_by, r.approved_by, r.row_version,
+       ARRAY(SELECT m.grantor::int8 FROM pg_auth_members AS m
+             WHERE m.roleid = g.oid AND m.member = u.oid
+               AND CASE WHEN origin.restored THEN NOT m.admin_option ELSE m.xmin::text = r.row_version END),
+       origin.restored, {_IN_FLIGHT}
+FROM {_table("temporary_access")}
+{_join_role("g", "role")}
+{_join_role("u", "member")}
+CROSS JOIN LATERAL (
+    SELECT CASE WHEN r.local IS NOT NULL AND r.system_identifier <> '' THEN NOT r.local
+                ELSE NOT EXISTS (SELECT FROM pg_auth_members AS m
+                                 WHERE m.roleid = g.oid AND m.member = u.oid AND m.xmin::text = r.row_version)
+           END AS restored
+) AS origin
+WHERE r.revoked_at IS NULL OR r.revoked_at > now() - interval '1 hour'
+ORDER BY r.granted_at
+"""
+
+_DIRECTORY_USERS = f"""
+SELECT r.id::text, g.rolname, u.rolname, r.revoked_at IS NOT NULL
+FROM {_table("directory_user")}
+{_join_role("g", "role")}
+{_join_role("u", "member")}
+WHERE g.oid IS NOT NULL AND u.oid IS NOT NULL
+ORDER BY 2, 3
+"""
+
+# A restored row has a new xmin. Its fingerprint is discarded, because the password may have changed since the dump.
+_FINGERPRINTS = f"""
+SELECT u.rolname, r.role_oid::int8, r.role, {_IN_FLIGHT},
+       CASE WHEN f.xmin::text::int8 = r.transaction_id & 4294967295 THEN r.fingerprint END
+FROM {_table("password_fingerprint")}
+JOIN {STORE_SCHEMA}.password_fingerprint AS f USING (role_oid)
+{_join_role("u", "role")}
+ORDER BY r.role
+"""
+
+_USAGE = f"""
+SELECT role, privilege, schema, object, statements, {_microseconds("last_seen")}
+FROM {STORE_SCHEMA}.privilege_usage WHERE database = %s
+"""
+
+_USAGE_RUN = f"""
+SELECT CASE WHEN system_identifier = %s AND database_oid = %s::oid THEN {_microseconds("began")} ELSE 0 END,
+       {_microseconds("recorded_at")}, {_microseconds("since")}, counters, calls
+FROM {STORE_SCHEMA}.privilege_usage_run WHERE database = %s
+"""
+
+_HISTORY = f"""
+SELECT role, member, to_char(granted_at, format), to_char(until, format), to_char(revoked_at, format),
+       reason, requested_by, approved_by
+FROM {STORE_SCHEMA}.temporary_access, (VALUES ('YYYY-MM-DD HH24:MI:SS')) AS times (format)
+ORDER BY granted_at DESC LIMIT 10000
+"""
+
+
+def read_records(connection: Connection, identity: Identity, status: StoreStatus) -> Records:
+    """Return the records of the cluster and of the database in ``identity``, in one round trip."""
+    cluster = identity.system_identifier
+    queries: list[tuple[str, tuple[Any, ...]]] = [
+        (_EXPIRIES, (identity.database_oid, cluster, identity.database)),
+        (_OVERDUE_DATABASES, (cluster, identity.database)),
+        (_TEMPORARY_ACCESS, (cluster,)),
+        (_DIRECTORY_USERS, (cluster,)),
+    ]
+    if status.fingerprint_problem is None:
+        queries.append((_FINGERPRINTS, (cluster,)))
+    expiries, overdue, temporary, users, *optional = fetch(connection, queries)
+
+    fingerprints: dict[str, bytes | None] = {}
+    orphaned: dict[int, str] = {}
+    fingerprint_rows = optional[0] if optional else []
+    for name, recorded_oid, recorded_name, in_flight, fingerprint in fingerprint_rows:
+        if name is not None:
+            fingerprints[name] = fingerprint
+        elif not in_flight:
+            orphaned[recorded_oid] = recorded_name
+    return Records(
+        status=status,
+        expiries=tuple(Expiry(row[0], Subject(*row[1:7]), *row[7:]) for row in expiries),
+        overdue_databases=tuple(name for (name,) in overdue),
+        temporary_access=tuple(TemporaryAccess(*row) for row in temporary),
+        directory_users=tuple(DirectoryUser(*row) for row in users),
+        fingerprints=fingerprints,
+        orphaned_fingerprints=orphaned,
+    )
+
+
+def read_usage(connection: Connection, identity: Identity) -> UsageSnapshot | None:
+    """Return the recorded usage of the database in ``identity``, or None if there is no snapshot."""
+    run_parameters = (identity.system_identifier, identity.database_oid, identity.database)
+    seen, runs = fetch(connection, [(_USAGE, (identity.database,)), (_USAGE_RUN, run_parameters)])
+    if not runs:
+        return None
+    return UsageSnapshot(seen, *runs[0])
+
+
+def read_history(connection: Connection) -> list[tuple[Any, ...]]:
+    """Return the rows for ``Store.read_history``."""
+    (rows,) = fetch(connection, [(_HISTORY, ())])
+    return rows

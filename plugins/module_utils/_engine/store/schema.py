@@ -1,0 +1,148 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The definition of the state tables."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from ..common.privileges import STORE_SCHEMA
+
+#: The value in ``schema_version``. A store with any other version is refused.
+VERSION = 1
+
+VERSION_TABLE = "schema_version"
+FINGERPRINT_TABLE = "password_fingerprint"
+
+_TIME = "timestamp with time zone"
+
+
+class Table(NamedTuple):
+    """A state table. It has no defaults, checks or secondary indexes, so the trust check can refuse all of them.
+
+    Attributes:
+        key: The columns of the primary key.
+        required: The types of the NOT NULL columns by name, as ``format_type`` prints them.
+        optional: The same for nullable columns.
+    """
+
+    key: str
+    required: dict[str, str]
+    optional: dict[str, str]
+
+    @property
+    def columns(self) -> list[str]:
+        """The name and type of each column, in order."""
+        return [f"{name} {kind}" for name, kind in {**self.required, **self.optional}.items()]
+
+
+_ROLE = {"system_identifier": "text", "role": "text", "role_oid": "oid"}
+_MEMBER = {"member": "text", "member_oid": "oid"}
+
+TABLES = {
+    VERSION_TABLE: Table("version", {"version": "integer"}, {}),
+    FINGERPRINT_TABLE: Table("role_oid", {**_ROLE, "transaction_id": "bigint"}, {"fingerprint": "bytea"}),
+    "entry_expiry": Table(
+        "id",
+        {"id": "uuid", **_ROLE, "kind": "text", "until": _TIME, "recorded_at": _TIME, "transaction_id": "bigint"},
+        {
+            "database": "text",
+            "database_oid": "oid",
+            "schema": "text",
+            "object": "text",
+            "object_oid": "oid",
+            "column_name": "text",
+            "privilege": "text",
+            "entry": "text",
+            "revoked_at": _TIME,
+        },
+    ),
+    "temporary_access": Table(
+        "id",
+        {
+            "id": "uuid",
+            **_ROLE,
+            **_MEMBER,
+            "row_version": "text",
+            "granted_at": _TIME,
+            "first_granted_at": _TIME,
+            "until": _TIME,
+            "transaction_id": "bigint",
+        },
+        {"revoked_at": _TIME, "reason": "text", "requested_by": "text", "approved_by": "text"},
+    ),
+    "directory_user": Table("id", {"id": "uuid", **_ROLE, **_MEMBER, "recorded_at": _TIME}, {"revoked_at": _TIME}),
+    "privilege_usage": Table(
+        "database, role, privilege, schema, object",
+        {
+            "database": "text",
+            "role": "text",
+            "privilege": "text",
+            "schema": "text",
+            "object": "text",
+            "statements": "text",
+            "first_seen": _TIME,
+            "last_seen": _TIME,
+        },
+        {},
+    ),
+    "privilege_usage_run": Table(
+        "database",
+        {
+            "database": "text",
+            "database_oid": "oid",
+            "system_identifier": "text",
+            "recorded_at": _TIME,
+            "began": _TIME,
+            "since": _TIME,
+            "counters": "jsonb",
+            "calls": "jsonb",
+        },
+        {},
+    ),
+}
+
+TRIGGER_FUNCTION = f"{STORE_SCHEMA}.require_grant()"
+
+# Members of pg_write_all_data bypass ACLs. Row security would stop them too, but it makes pg_dump fail for members of
+# pg_read_all_data.
+TRIGGER_SOURCE = """
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_class AS c, aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) AS a
+                   WHERE c.oid = TG_RELID AND a.privilege_type = TG_OP AND pg_has_role(a.grantee, 'USAGE')) THEN
+        RAISE insufficient_privilege USING MESSAGE = format('permission denied for table %s', TG_TABLE_NAME);
+    END IF;
+    RETURN NULL;
+END
+"""
+
+
+def compose_tables() -> list[str]:
+    """Return the statements that fill an empty schema.
+
+    None of them uses IF NOT EXISTS or OR REPLACE, which would adopt an object that another role has just created.
+    """
+    statements = [
+        f"CREATE FUNCTION {TRIGGER_FUNCTION} RETURNS trigger LANGUAGE plpgsql"
+        f" SET search_path = pg_catalog, pg_temp AS $${TRIGGER_SOURCE}$$"
+    ]
+    for name, table in TABLES.items():
+        columns = [f"{column} {kind} NOT NULL" for column, kind in table.required.items()]
+        columns += [f"{column} {kind}" for column, kind in table.optional.items()]
+        statements.append(f"CREATE TABLE {STORE_SCHEMA}.{name} ({', '.join(columns)}, PRIMARY KEY ({table.key}))")
+        statements.append(
+            f"CREATE TRIGGER require_grant BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON {STORE_SCHEMA}.{name}"
+            f" EXECUTE FUNCTION {TRIGGER_FUNCTION}"
+        )
+    statements.append(f"INSERT INTO {STORE_SCHEMA}.{VERSION_TABLE} VALUES ({VERSION})")
+    return statements
+
+
+def list_objects() -> list[str]:
+    """Return the objects that ``compose_tables`` creates, as ALTER and REVOKE name them."""
+    tables = [f"TABLE {STORE_SCHEMA}.{name}" for name in TABLES]
+    return [*tables, f"FUNCTION {TRIGGER_FUNCTION}"]

@@ -1,0 +1,249 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The state store: one schema per cluster for expiries, temporary access, directory users, fingerprints and usage."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from ..catalog.cluster import read_identity
+from ..catalog.queries import fetch
+from ..catalog.quoting import compose, to_text
+from ..catalog.state import Identity, RoleRef
+from ..common.driver import Connection
+from ..common.failure import Failure, as_failure
+from ..common.grouping import select
+from ..common.privileges import STORE_SCHEMA
+from ..common.problems import Problem
+from ..common.records import replace
+from ..db.blockers import Blocker, watch_blockers
+from ..db.commit import commit
+from ..db.send import COLLISION, send
+from ..db.transaction import as_failures, begin, ending
+from ..manifest.options import RunOptions
+from ..model.records import Records, StoreStatus, UsageSnapshot
+from ..model.state_changes import CreateStore
+from ..sql.sealed import PRELUDE, seal
+from . import reads, schema, writes
+from .trust import UNUSABLE, check_store
+from .writes import PendingWrite
+
+#: unique_violation, duplicate_schema, duplicate_table and duplicate_function.
+_ALREADY_CREATED = ("23505", "42P06", "42P07", "42723")
+
+_HAS_PLPGSQL = "SELECT FROM pg_language WHERE lanname = 'plpgsql' AND has_language_privilege(oid, 'USAGE')"
+
+# The tables go to the schema's owner or to state_owner, so that a superuser's run does not lock out the admin login.
+_NEW_OWNER = f"""
+SELECT (SELECT o.rolname FROM pg_roles AS o, pg_roles AS u
+        WHERE o.rolname = coalesce(pg_get_userbyid(n.nspowner), %s) AND u.rolname = current_user AND u.rolsuper)
+FROM (SELECT) AS one LEFT JOIN pg_namespace AS n ON n.nspname = '{STORE_SCHEMA}'
+"""
+
+_DEFAULT_GRANTEES = """
+SELECT DISTINCT a.grantee::int8, pg_get_userbyid(a.grantee)
+FROM pg_default_acl, aclexplode(defaclacl) AS a
+WHERE pg_get_userbyid(defaclrole) = current_user AND a.grantee <> defaclrole
+  AND (a.grantee = 0 OR a.grantee IN (SELECT oid FROM pg_roles))
+"""
+
+
+class Store:
+    """The only access path to the state tables. Each of its transactions begins with the trust check.
+
+    The store has its own connection and cannot share the main transaction. Call ``prepare`` before the main commit and
+    ``confirm`` after it: a crash at any point can then resend a password or expire access early, but never prolong
+    access.
+
+    Args:
+        identity: The cluster and the database that the run reconciles.
+        options: The run's options, including ``state_db``, ``state_owner`` and the function that connects.
+    """
+
+    def __init__(self, identity: Identity, options: RunOptions) -> None:
+        self._identity = identity
+        self._options = replace(options, rehearse=False)
+        self._database = options.state_db
+        self._connection: Connection | None = None
+        self._process = 0
+        # Remembered so that a run waits only once for a store that is unreachable or locked.
+        self._unavailable: StoreStatus | None = None
+
+    def close(self) -> None:
+        """Close the connection. The next use opens a new one."""
+        if self._connection is not None:
+            self._connection.close()
+            self._connection = None
+
+    def read(self) -> Records:
+        """Return the current records. If the store is unusable, they are empty and their status says why."""
+        if self._unavailable is not None:
+            return Records(self._unavailable)
+        try:
+            with self._transaction(writing=False) as (connection, status):
+                if status.read_problem is not None or not status.exists:
+                    return Records(status)
+                return reads.read_records(connection, self._identity, status)
+        except Failure as failure:
+            self._options.resume()  # Raises if the failure came from a signal.
+            problem = Problem(message=failure.message, hint=failure.hint, code=failure.code)
+            reachable = failure.code != UNUSABLE
+            self._unavailable = StoreStatus(self._database, reachable=reachable, read_problem=problem)
+            return Records(self._unavailable)
+
+    def read_usage(self) -> UsageSnapshot | None:
+        """Return the database's recorded usage, or None if there is none. Raises Failure if the store is unusable."""
+        with self._transaction(writing=False) as (connection, status):
+            _raise_problem(status.read_problem)
+            if not status.exists:
+                return None
+            return reads.read_usage(connection, self._identity)
+
+    def read_history(self) -> list[tuple[Any, ...]]:
+        """Return the latest 10,000 temporary memberships, newest first. Raises Failure if the store is unusable.
+
+        Each has the group, the member, the times of grant, expiry and revocation as UTC strings, the reason, the
+        requester and the approver.
+        """
+        with self._transaction(writing=False) as (connection, status):
+            _raise_problem(status.read_problem)
+            if not status.exists:
+                return []
+            return reads.read_history(connection)
+
+    def prepare(self, write: PendingWrite) -> None:
+        """Create the store if planned, record new expiries, and invalidate the affected fingerprints.
+
+        Raises:
+            Failure: The records may not have been written, so the main transaction must not commit.
+        """
+        statements = writes.compose_prepare(write, self._identity)
+        creates = bool(select(write.changes, CreateStore))
+        if not statements and not creates:
+            return
+        with self._transaction(writing=True) as (connection, status):
+            if not status.exists:
+                if CreateStore(self._database, status.publications) not in write.changes:
+                    raise Failure("collision", COLLISION.format("the store or its publications have changed"))
+                self._create(connection, status)
+            send(connection, statements)
+            self._commit(connection, self._options)
+        self._options.resume()
+
+    def confirm(self, write: PendingWrite) -> None:
+        """Extend or delete expiries, close records, and store fingerprints, once the main transaction has committed.
+
+        Raises:
+            Failure: The earlier expiries may still apply, and the next run may resend the passwords.
+        """
+        statements = writes.compose_confirm(write)
+        if not statements:
+            return
+        with self._transaction(writing=True) as (connection, _status):
+            if write.fingerprints:
+                _store_fingerprints(connection, write)
+            send(connection, statements)
+            # Signals have been deferred since the main commit, and must not abort its second half.
+            self._commit(connection, replace(self._options, committing=lambda: None))
+
+    def _commit(self, connection: Connection, options: RunOptions) -> None:
+        for warning in commit(connection, options, changed=True):
+            options.warn(warning)
+
+    @contextmanager
+    def _transaction(self, *, writing: bool) -> Iterator[tuple[Connection, StoreStatus]]:
+        """Begin a transaction and run the trust check in it. Anything uncommitted is rolled back afterward."""
+        if writing and self._options.check_mode:
+            raise RuntimeError("check mode must not write to the state store")
+        connection = self._begin(writing=writing)
+        watching = watch_blockers(self._database, self._process, self._options, self._find_termination_reason)
+        try:
+            with watching, ending(connection):
+                status = check_store(connection, self._database, self._options.state_owner)
+                if writing:
+                    _raise_problem(status.read_problem or status.write_problem)
+                yield connection, status
+        except Failure as failure:
+            action = "write to" if writing else "read"
+            message = f'could not {action} the state store in database "{self._database}": {failure.message}'
+            raise Failure(failure.code, message, sqlstate=failure.sqlstate, hint=failure.hint) from None
+
+    def _begin(self, *, writing: bool) -> Connection:
+        if self._connection is not None:
+            try:
+                return self._begin_on(self._connection, writing=writing)
+            except Failure:
+                # The server or a pooler may have closed the connection while it was idle.
+                self.close()
+        try:
+            self._connection = connection = self._options.connect_to(self._database)
+            return self._begin_on(connection, writing=writing)
+        except Failure as failure:
+            self.close()
+            message = f'could not connect to the state store in database "{self._database}": {failure.message}'
+            hint = "Set state_db to a database of this cluster that the admin login can connect to."
+            raise Failure(UNUSABLE, message, hint=hint) from None
+
+    def _begin_on(self, connection: Connection, *, writing: bool) -> Connection:
+        begin(connection, replace(self._options, check_mode=not writing))
+        with as_failures(connection):
+            found = read_identity(connection)
+        # A pooler can route each database name to a different cluster.
+        identifiers = {found.system_identifier, self._identity.system_identifier} - {""}
+        if len(identifiers) > 1:
+            raise Failure(UNUSABLE, "the connection leads to another cluster")
+        self._process = found.process
+        return connection
+
+    def _find_termination_reason(self, blocker: Blocker) -> str | None:
+        """Allow terminating an untrusted role's explicit lock, which could otherwise stop every expiry."""
+        trusted = blocker.privileged or blocker.role == self._options.state_owner
+        if blocker.locks_state_table and not trusted:
+            return "it blocked the state store with an explicit lock"
+        return None
+
+    def _create(self, connection: Connection, status: StoreStatus) -> None:
+        queries = [(_NEW_OWNER, (self._options.state_owner or "",)), (_DEFAULT_GRANTEES, ())]
+        ((owner,),), grantee_rows = fetch(connection, queries)
+        statements = schema.compose_tables()
+        created = schema.list_objects()
+        if not status.owners:
+            # This fails if another role has created the schema since the trust check found none.
+            statements.insert(0, f"CREATE SCHEMA {STORE_SCHEMA}")
+            created.insert(0, f"SCHEMA {STORE_SCHEMA}")
+        grantees = [RoleRef(*row) for row in grantee_rows]
+        for target in created:
+            if grantees:
+                statements.append(to_text(compose(f"REVOKE ALL ON {target} FROM {{}}", grantees)))
+            if owner is not None:
+                statements.append(to_text(compose(f"ALTER {target} OWNER TO {{}}", owner)))
+        try:
+            send(connection, statements)
+        except Failure as failure:
+            if failure.sqlstate in _ALREADY_CREATED:
+                raise Failure("collision", COLLISION.format(failure.message)) from None
+            raise
+        # Event triggers can change the owners or privileges of new objects.
+        _raise_problem(check_store(connection, self._database, self._options.state_owner).read_problem)
+
+
+def _raise_problem(problem: Problem | None) -> None:
+    if problem is not None:
+        raise as_failure([problem])
+
+
+def _store_fingerprints(connection: Connection, write: PendingWrite) -> None:
+    """Write the fingerprints in a form that neither the server log nor an error message shows."""
+    queries = [(PRELUDE, ()), (_HAS_PLPGSQL, ()), (writes.lock_fingerprints(write), ())]
+    ((key, _quieted),), has_plpgsql, _locked = fetch(connection, queries)
+    hidden = {}
+    for number, statement in enumerate(writes.compose_fingerprints(write)):
+        label = f"UPDATE {STORE_SCHEMA}.{schema.FINGERPRINT_TABLE} /* batch {number} */"
+        hidden[label] = seal(key, number, statement, "NULL") if has_plpgsql else statement
+    send(connection, list(hidden), replaced=hidden)

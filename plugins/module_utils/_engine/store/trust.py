@@ -1,0 +1,276 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Decide from the system catalogs whether the state tables are safe to use.
+
+Even planning a query can run code that the table's owner chose, such as an index expression, with the privileges of the
+admin login. SET ROLE does not contain that code, because it can reset the role. No state table is therefore touched
+before it has passed this check. The result holds for the rest of the transaction, because only the owners that the
+check has accepted can rename or alter the objects.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import NamedTuple
+
+from ..catalog.queries import fetch
+from ..catalog.quoting import compose, to_text
+from ..common.driver import Connection
+from ..common.privileges import STORE_SCHEMA
+from ..common.problems import MISSING_RIGHT, Problem, join_names
+from ..model.records import StoreStatus
+from .schema import FINGERPRINT_TABLE, TABLES, TRIGGER_SOURCE, VERSION, VERSION_TABLE
+
+#: The error code for a store that is unreachable, untrusted or of another version.
+UNUSABLE = "state_store_unusable"
+
+_SCHEMA_OID = f"(SELECT oid FROM pg_namespace WHERE nspname = '{STORE_SCHEMA}')"
+
+_ENVIRONMENT = f"""
+SELECT current_user::text,
+       (SELECT rolcreaterole FROM pg_roles WHERE rolname = current_user),
+       ARRAY(SELECT rolname::text FROM pg_roles WHERE rolsuper OR rolname IN (session_user, current_user, %s)),
+       n.oid IS NOT NULL,
+       coalesce(has_schema_privilege(n.oid, 'CREATE') AND has_schema_privilege(n.oid, 'USAGE'),
+                has_database_privilege(current_database(), 'CREATE')),
+       EXISTS (SELECT FROM pg_language WHERE lanname = 'plpgsql' AND has_language_privilege(oid, 'USAGE')),
+       EXISTS (SELECT FROM pg_class AS c
+               WHERE c.oid >= 16384 AND c.relkind IN ('r', 'p') AND c.relpersistence <> 't'
+                 AND c.relnamespace IS DISTINCT FROM n.oid
+                 AND NOT EXISTS (SELECT FROM pg_depend
+                                 WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e'))
+FROM (SELECT {_SCHEMA_OID} AS oid) AS n
+"""
+
+# pg_shdepend covers every object type, but omits pinned owners such as pg_database_owner.
+_OWNERS = f"""
+WITH contents AS (
+    SELECT classid, objid FROM pg_depend WHERE refclassid = 'pg_namespace'::regclass AND refobjid = {_SCHEMA_OID}
+)
+SELECT pg_get_userbyid(owner) FROM (
+    SELECT nspowner FROM pg_namespace WHERE nspname = '{STORE_SCHEMA}'
+    UNION SELECT relowner FROM contents JOIN pg_class ON classid = 'pg_class'::regclass AND objid = oid
+    UNION SELECT proowner FROM contents JOIN pg_proc ON classid = 'pg_proc'::regclass AND objid = oid
+    UNION SELECT typowner FROM contents JOIN pg_type ON classid = 'pg_type'::regclass AND objid = oid
+    UNION SELECT refobjid FROM contents JOIN pg_shdepend USING (classid, objid)
+          WHERE deptype = 'o' AND dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
+) AS owners (owner)
+"""
+
+# CREATE and TRIGGER let a role attach its own code. Write privileges for PUBLIC let every role forge records.
+_UNSAFE_GRANTS = f"""
+SELECT CASE WHEN a.grantee <> 0 THEN pg_get_userbyid(a.grantee) END, a.privilege_type, 'SCHEMA'
+FROM pg_namespace, aclexplode(nspacl) AS a
+WHERE nspname = '{STORE_SCHEMA}' AND a.privilege_type = 'CREATE'
+UNION
+SELECT CASE WHEN a.grantee <> 0 THEN pg_get_userbyid(a.grantee) END, a.privilege_type, 'ALL TABLES IN SCHEMA'
+FROM pg_class, aclexplode(relacl) AS a
+WHERE relname = ANY(%s) AND relnamespace = {_SCHEMA_OID}
+  AND (a.privilege_type = 'TRIGGER' OR a.grantee = 0 AND a.privilege_type <> 'SELECT')
+ORDER BY 1, 2
+"""
+
+_TABLES = f"""
+SELECT c.relname,
+       ARRAY(SELECT attname || ' ' || format_type(atttypid, atttypmod) FROM pg_attribute
+             WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum),
+       CASE WHEN c.relkind <> 'r' OR c.relpersistence <> 'p'
+                 OR EXISTS (SELECT FROM pg_inherits WHERE c.oid IN (inhrelid, inhparent))
+            THEN 'is not an ordinary table'
+            WHEN EXISTS (SELECT FROM pg_rewrite WHERE ev_class = c.oid) THEN 'has rules'
+            WHEN c.relrowsecurity OR EXISTS (SELECT FROM pg_policy WHERE polrelid = c.oid) THEN 'has row security'
+            WHEN EXISTS (SELECT FROM pg_attrdef WHERE adrelid = c.oid) THEN 'has column defaults'
+            WHEN EXISTS (SELECT FROM pg_statistic_ext WHERE stxrelid = c.oid) THEN 'has extended statistics'
+            WHEN EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype NOT IN ('p', 'n'))
+            THEN 'has unexpected constraints'
+            WHEN EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND num_nonnulls(indexprs, indpred) > 0)
+            THEN 'has an expression index or a partial index'
+            WHEN (SELECT bool_and(p.prosrc = %s AND p.pronamespace = c.relnamespace AND NOT p.prosecdef
+                                  AND p.proconfig IS NOT DISTINCT FROM ARRAY['search_path=pg_catalog, pg_temp']
+                                  AND t.tgenabled = 'O' AND t.tgqual IS NULL)
+                  FROM pg_trigger AS t JOIN pg_proc AS p ON p.oid = t.tgfoid WHERE t.tgrelid = c.oid) IS NOT TRUE
+            THEN 'has missing or unexpected triggers'
+       END,
+       has_schema_privilege(c.relnamespace, 'USAGE') AND has_table_privilege(c.oid, 'SELECT'),
+       has_table_privilege(c.oid, 'SELECT') AND ARRAY['INSERT', 'UPDATE', 'DELETE'] <@ ARRAY(
+           SELECT a.privilege_type FROM aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) AS a
+           WHERE pg_has_role(a.grantee, 'USAGE'))
+FROM pg_class AS c
+WHERE c.relname = ANY(%s) AND c.relnamespace = {_SCHEMA_OID}
+"""
+
+_PUBLICATIONS = "SELECT pubname FROM pg_publication WHERE puballtables"
+_SCHEMA_PUBLICATIONS = f" OR oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = {_SCHEMA_OID})"
+
+
+class _Environment(NamedTuple):
+    login: str
+    createrole: bool
+    trusted: list[str]
+    has_schema: bool
+    may_create: bool
+    has_plpgsql: bool
+    shares_database: bool
+
+
+class _Table(NamedTuple):
+    name: str
+    columns: list[str]
+    fault: str | None
+    readable: bool
+    writable: bool
+
+
+def check_store(connection: Connection, database: str, state_owner: str | None) -> StoreStatus:
+    """Return the condition of the store. Its tables may be used only if the result has no ``read_problem``.
+
+    Args:
+        connection: A connection to the store's database, in the transaction that will use the tables.
+        database: The name of that database, for messages.
+        state_owner: A role to trust in addition to superusers and the admin login.
+
+    Raises:
+        psycopg.Error: A query failed.
+    """
+    publication_query = _PUBLICATIONS
+    if connection.info.server_version >= 150000:
+        publication_query += _SCHEMA_PUBLICATIONS
+    (environment_row,), owners, grants, table_rows, publications = fetch(
+        connection,
+        [
+            (_ENVIRONMENT, (state_owner or "",)),
+            (_OWNERS, ()),
+            (_UNSAFE_GRANTS, (list(TABLES),)),
+            (_TABLES, (TRIGGER_SOURCE, list(TABLES))),
+            (publication_query, ()),
+        ],
+    )
+    environment = _Environment(*environment_row)
+    tables = {row[0]: _Table(*row) for row in table_rows}
+    status = StoreStatus(
+        database=database,
+        exists=bool(tables),
+        owners=frozenset(name for (name,) in owners),
+        trusted=frozenset(environment.trusted),
+        publications=tuple(sorted(name for (name,) in publications)),
+        shares_database=environment.shares_database,
+    )
+    problem = _check_owners(status) or _check_grants(status, grants)
+    if problem is None and tables:
+        problem = _check_tables(connection, database, tables)
+    if problem is not None:
+        return replace(status, read_problem=problem)
+    if not tables:
+        return replace(status, write_problem=_check_creation(database, environment, state_owner))
+    return _check_privileges(status, environment, tables)
+
+
+def _untrusted(database: str, reason: str, hint: str) -> Problem:
+    message = f'the state store (schema {STORE_SCHEMA} in database "{database}") is not trusted: {reason}'
+    return Problem(message=message, hint=hint, code=UNUSABLE)
+
+
+def _run_hint(database: str, statement: str, *names: str) -> str:
+    return f'In database "{database}", run: {to_text(compose(statement, *names))}'
+
+
+def _check_owners(status: StoreStatus) -> Problem | None:
+    untrusted = sorted(status.owners - status.trusted)
+    if not untrusted:
+        return None
+    owner = untrusted[0]
+    hint = (
+        f'If "{owner}" is your admin login, set state_owner: {owner}. '
+        "Otherwise, drop the schema or set state_db to another database."
+    )
+    return _untrusted(status.database, f'role "{owner}" owns the schema or an object in it', hint)
+
+
+def _check_grants(status: StoreStatus, grants: list[tuple[str, ...]]) -> Problem | None:
+    for grantee, privilege, target in grants:
+        if grantee in status.trusted:
+            continue
+        revoke = f"REVOKE {privilege} ON {target} {STORE_SCHEMA} FROM"
+        if grantee is None:
+            hint = _run_hint(status.database, f"{revoke} PUBLIC")
+            return _untrusted(status.database, f"PUBLIC has the {privilege} privilege", hint)
+        hint = _run_hint(status.database, revoke + " {}", grantee)
+        return _untrusted(status.database, f'role "{grantee}" has the {privilege} privilege', hint)
+    return None
+
+
+def _check_tables(connection: Connection, database: str, tables: dict[str, _Table]) -> Problem | None:
+    # The version comes first, because another release may define the remaining tables differently.
+    problem = _check_definition(database, VERSION_TABLE, tables)
+    if problem is None and tables[VERSION_TABLE].readable:
+        problem = _check_version(connection, database)
+    for name in TABLES:
+        problem = problem or _check_definition(database, name, tables)
+    return problem
+
+
+def _check_definition(database: str, name: str, tables: dict[str, _Table]) -> Problem | None:
+    table = tables.get(name)
+    if table is None:
+        fault = "is missing"
+    elif table.fault is not None:
+        fault = table.fault
+    elif table.columns != TABLES[name].columns:
+        fault = "has unexpected columns"
+    else:
+        return None
+    return _untrusted(database, f"table {name} {fault}", "Undo that change, or restore the schema from a backup.")
+
+
+def _check_version(connection: Connection, database: str) -> Problem | None:
+    (rows,) = fetch(connection, [(f"SELECT version::text FROM {STORE_SCHEMA}.{VERSION_TABLE}", ())])
+    found = join_names([version for (version,) in rows])
+    if found == str(VERSION):
+        return None
+    message = f'the state store in database "{database}" has schema version {found or "unknown"}, not {VERSION}'
+    return Problem(message=message, hint="Upgrade the collection.", code=UNUSABLE)
+
+
+def _check_creation(database: str, environment: _Environment, state_owner: str | None) -> Problem | None:
+    if state_owner and state_owner not in environment.trusted:
+        message = f'role "{state_owner}" does not exist'
+        return Problem(path="state_owner", message=message, hint="Correct the name.", code="object_missing")
+    if not environment.has_plpgsql:
+        statement = "CREATE EXTENSION IF NOT EXISTS plpgsql; GRANT USAGE ON LANGUAGE plpgsql TO {}"
+    elif environment.may_create:
+        return None
+    elif environment.has_schema:
+        statement = f"ALTER SCHEMA {STORE_SCHEMA} OWNER TO {{}}"
+    else:
+        statement = f"CREATE SCHEMA {STORE_SCHEMA} AUTHORIZATION {{}}"
+    return _denied(database, environment.login, "create", statement)
+
+
+def _check_privileges(status: StoreStatus, environment: _Environment, tables: dict[str, _Table]) -> StoreStatus:
+    database, login = status.database, environment.login
+    grant_write = f"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {STORE_SCHEMA} TO {{0}}"
+    if not all(table.writable for table in tables.values()):
+        status = replace(status, write_problem=_denied(database, login, "write to", grant_write))
+    if not tables[FINGERPRINT_TABLE].readable:
+        problem = _denied(database, login, "read the password fingerprints in", grant_write)
+        status = replace(status, fingerprint_problem=problem)
+
+    reviewable = [name for name in TABLES if name != FINGERPRINT_TABLE]
+    if all(tables[name].readable for name in reviewable):
+        return status
+    if environment.createrole:
+        grant = grant_write
+    else:
+        qualified = ", ".join(f"{STORE_SCHEMA}.{name}" for name in reviewable)
+        grant = f"GRANT SELECT ON {qualified} TO {{0}}"
+    statements = f"GRANT USAGE ON SCHEMA {STORE_SCHEMA} TO {{0}}; {grant}"
+    return replace(status, read_problem=_denied(database, login, "read", statements))
+
+
+def _denied(database: str, login: str, action: str, statement: str) -> Problem:
+    message = f'role "{login}" cannot {action} the state store in database "{database}"'
+    return Problem(message=message, hint=_run_hint(database, statement, login), code=MISSING_RIGHT)

@@ -1,0 +1,276 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Compose the statements that write to the state tables. Only ``Store`` runs them, after its trust check.
+
+An expiry is never updated in place. ``prepare`` inserts a row, ``confirm`` deletes the rows that the plan had read, and
+the earliest row applies in between. A shorter expiry thus takes effect before the main commit and a longer one after
+it, and a run cannot delete an expiry that a concurrent run has recorded.
+"""
+
+from __future__ import annotations
+
+import json
+import uuid
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from ..catalog.quoting import compose, to_text
+from ..catalog.state import Identity
+from ..common.driver import sql
+from ..common.grouping import select
+from ..common.privileges import PUBLIC, PUBLIC_OID, STORE_SCHEMA
+from ..common.timestamps import instant
+from ..model.records import MEMBERSHIP, ROLE, UsageSnapshot
+from ..model.state_changes import (
+    AddDirectoryUser,
+    CloseExpiry,
+    CloseTemporaryAccess,
+    DeleteFingerprint,
+    OpenTemporaryAccess,
+    RecordUsage,
+    RemoveDirectoryUser,
+    SetExpiry,
+    SetFingerprint,
+    ShortenTemporaryAccess,
+    StateChange,
+)
+
+_FINGERPRINTS = f"{STORE_SCHEMA}.password_fingerprint"
+
+#: Fingerprints per statement. The server's time to decrypt a sealed statement grows with the square of its length.
+_FINGERPRINT_BATCH = 20
+
+
+@dataclass(frozen=True)
+class PendingWrite:
+    """The state changes of a plan, with the values that are known only after its statements have run.
+
+    Attributes:
+        changes: The planned changes.
+        transaction_id: The 64-bit ID of the main transaction, which also serves as the run's token.
+        role_oids: The OID of each role by name, including the roles that the transaction has created.
+        row_versions: The ``xmin`` of each temporary membership, by group and member name.
+        fingerprints: The new password fingerprints, by role name.
+    """
+
+    changes: Sequence[StateChange]
+    transaction_id: int
+    role_oids: Mapping[str, int]
+    row_versions: Mapping[tuple[str, str], str]
+    fingerprints: Mapping[str, bytes] = field(repr=False)
+
+
+def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
+    """Return the statements that must commit before the main transaction. None of them prolongs access."""
+    expiries = []
+    for expiry in select(write.changes, SetExpiry):
+        if expiry.until is not None:
+            expiries.append(_expiry_row(expiry, expiry.until, write, identity))
+    users = [_membership_row(user, write, identity) for user in select(write.changes, AddDirectoryUser)]
+    grants = [_temporary_row(grant, write, identity) for grant in select(write.changes, OpenTemporaryAccess)]
+    statements = [
+        *_insert("entry_expiry", expiries),
+        *_insert("directory_user", users),
+        *_insert("temporary_access", grants),
+        *_invalidate_fingerprints(write, identity),
+    ]
+    for shortened in select(write.changes, ShortenTemporaryAccess):
+        update = f"UPDATE {STORE_SCHEMA}.temporary_access SET until = least(until, {{}}) WHERE id = {{}}"
+        statements.append(_with_values(update, instant(shortened.until), shortened.record.id))
+    for usage in select(write.changes, RecordUsage):
+        statements += _record_usage(usage.snapshot, identity)
+    return statements
+
+
+def compose_confirm(write: PendingWrite) -> list[str]:
+    """Return the statements to run after the main commit, following those of ``compose_fingerprints``."""
+    statements = [*_confirm_expiries(write.changes), *_confirm_directory_users(write.changes)]
+
+    closed = [change.record.id for change in select(write.changes, CloseTemporaryAccess)]
+    for grant in select(write.changes, OpenTemporaryAccess):
+        closed += grant.replaces
+    statements += _close("temporary_access", closed)
+
+    token = f"transaction_id = {write.transaction_id}"
+    if select(write.changes, DeleteFingerprint):
+        statements.append(f"DELETE FROM {_FINGERPRINTS} WHERE {token} AND fingerprint IS NULL")
+    if write.fingerprints:
+        # A fingerprint is valid only while this column matches the row's xmin.
+        own_id = "pg_current_xact_id()::text::int8"
+        statements.append(f"UPDATE {_FINGERPRINTS} SET transaction_id = {own_id} WHERE {token}")
+    return statements
+
+
+def lock_fingerprints(write: PendingWrite) -> str:
+    """Return a statement that locks the run's fingerprint rows, so that no lock wait logs a secret statement."""
+    return f"SELECT FROM {_FINGERPRINTS} WHERE transaction_id = {write.transaction_id} FOR UPDATE"
+
+
+def compose_fingerprints(write: PendingWrite) -> list[str]:
+    """Return the secret statements that store fingerprints, unless a later run has replaced this run's token."""
+    values = []
+    for role, fingerprint in write.fingerprints.items():
+        values.append(f"({write.role_oids[role]}, '{fingerprint.hex()}')")
+    statements = []
+    for start in range(0, len(values), _FINGERPRINT_BATCH):
+        batch = ", ".join(values[start : start + _FINGERPRINT_BATCH])
+        statements.append(
+            f"UPDATE {_FINGERPRINTS} SET fingerprint = decode(v.hex, 'hex') FROM (VALUES {batch}) AS v (oid, hex)"
+            f" WHERE role_oid = v.oid::oid AND transaction_id = {write.transaction_id}"
+        )
+    return statements
+
+
+def _new_row(role: str, write: PendingWrite, identity: Identity) -> dict[str, Any]:
+    return {
+        "id": str(uuid.uuid4()),
+        "system_identifier": identity.system_identifier,
+        "role": role,
+        "role_oid": PUBLIC_OID if role == PUBLIC else write.role_oids[role],
+        "recorded_at": "now",
+        "transaction_id": write.transaction_id,
+    }
+
+
+def _expiry_row(change: SetExpiry, until: int, write: PendingWrite, identity: Identity) -> dict[str, Any]:
+    subject = change.subject
+    row = _new_row(subject.role, write, identity)
+    row.update(kind=subject.kind, until=instant(until), entry=change.entry)
+    if subject.kind == MEMBERSHIP:
+        row.update(object=subject.name, object_oid=write.role_oids[subject.name])
+    elif subject.is_privilege:
+        row.update(database=identity.database, database_oid=identity.database_oid)
+        row.update(schema=subject.schema or None, object=subject.name, object_oid=change.object_oid)
+        row.update(column_name=subject.column or None, privilege=subject.privilege)
+    return row
+
+
+def _membership_row(
+    change: AddDirectoryUser | OpenTemporaryAccess, write: PendingWrite, identity: Identity
+) -> dict[str, Any]:
+    row = _new_row(change.group, write, identity)
+    row.update(member=change.member, member_oid=write.role_oids[change.member])
+    return row
+
+
+def _temporary_row(change: OpenTemporaryAccess, write: PendingWrite, identity: Identity) -> dict[str, Any]:
+    return {
+        **_membership_row(change, write, identity),
+        "row_version": write.row_versions[change.group, change.member],
+        "granted_at": "now",
+        "first_granted_at": instant(change.first_granted_at),
+        "until": instant(change.until),
+        "reason": change.reason,
+        "requested_by": change.requested_by,
+        "approved_by": change.approved_by,
+    }
+
+
+def _invalidate_fingerprints(write: PendingWrite, identity: Identity) -> list[str]:
+    """Replace the affected fingerprints with the run's token.
+
+    The main transaction already holds the lock on each role, so concurrent runs get here in the order of their commits.
+    """
+    names = {change.role_oid: change.role for change in select(write.changes, DeleteFingerprint)}
+    for change in select(write.changes, SetFingerprint):
+        names[write.role_oids[change.role]] = change.role
+    if not names:
+        return []
+    token = {"system_identifier": identity.system_identifier, "transaction_id": write.transaction_id}
+    rows = [{**token, "role": name, "role_oid": oid} for oid, name in sorted(names.items())]
+    delete_restored = f"DELETE FROM {_FINGERPRINTS} WHERE role = ANY({{}}::text[]) AND system_identifier <> {{}}"
+    upsert = _on_conflict("role_oid", "role", "system_identifier", "transaction_id", "fingerprint")
+    return [
+        _with_values(delete_restored, list(names.values()), identity.system_identifier),
+        *_insert("password_fingerprint", rows, upsert),
+    ]
+
+
+def _record_usage(snapshot: UsageSnapshot, identity: Identity) -> list[str]:
+    now = instant(snapshot.recorded_at)
+    rows = []
+    for seen in snapshot.seen:
+        row = dict(zip(("role", "privilege", "schema", "object", "statements"), seen))
+        rows.append({**row, "database": identity.database, "first_seen": now, "last_seen": now})
+    run = {
+        "database_oid": identity.database_oid,
+        "system_identifier": identity.system_identifier,
+        "recorded_at": now,
+        "began": instant(snapshot.began),
+        "since": instant(snapshot.since),
+        "counters": snapshot.counters,
+        "calls": snapshot.calls,
+    }
+    delete_dropped_roles = (
+        f"DELETE FROM {STORE_SCHEMA}.privilege_usage"
+        " WHERE database = {} AND role <> '' AND role NOT IN (SELECT rolname FROM pg_roles)"
+    )
+    upsert = _on_conflict("database, role, privilege, schema, object", "statements", "last_seen")
+    return [
+        *_insert("privilege_usage", rows, upsert),
+        _with_values(delete_dropped_roles, identity.database),
+        *_insert("privilege_usage_run", [{**run, "database": identity.database}], _on_conflict("database", *run)),
+    ]
+
+
+def _confirm_expiries(changes: Sequence[StateChange]) -> list[str]:
+    deleted: list[str] = []
+    closed: list[str] = []
+    for expiry in select(changes, SetExpiry):
+        deleted += expiry.replaces
+    for change in select(changes, CloseExpiry):
+        # An expired role keeps its row, so that entries that still name the role do not restore its access.
+        if change.record.subject.kind == ROLE and not change.record.orphaned:
+            closed.append(change.record.id)
+        else:
+            deleted.append(change.record.id)
+    return [*_delete("entry_expiry", deleted), *_close("entry_expiry", closed)]
+
+
+def _confirm_directory_users(changes: Sequence[StateChange]) -> list[str]:
+    deleted: list[str] = []
+    closed: list[str] = []
+    for added in select(changes, AddDirectoryUser):
+        deleted += added.replaces
+    for removed in select(changes, RemoveDirectoryUser):
+        if removed.disabled:
+            closed.append(removed.record.id)
+        else:
+            deleted.append(removed.record.id)
+    return [*_delete("directory_user", deleted), *_close("directory_user", closed)]
+
+
+def _insert(table: str, rows: Sequence[Mapping[str, Any]], on_conflict: str = "") -> list[str]:
+    """Insert any number of rows with one statement. Keys that are not columns of the table are ignored."""
+    if not rows:
+        return []
+    name = f"{STORE_SCHEMA}.{table}"
+    statement = f"INSERT INTO {name} SELECT * FROM json_populate_recordset(NULL::{name}, {{}}){on_conflict}"
+    return [_with_values(statement, json.dumps(rows, ensure_ascii=False))]
+
+
+def _on_conflict(key: str, *columns: str) -> str:
+    assignments = ", ".join(f"{column} = excluded.{column}" for column in columns)
+    return f" ON CONFLICT ({key}) DO UPDATE SET {assignments}"
+
+
+def _delete(table: str, ids: list[str]) -> list[str]:
+    if not ids:
+        return []
+    return [_with_values(f"DELETE FROM {STORE_SCHEMA}.{table} WHERE id = ANY({{}}::uuid[])", ids)]
+
+
+def _close(table: str, ids: list[str]) -> list[str]:
+    if not ids:
+        return []
+    update = f"UPDATE {STORE_SCHEMA}.{table} SET revoked_at = now() WHERE id = ANY({{}}::uuid[]) AND revoked_at IS NULL"
+    return [_with_values(update, ids)]
+
+
+def _with_values(statement: str, *values: Any) -> str:
+    return to_text(compose(statement, *map(sql.Literal, values)))

@@ -10,6 +10,8 @@
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
         login_db: "{{ login_db | default(omit) }}"
+        state_db: "{{ state_db | default(omit) }}"
+        state_owner: "{{ state_owner | default(omit) }}"
         schemas: "{{ schemas | default(omit) }}"
         roles: "{{ roles | default(omit) }}"
         ignore_roles: "{{ ignore_roles | default(omit) }}"

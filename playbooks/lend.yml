@@ -20,7 +20,8 @@
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
         login_db: "{{ login_db | default(_database) }}"
-        loans_db: "{{ loans_db | default(omit) }}"
+        state_db: "{{ state_db | default(omit) }}"
+        state_owner: "{{ state_owner | default(omit) }}"
         manifest: "{{ _files | map('regex_replace', '^(?!/)', _folder) }}"
         lend:
           group: "{{ group | mandatory('Add -e group=GROUP.') }}"

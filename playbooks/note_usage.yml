@@ -10,5 +10,7 @@
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
         login_db: "{{ login_db | default(omit) }}"
+        state_db: "{{ state_db | default(omit) }}"
+        state_owner: "{{ state_owner | default(omit) }}"
         manifest: {}
         note_usage: true

@@ -11,8 +11,9 @@
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
-        login_db: "{{ login_db | default(loans_db) | default('postgres') }}"
-        loans_db: "{{ loans_db | default(omit) }}"
+        login_db: "{{ login_db | default(state_db) | default('postgres') }}"
+        state_db: "{{ state_db | default(omit) }}"
+        state_owner: "{{ state_owner | default(omit) }}"
         manifest: {}
         reconciliation_mode: ends_only
         lend: "{{ {'group': group, 'to': to | default(''), 'hours': 0} if group | default('', true) else omit }}"

@@ -11,6 +11,8 @@
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
         login_db: "{{ login_db | default(omit) }}"
+        state_db: "{{ state_db | default(omit) }}"
+        state_owner: "{{ state_owner | default(omit) }}"
         manifest: {}
         explain: "{{ role | default('') or 'table ' ~ table | mandatory('Add -e table=SCHEMA.TABLE or -e role=ROLE.') }}"
       check_mode: true

@@ -70,6 +70,21 @@ options:
       - C({database}) in the path stands for the name of the connected database, with C(%2F) for C(/) and C(%25) for C(%).
       - It is written whole or not at all, and only if it differs. Only its owner can read it.
     type: path
+  state_db:
+    description:
+      - The database that holds the state store, the schema C(role_reconcile) with expiries, temporary access, directory
+        users, password fingerprints and usage snapshots.
+      - Use the same value in every task for a cluster. The store is created only when a plan needs it.
+    type: str
+    default: postgres
+  state_owner:
+    description:
+      - An additional role that may own the state store. Set it when a superuser or a reviewer connects to a cluster whose
+        store belongs to your admin login.
+      - The owner of the store can run code with the privileges of every login that uses it, so name only a role that you
+        trust that far.
+      - 'In effect when omitted: only superusers and the admin login are trusted.'
+    type: str
 # Generated: end
 seealso:
   - module: pg_access.reconcile.pg_role_reconcile

@@ -59,8 +59,9 @@ options:
       - How far the run can go.
       - V(authoritative) makes what the manifest manages exactly what it says.
       - V(adopt) drops no role, and gives an existing schema another owner only with O(adopt_schema_owners=true).
-      - V(additive) only adds, and takes what has ended.
-      - V(ends_only) only takes what has ended (C(until)).
+      - V(additive) only adds access. It neither adds nor shortens an expiry on existing access.
+      - V(ends_only) applies nothing from the manifest.
+      - In every mode, the run first revokes access whose recorded expiry has passed.
     type: str
     choices:
       - authoritative
@@ -78,7 +79,8 @@ options:
       - Apply only an approved plan. The option is a file, or what a check run left as the artifact C(pg_access_plan).
       - With a file, a check run writes its plan there. The next run without check mode applies exactly that, and removes
         it from the file. If something has changed in between, the run says what, and stops.
-      - With nothing to do, no plan is needed. New passwords need none either, nor does access that has ended.
+      - No approval is needed to change a password, or to enforce an expiry that an earlier apply recorded. Adding, moving
+        or removing an expiry needs approval, as does creating the state store.
       - 'In effect when omitted: a run applies its own plan.'
     type: raw
   output_dir:
@@ -90,8 +92,8 @@ options:
     type: path
   note_usage:
     description:
-      - Whether a run without check mode also notes which privileges were used since the last note, in the schema C(role_reconcile).
-        Needs the extension C(pg_stat_statements).
+      - Whether the plan includes a snapshot of privilege usage, which is recorded in the state store and reported as a
+        change. Requires the C(pg_stat_statements) extension.
     type: bool
     default: false
   standbys:
@@ -135,12 +137,21 @@ options:
         description:
           - The person who has approved it, who must be another one.
         type: str
-  loans_db:
+  state_db:
     description:
-      - The database in which lent access is noted, in the schema C(role_reconcile). It has to be the same for all tasks
-        of a cluster.
+      - The database that holds the state store, the schema C(role_reconcile) with expiries, temporary access, directory
+        users, password fingerprints and usage snapshots.
+      - Use the same value in every task for a cluster. The store is created only when a plan needs it.
     type: str
     default: postgres
+  state_owner:
+    description:
+      - An additional role that may own the state store. Set it when a superuser or a reviewer connects to a cluster whose
+        store belongs to your admin login.
+      - The owner of the store can run code with the privileges of every login that uses it, so name only a role that you
+        trust that far.
+      - 'In effect when omitted: only superusers and the admin login are trusted.'
+    type: str
   passwords:
     description:
       - 'Passwords by role name, for roles whose entry in C(roles) says C(login: true). Use any lookup.'
@@ -168,16 +179,6 @@ options:
       - With another key every password is sent once more.
       - 'In effect when omitted: the environment variable E(PG_ROLE_RECONCILE_FINGERPRINT_KEY).'
     type: str
-  fingerprint_store:
-    description:
-      - Where the fingerprints are kept.
-      - V(table) is C(role_reconcile.password_fingerprint) in the connected database. The run creates it.
-      - V(comment) is a last line of each role's comment, for a login that can create nothing.
-    type: str
-    choices:
-      - table
-      - comment
-    default: table
   allow_cleartext:
     description:
       - 'Whether a password with C(password_encryption: server) can go over an unencrypted network connection.'
@@ -553,9 +554,42 @@ temporary:
   returned: success
   type: dict
   sample: {maria: "2027-01-31 23:00:00+00"}
+state_changes:
+  description:
+    - The changes to the state store, such as creating it, or adding, moving or removing an expiry. They are part of the plan
+      and count for RV(changed), but their statements are not in RV(sql).
+  returned: success
+  type: list
+  elements: dict
+  contains:
+    table:
+      description: The state table that is written. V(schema_version) stands for the creation of the store.
+      type: str
+      sample: entry_expiry
+    roles:
+      description: The roles concerned.
+      type: list
+      elements: str
+      sample: [maria]
+    text:
+      description: The change as the summary shows it.
+      type: str
+      sample: expire SELECT on table sales.orders for maria at 2027-01-31 23:00:00+00
+state_store:
+  description: Where the run looked for the state store, and whether it could read it.
+  returned: success
+  type: dict
+  contains:
+    database:
+      description: The value of O(state_db).
+      type: str
+      sample: postgres
+    problem:
+      description: Why the store could not be read. It is null if the store was read or does not exist yet.
+      type: str
 other_losses:
-  description: Losses that RV(access_changes) does not have. They are about loans, grant options, types, languages, and other
-    databases that a dropped role leaves.
+  description: Losses that RV(access_changes) does not have. They are about sessions, loans, grant options, types, languages,
+    and other databases that a dropped role leaves.
   returned: success
   type: list
   elements: str
@@ -564,7 +598,7 @@ summary:
   description:
     - The lines that people read, and that the task prints. Losses come first.
     - V(!) marks a role that the manifest does not name and that loses access, V(-) another loss, V(+) a gain, V(*) something
-      else about a role, and V(=) what stays although it differs.
+      else about a role or the state store, and V(=) what stays although it differs.
   returned: success
   type: list
   elements: str
@@ -611,7 +645,8 @@ counts:
       sample:
         schema inventory: ["schemas[0]"]
 plan_digest:
-  description: Identifies the plan by where it runs, the policy options, and RV(sql).
+  description: Identifies the plan by where it runs, the policy options, RV(sql) and RV(state_changes). Passwords, their
+    fingerprints, usage snapshots and the enforcement of recorded expiries are not covered.
   returned: success
   type: str
   sample: sha256:2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881

@@ -270,7 +270,7 @@ def test_form_for_lent_access(playbooks: Playbooks) -> None:
     lend = yaml.safe_load(shown[1])["awx_job_template_lend"]
     with serving(controller) as address:
         story = Story(controller, playbooks, address)
-        more = {"awx_job_template_extra_vars": {"loans_db": "notes"}, "awx_job_template_apply": {"timeout": 60}}
+        more = {"awx_job_template_extra_vars": {"state_db": "notes"}, "awx_job_template_apply": {"timeout": 60}}
         made, again = (story.step(awx_job_template_lend=lend, **more) for _turn in range(2))
     assert made.run.code == 0, made.run.output
     assert [path.split("/")[-2] for _method, path, _data in again.writes] == ["update", "update"], again.writes
@@ -294,7 +294,7 @@ def test_form_for_lent_access(playbooks: Playbooks) -> None:
     assert "INTERVAL=5" in schedule["rrule"]
     assert controller.name("job_templates", schedule["unified_job_template"]).endswith(": end loans")
     ending = controller.posted("job_templates", "PostgreSQL access: end loans")
-    assert (json.loads(ending["extra_vars"])["loans_db"], ending["timeout"]) == ("notes", 60)
+    assert (json.loads(ending["extra_vars"])["state_db"], ending["timeout"]) == ("notes", 60)
     project = controller.name("projects", ending["project"]).partition(": ")[2]
     assert not controller.posted("projects", project)["scm_update_on_launch"]
     assert not any(controller.posted("workflow_job_templates", workflow)[name] for name in ("ask_variables_on_launch",))

@@ -31,6 +31,7 @@ CHECKOUT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(CHECKOUT / "tools"))
 
 import companions
+import side_effects
 import tree
 from servers import PASSWORD, VERSIONS, Server, install_psql
 from servers import start as start_server
@@ -341,7 +342,7 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
                 "plan_digest", "server", "timings"):  # fmt: skip
         assert key in result, f"{key} is missing"
     assert isinstance(result.changed, bool)
-    assert result.changed == bool(result.sql or "loan" in result.summary[0]), "changed says one thing, sql the other"
+    assert result.changed == bool(result.sql or result.state_changes), "changed says one thing, sql the other"
     assert all(isinstance(statement, str) and statement.strip() for statement in result.sql)
     assert re.fullmatch(r"sha256:[0-9a-f]{64}", result.plan_digest)
     for section, keys in SUMMARY.items():
@@ -366,9 +367,7 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
         ), access
         assert access["set_role"] is None or access["set_role"] in access["via"], access
     counted = sum(sum(result.counts[section].values()) for section in SUMMARY)
-    # Creating the fingerprint store changes no access and is not counted.
-    plain = [statement for statement in result.sql if "role_reconcile" not in statement]
-    assert bool(counted) == bool(plain), f"the summary counts {counted} changes"
+    assert bool(counted) == bool(result.sql), f"the summary counts {counted} changes"
     if diff:
         assert isinstance(result.get("diff"), list)
     else:
@@ -465,6 +464,7 @@ class Cluster:
         return [row[0] for row in self.connection.execute(query).fetchall()]
 
     def _clean(self) -> None:
+        self.connection.execute("DROP SCHEMA IF EXISTS role_reconcile CASCADE")
         if self.state() == self.baseline:
             return
         for name in self._names(
@@ -524,12 +524,12 @@ UNION ALL SELECT 'language ' || l.lanname, {acl[l.lanacl]} FROM pg_language l
 UNION ALL SELECT 'wrapper ' || w.fdwname, {acl[w.fdwacl]} FROM pg_foreign_data_wrapper w
 UNION ALL SELECT 'foreign server ' || f.srvname, {acl[f.srvacl]} FROM pg_foreign_server f
 UNION ALL SELECT 'large object ' || o.oid, {acl[o.lomacl]} FROM pg_largeobject_metadata o
-UNION ALL SELECT 'default ' || concat_ws('|', pg_get_userbyid(d.defaclrole), d.defaclnamespace, d.defaclobjtype), {acl[d.defaclacl]}
+UNION ALL SELECT 'default ' || concat_ws('|', pg_get_userbyid(d.defaclrole), d.defaclnamespace::regnamespace, d.defaclobjtype), {acl[d.defaclacl]}
   FROM pg_default_acl d
 UNION ALL SELECT 'role ' || r.rolname, concat_ws('|', r.oid, r.rolsuper, r.rolinherit, r.rolcreaterole, r.rolcreatedb,
   r.rolcanlogin, r.rolreplication, r.rolbypassrls, r.rolconnlimit, r.rolpassword, coalesce(r.rolvaliduntil::text, 'never'),
   shobj_description(r.oid, 'pg_authid')) FROM pg_authid r
-UNION ALL SELECT 'setting ' || s.setdatabase || '|' || s.setrole, s.setconfig::text FROM pg_db_role_setting s
+UNION ALL SELECT 'setting ' || s.setdatabase || '|' || s.setrole::regrole, s.setconfig::text FROM pg_db_role_setting s
 UNION ALL SELECT 'membership ' || concat_ws('|', pg_get_userbyid(m.roleid), pg_get_userbyid(m.member), pg_get_userbyid(m.grantor)),
   (to_jsonb(m) - 'oid' - 'roleid' - 'member' - 'grantor')::text FROM pg_auth_members m
 """
@@ -558,6 +558,11 @@ class Database:
     @property
     def server(self) -> Server:
         return self.cluster.server
+
+    @property
+    def state(self) -> psycopg.Connection[Any]:
+        """A superuser's connection to the default `state_db`."""
+        return self.cluster.connection
 
     def close(self) -> None:
         for process in self._processes:
@@ -689,10 +694,12 @@ class Database:
         return self.value(f"SELECT {name} FROM pg_roles WHERE rolname = %s", role)
 
     def snapshot(self) -> dict[str, str]:
-        """Return owners, ACLs, roles with their passwords, memberships, comments, settings and fingerprint records."""
+        """Return owners, ACLs, roles with their passwords, memberships, comments, settings and the state store."""
         # Prepared, because planning takes longer than running it.
         rows = self.query(_SNAPSHOT.format(acl=_Acl()), prepare=True)
-        rows += [(f"record {oid}", record) for oid, record in self.records().items()]
+        rows += side_effects.read_state(self.state).items()
+        if any(key == "schema role_reconcile" for key, _value in rows):
+            rows += side_effects.read_state(self.connection).items()
         states: dict[str, str] = {}
         for key, value in sorted(rows):
             states[key] = states[key] + " & " + value if key in states else value
@@ -727,33 +734,31 @@ class Database:
         return True
 
     def records(self) -> dict[int, str]:
-        """Return the records of the fingerprint store `table` by role OID, each as one text."""
-        if self.value("SELECT to_regclass('role_reconcile.password_fingerprint') IS NULL"):
+        """Return the rows of the fingerprint table as strings, by role OID."""
+        if self.state.execute("SELECT to_regclass('role_reconcile.password_fingerprint')").fetchone() == (None,):
             return {}
-        columns = [row[0] for row in self.query(
-            "SELECT attname::text FROM pg_attribute WHERE attrelid = 'role_reconcile.password_fingerprint'::regclass"
-            " AND attnum > 0 AND NOT attisdropped AND atttypid = 'oid'::regtype"
-        )]  # fmt: skip
-        (key,) = columns
-        return dict(self.query(f'SELECT "{key}", f::text FROM role_reconcile.password_fingerprint f ORDER BY 1'))
+        query = "SELECT role_oid, f::text FROM role_reconcile.password_fingerprint f ORDER BY 1"
+        return dict(self.state.execute(query).fetchall())
 
     def record(self, role: str) -> str | None:
-        """Return the role's record in the fingerprint store `table`."""
+        """Return the role's row of the fingerprint table."""
         return self.records().get(self.value("SELECT oid FROM pg_roles WHERE rolname = %s", role))
 
     def comment(self, role: str) -> str | None:
-        """Return the role's comment. With the fingerprint store `comment`, its last line is a record."""
+        """Return the role's comment."""
         value: str | None = self.value(
             "SELECT shobj_description(oid, 'pg_authid') FROM pg_roles WHERE rolname = %s", role
         )
         return value
 
     def create_admin(self, *roles: str, name: str = "adm") -> dict[str, Any]:
-        """Create a CREATEROLE login that can manage these roles and create the fingerprint store. Return its run
+        """Create a CREATEROLE login that can manage these roles and create the state store. Return its run
         options.
         """
         if not self.query("SELECT FROM pg_roles WHERE rolname = %s", name):
-            self.sql(f'CREATE ROLE "{name}" LOGIN CREATEROLE; GRANT CREATE ON DATABASE {self.name} TO "{name}"')
+            self.sql(
+                f'CREATE ROLE "{name}" LOGIN CREATEROLE; GRANT CREATE ON DATABASE {self.name}, postgres TO "{name}"'
+            )
         if self.version >= 16:
             # Before 16, CREATEROLE is enough to manage every role but superusers.
             for role in roles:
@@ -952,25 +957,30 @@ class Database:
         return Background(program)
 
     def converge(self, manifest: Manifest | None = None, **options: Any) -> Result:
-        """Apply the manifest and check the rules for every run: the check run predicts the result and writes nothing,
-        and a second run finds nothing to do.
+        """Apply the manifest and check the rules for every run.
+
+        Check mode predicts the result and changes nothing. The apply has exactly the effect of the planned statements
+        and state changes, and terminates no session without saying so. A second run finds nothing to do.
         """
+        sessions = self._find_sessions()
         before = self.snapshot()
         predicted = self.reconcile(manifest, check=True, **options)
         assert not predicted.failed, predicted
         assert self.snapshot() == before, "the check run wrote something"
+        assert self._find_sessions() >= sessions, "the check run terminated a session"
+        expected = self._replay(predicted, before, options.get("login_user") or "postgres")
         result = self.reconcile(manifest, **options)
         assert not result.failed, result
-        for key in ("changed", "sql", "plan_digest", "counts", "suppressed_revokes", "left_alone"):
+        for key in ("changed", "sql", "state_changes", "plan_digest", "counts", "suppressed_revokes", "left_alone"):
             assert result[key] == predicted[key], f"the check run predicted another {key}"
         after = self.snapshot()
-        if not result.changed:
-            # Writing the module's own notes does not count as a change.
-            plain = [
-                {key: value for key, value in side.items() if not re.search("^record |role_reconcile", key)}
-                for side in (before, after)
-            ]
-            assert plain[0] == plain[1], "it says that nothing changed"
+        if expected is not None:
+            assert side_effects.without_random_values(after, before) == expected, "the apply went beyond its plan"
+        if not result.get("truncated"):
+            side_effects.check_state_changes(before, after, result)
+        for process in sessions - self._find_sessions():
+            assert any("- terminate " in line for line in predicted.summary), "the plan terminates no session"
+            assert any(f"terminated session {process} " in text for text in result.warnings), result.warnings
         if result.sql == [] and after == before:
             # Both runs saw this state and left it alone. A third would learn nothing new.
             assert result.changed is False
@@ -982,6 +992,22 @@ class Database:
             assert again.changed is False
         assert self.snapshot() == after, "the second run wrote something"
         return result
+
+    def _find_sessions(self) -> set[int]:
+        """Return the process IDs of the test's own sessions that are still running."""
+        opened = [connection.info.backend_pid for connection in self._connections[1:] if not connection.closed]
+        if not opened:
+            return set()
+        return {pid for (pid,) in self.query("SELECT pid FROM pg_stat_activity WHERE pid = ANY(%s)", opened)}
+
+    def _replay(self, plan: Result, before: dict[str, str], login: str) -> dict[str, str] | None:
+        """Return the catalog as the plan's statements leave it, or None if they cannot run in one transaction here."""
+        if not plan.sql:
+            return side_effects.without_random_values(before, before)
+        if plan.server["database"] != self.name or not side_effects.can_replay(plan):
+            return None
+        with side_effects.replayed(self.connection, plan, login):
+            return side_effects.without_random_values(self.snapshot(), before)
 
     def changes_nothing(self, manifest: Manifest | None = None, **options: Any) -> Result:
         """Check that the database is already in the declared state."""

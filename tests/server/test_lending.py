@@ -34,18 +34,18 @@ grants:
 def shop(db: Database) -> Database:
     """A database with lent access noted in itself, so that the next test finds a clean cluster."""
     db.sql("CREATE SCHEMA shop; CREATE TABLE shop.orders (id int)")
-    assert not db.reconcile(MANIFEST, loans_db=db.name).failed
+    assert not db.reconcile(MANIFEST, state_db=db.name).failed
     return db
 
 
 def lend(shop: Database, hours: int = 2, to: str = "alice", **options: Any) -> Result:
     own = {name: options.pop(name) for name in ("check", "login_user") if name in options}
     request = {"group": "shop_editor", "to": to, "hours": hours, "reason": "INC-4711", **options}
-    return shop.reconcile(MANIFEST, lend=request, loans_db=shop.name, **own)
+    return shop.reconcile(MANIFEST, lend=request, state_db=shop.name, **own)
 
 
 def reconcile(shop: Database, manifest: str = MANIFEST, **options: Any) -> Result:
-    return shop.reconcile(manifest, loans_db=shop.name, **options)
+    return shop.reconcile(manifest, state_db=shop.name, **options)
 
 
 def create_lender(shop: Database) -> dict[str, Any]:
@@ -146,7 +146,7 @@ def test_loan_ends_when_the_manifest_no_longer_allows_it(shop: Database) -> None
 
 def test_loan_ends_with_its_borrower(shop: Database) -> None:
     person = MANIFEST.replace("to: oncall", "to: alice")
-    shop.reconcile(person, lend={"group": "shop_editor", "to": "alice", "hours": 1, "reason": "X"}, loans_db=shop.name)
+    shop.reconcile(person, lend={"group": "shop_editor", "to": "alice", "hours": 1, "reason": "X"}, state_db=shop.name)
     assert may_update(shop)
     assert reconcile(shop, person.replace("{name: alice,", "{name: alice, until: '2020-01-01',")).changed
     assert not may_update(shop)
@@ -273,7 +273,7 @@ def test_group_whose_members_could_keep_access_is_not_lent(shop: Database, sql: 
 def test_guarantees_hold_for_lent_access(shop: Database) -> None:
     guaranteed = MANIFEST + "guarantees: [{only: [], may: write, object: {schema: shop}}]"
     request = {"group": "shop_editor", "to": "alice", "hours": 1, "reason": "INC-4711"}
-    result = shop.reconcile(guaranteed, lend=request, loans_db=shop.name)
+    result = shop.reconcile(guaranteed, lend=request, state_db=shop.name)
     assert result.failed
     assert "alice" in result.text
     assert not may_update(shop)
@@ -345,9 +345,9 @@ def test_loan_that_its_owner_can_no_longer_take_back_is_reported(shop: Database)
     shop.sql("ALTER ROLE adm NOCREATEROLE", "REVOKE shop_editor FROM adm CASCADE", "GRANT shop_editor TO alice")
     shop.sql("UPDATE role_reconcile.loan SET row_version = "
              "(SELECT xmin::text FROM pg_auth_members WHERE roleid = 'shop_editor'::regrole)")  # fmt: skip
-    assert not shop.reconcile({}, reconciliation_mode="ends_only", loans_db=shop.name).failed
+    assert not shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name).failed
     pass_hours(shop, 2)
-    for result in (shop.reconcile({}, reconciliation_mode="ends_only", loans_db=shop.name), lend(shop, 0)):
+    for result in (shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name), lend(shop, 0)):
         assert "adm owns the notes about lent access, but cannot add members to shop_editor" in result.text
 
 
@@ -356,10 +356,10 @@ def test_group_that_the_owner_of_the_notes_cannot_take_back_is_not_lent(shop: Da
     shop.sql("CREATE ROLE auditor")
     manifest = MANIFEST.replace("roles:", "roles:\n  - {name: auditor, lend: {to: oncall, hours: 8}}")
     request = {"group": "auditor", "to": "alice", "hours": 1, "reason": "INC-4711"}
-    refused = shop.reconcile(manifest, lend=request, loans_db=shop.name)
+    refused = shop.reconcile(manifest, lend=request, state_db=shop.name)
     if shop.version >= 16:
         shop.sql(refused.problems[0]["hint"])
-        refused = shop.reconcile(manifest, lend=request, loans_db=shop.name)
+        refused = shop.reconcile(manifest, lend=request, state_db=shop.name)
     assert refused.changed
 
 
@@ -368,7 +368,7 @@ def test_loans_of_others_do_not_hold_up_a_new_one(shop: Database) -> None:
     reconcile(shop, manifest)
     for to in ("bob", "alice"):
         request = {"group": "shop_editor", "to": to, "hours": 1, "reason": "INC-4711"}
-        result = shop.reconcile(manifest, lend=request, loans_db=shop.name)
+        result = shop.reconcile(manifest, lend=request, state_db=shop.name)
         assert len(result.sql) == 1, result
         pass_hours(shop, 2)
         session = shop.connect(to)
@@ -397,7 +397,7 @@ def test_lending_and_taking_back_leave_lines_alone(shop: Database) -> None:
     assert not reconcile(shop, MANIFEST + line).failed
     shop.sql("UPDATE role_reconcile.line_end SET until = now()")
     assert len(lend(shop).sql) == 1
-    assert shop.reconcile({}, reconciliation_mode="ends_only", loans_db=shop.name).sql == []
+    assert shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name).sql == []
     assert len(lend(shop, 0).sql) == 1
     result = reconcile(shop, approve=True)
     assert (result.failed, len(result.sql)) == (False, 2)
@@ -406,7 +406,7 @@ def test_lending_and_taking_back_leave_lines_alone(shop: Database) -> None:
 
 def test_ends_of_lines_need_no_notes_about_loans(shop: Database) -> None:
     manifest = "roles: [{name: bob, login: true}]"
-    assert not shop.reconcile(manifest, reconciliation_mode="ends_only", loans_db="missing").failed
+    assert not shop.reconcile(manifest, reconciliation_mode="ends_only", state_db="missing").failed
 
 
 def test_grant_options_in_other_databases_count(shop: Database) -> None:
@@ -456,14 +456,14 @@ def test_earlier_end_is_noted_for_runs_without_the_manifest(shop: Database) -> N
     pass_hours(shop, 1)
     assert reconcile(shop, MANIFEST.replace("hours: 8", "hours: 2")).sql == []
     pass_hours(shop, 1)
-    assert shop.reconcile({}, reconciliation_mode="ends_only", loans_db=shop.name).changed
+    assert shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name).changed
 
 
 @pytest.mark.versions(min=16)
 def test_membership_of_another_grantor_is_named(shop: Database) -> None:
     lend(shop)
     shop.sql("GRANT shop_editor TO bob WITH ADMIN OPTION; GRANT shop_editor TO alice GRANTED BY bob")
-    result = shop.reconcile({}, lend={"group": "shop_editor", "to": "alice", "hours": 0}, loans_db=shop.name)
+    result = shop.reconcile({}, lend={"group": "shop_editor", "to": "alice", "hours": 0}, state_db=shop.name)
     assert any(
         "alice is still a member of shop_editor, because bob granted it, too" in text for text in result.warnings
     )
@@ -476,9 +476,9 @@ def test_one_loan_that_cannot_end_does_not_keep_the_others(shop: Database) -> No
     manifest = MANIFEST.replace("members: [alice]", "members: [alice, bob]")
     for login, to in (("adm", "alice"), ("postgres", "bob")):
         request = {"group": "shop_editor", "to": to, "hours": 1, "reason": "INC-4711"}
-        assert not shop.reconcile(manifest, lend=request, loans_db=shop.name, login_user=login).failed
+        assert not shop.reconcile(manifest, lend=request, state_db=shop.name, login_user=login).failed
     pass_hours(shop, 2)
-    result = shop.reconcile({}, reconciliation_mode="ends_only", loans_db=shop.name, **admin)
+    result = shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name, **admin)
     assert result.failed
     assert "membership of bob in shop_editor" in result.text
     assert (may_update(shop, "alice"), may_update(shop, "bob")) == (False, True)
@@ -488,7 +488,7 @@ def test_several_loans_at_once(shop: Database) -> None:
     shop.sql("GRANT oncall TO bob")
     loans = [("alice", 1), ("alice", 2), ("bob", 1)]
     requests = [{"group": "shop_editor", "to": to, "hours": hours, "reason": "INC-4711"} for to, hours in loans]
-    arguments = [shop.build_arguments(MANIFEST, lend=request, loans_db=shop.name) for request in requests]
+    arguments = [shop.build_arguments(MANIFEST, lend=request, state_db=shop.name) for request in requests]
     results = [result for result, _seconds in shop.runner.run_together(arguments)]
     assert not any(result.failed for result in results), results
     assert shop.value("SELECT count(*) FROM role_reconcile.loan") == 3
@@ -503,7 +503,7 @@ def test_manifest_that_does_not_declare_the_group_keeps_the_loan(shop: Database,
     kept = reconcile(shop, other)
     assert (kept.sql, len(kept.lent)) == ([], 1)
     # Those who never lend need no access to the notes.
-    blind = shop.reconcile(other, loans_db="missing", check=True)
+    blind = shop.reconcile(other, state_db="missing", check=True)
     assert blind.changed
     assert any("cannot be read" in text for text in blind.warnings)
     pass_hours(shop, 2)
@@ -524,7 +524,7 @@ def test_approval_for_databases_holds_if_the_loan_of_another_manifest_ends(shop:
     pass_hours(shop, 2)
     shop.sql("CREATE ROLE reader; GRANT USAGE ON SCHEMA shop TO reader; GRANT SELECT ON shop.orders TO reader")
     databases = {shop.name: {"roles": [{"name": "alice", "login": True, "member_of": "reader"}]}}
-    options: dict[str, Any] = {"databases": databases, "login_db": None, "loans_db": shop.name}
+    options: dict[str, Any] = {"databases": databases, "login_db": None, "state_db": shop.name}
     digest = shop.reconcile(check=True, plan={}, **options).databases[shop.name]["plan_digest"]
     assert not shop.reconcile(plan={shop.name: {"digest": digest}}, **options).failed
     assert not may_update(shop)
@@ -586,7 +586,7 @@ def test_loan_that_was_changed_by_hand_does_not_end_in_silence(shop: Database) -
     lend(shop)
     shop.sql("GRANT shop_editor TO alice WITH ADMIN OPTION")
     pass_hours(shop, 2)
-    result = shop.reconcile({}, reconciliation_mode="ends_only", loans_db=shop.name)
+    result = shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name)
     assert any("alice is still a member of shop_editor" in text for text in result.warnings)
 
 
@@ -612,6 +612,6 @@ def test_commands_of_the_page_lend_and_take_back(shop: Database, tmp_path: Path)
     command = next(fence.text for fence in read_fences("lend-access.md") if "reconcile.lend " in fence.text)
     words = command.replace("\\", "").replace("access/shop", str(tmp_path / shop.name)).split()[2:]
     for playbook, lent in ((words[0], True), ("pg_access.reconcile.take_back", False)):
-        played = play(shop, tmp_path, playbook, *words[1:], "-e", f"loans_db={shop.name}")
+        played = play(shop, tmp_path, playbook, *words[1:], "-e", f"state_db={shop.name}")
         assert played.status == 0, played.output
         assert may_update(shop) is lent

@@ -59,7 +59,7 @@ def test_declared_login_only_leaves_the_group(db: Database) -> None:
 def test_additive_mode_locks_no_login(db: Database) -> None:
     db.reconcile(people("alice", "bob"))
     for mode in ("additive", "ends_only"):
-        assert db.reconcile(people("alice"), reconciliation_mode=mode, loans_db=db.name).sql == []
+        assert db.reconcile(people("alice"), reconciliation_mode=mode, state_db=db.name).sql == []
 
 
 @pytest.mark.parametrize(

@@ -14,11 +14,14 @@ ENGINE = Path(__file__).parents[2] / "plugins" / "module_utils" / "_engine"
 
 FOLDERS = (
     "common",
+    "model",
     "manifest",
     "catalog",
     "changes",
     "sql",
     "db",
+    "store",
+    "expiry",
     "checks",
     "scripts",
     "report",

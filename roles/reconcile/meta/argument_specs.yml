@@ -46,10 +46,14 @@ argument_specs:
         type: raw
         description:
           - The option C(lend) of the task.
-      reconcile_loans_db:
+      reconcile_state_db:
         type: raw
         description:
-          - The option C(loans_db) of the task.
+          - The option C(state_db) of the task.
+      reconcile_state_owner:
+        type: raw
+        description:
+          - The option C(state_owner) of the task.
       reconcile_passwords:
         type: raw
         description:
@@ -62,10 +66,6 @@ argument_specs:
         type: raw
         description:
           - The option C(fingerprint_key) of the task.
-      reconcile_fingerprint_store:
-        type: raw
-        description:
-          - The option C(fingerprint_store) of the task.
       reconcile_allow_cleartext:
         type: raw
         description:

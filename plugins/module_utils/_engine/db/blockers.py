@@ -32,8 +32,8 @@ _BLOCKED_BY = "Blocked by:"
 
 _IN_THIS_DATABASE = "l.database = (SELECT oid FROM pg_database WHERE datname = current_database())"
 
-# The lock modes that do not count as explicit are those of SELECT and pg_dump, of DML, and of VACUUM and ANALYZE. A lock
-# that is only requested counts, because later requests queue behind it. Process 0 stands for any prepared transaction.
+# The lock modes that do not count as explicit are those of SELECT and pg_dump, of DML, and of VACUUM and ANALYZE.
+# A lock that is only requested counts, because later requests queue behind it. Process 0 is a prepared transaction.
 _DESCRIBE = f"""
 SELECT b.pid, coalesce(a.usesysid::int8, 0), a.usename,
        coalesce({SESSION}, p.names, 'session ' || b.pid),

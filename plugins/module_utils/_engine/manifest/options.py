@@ -79,9 +79,9 @@ class RunOptions:
     scripts. ``explain``: roles to explain, or None. ``committing`` is called before a COMMIT; ``resume`` when the run
     goes on after that of another database. ``warn`` takes a warning that the result has even if the run fails.
 
-    ``lock_wait``: milliseconds that a statement waits for a lock. ``state_db`` and ``state_owner``: the store's database
-    and an additional trusted owner. ``records_usage``: whether the plan includes a usage snapshot. ``assumed``: in check
-    mode, the revocations that an apply would commit before it plans.
+    ``lock_wait``: milliseconds that a statement waits for a lock. ``state_db`` and ``state_owner``: the store's
+    database and an additional trusted owner. ``records_usage``: whether the plan includes a usage snapshot.
+    ``assumed``: in check mode, the revocations that an apply would commit before it plans.
 
     ``approved``: the plan that a person has approved, empty if there is none; None if the run needs no approval.
     ``strict``: a check run fails if its plan could not be approved. ``preparing``: this check run is the first step of

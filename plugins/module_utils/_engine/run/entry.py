@@ -252,7 +252,7 @@ class _DatabaseRun:
             self.problems += check_retained_access(connection, run, options)
 
     def _find_due(self, store: Store, options: RunOptions) -> Sequence[DueRecord]:
-        """Return the records whose access this task revokes. Raises Failure if it exists only to do that, and cannot."""
+        """Return the records whose access this task revokes. Raises Failure if that is all it does, and it cannot."""
         request = self._request
         only_observes = self._policy.empty and (options.explain or options.records_usage)
         only_revokes = options.policy_options.mode == "ends_only" or (request is not None and request.hours == 0)

@@ -72,17 +72,6 @@ def test_before_16_a_role_for_replication_cannot_change_its_own_password(version
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_a_fingerprint_in_the_comment_takes_the_right_to_change_it(version: int) -> None:
-    world = server(version)
-    change = SetPassword(world.ref("adm"), "roles[0]")
-    (message,) = messages(world, change, fingerprints_in_comments=True)
-    assert message == "adm can change its own password, but not its comment, which would hold the fingerprint"
-    world = server(version, createrole=True)
-    change = SetPassword(world.ref("adm"), "roles[0]")
-    assert bool(messages(world, change, fingerprints_in_comments=True)) is (version >= 16)
-
-
-@pytest.mark.parametrize("version", VERSIONS)
 def test_attributes_that_the_plan_gives_the_admin_login_do_not_help_it(version: int) -> None:
     """It could only give itself what it has no right to give."""
     world = server(version)

@@ -12,13 +12,14 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.export_queries import Extras
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.flat import flat_manifest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.options import Choice
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 
 SECRET = "SCRAM-SHA-256$4096:c2FsdA==$a:b"
 
 
 def exported(world: World) -> Dict[str, Any]:
-    return flat_manifest(world.state, Extras(), Choice(), lambda _text: False).manifest
+    return flat_manifest(world.state, Extras(), Choice(), lambda _text: False, Records()).manifest
 
 
 def test_a_grant_option_on_one_table_is_one_on_that_table_only() -> None:

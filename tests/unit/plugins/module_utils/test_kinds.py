@@ -83,13 +83,6 @@ EXAMPLES = (
         ("- {name: a}", "+ {name: a, password: (changed)}"),
     ),
     Example(
-        model.CreateStore(False),
-        'CREATE TABLE "role_reconcile"."password_fingerprint"'
-        " (role oid PRIMARY KEY, system_identifier text NOT NULL, fingerprint bytea NOT NULL)",
-        "for the fingerprints of passwords",
-        "the table of password fingerprints stays, because it says which passwords were set",
-    ),
-    Example(
         model.AddMember(B, A, {}, "memberships[0]"),
         'GRANT "b" TO "a"',
         "memberships[0]",
@@ -146,12 +139,6 @@ EXAMPLES = (
         "not declared, and managed by schemas[0]",
         'ALTER DEFAULT PRIVILEGES FOR ROLE "o" IN SCHEMA "s" GRANT SELECT ON TABLES TO "b"',
         ("- {owner: o, schema: s, role: b, privileges: [SELECT], on_type: table}",),
-    ),
-    Example(
-        model.TakeStore(A, O, "retirements[0]", schema=False),
-        'ALTER TABLE "role_reconcile"."password_fingerprint" OWNER TO "o"',
-        "for the fingerprints of passwords: retirements[0]",
-        "the table of password fingerprints belongs to o",
     ),
     Example(
         model.ReassignOwned(A, O, "retirements[0]"),

@@ -178,7 +178,7 @@ def test_what_is_no_secret_stays_readable() -> None:
         "login_db": "app",
         "connect_params": {"host": "db", "application_name": "x"},
         "update_password": "on_change",
-        "fingerprint_store": "comment",
+        "state_db": "admin",
         "roles": [
             {
                 "name": "app",

@@ -2,51 +2,56 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""When a password is sent, taken away, left alone or refused, and what the stores have to say afterwards."""
+"""When a password is sent, removed, skipped or refused, and which fingerprints are recorded."""
 
 from __future__ import annotations
 
 import hashlib
 from dataclasses import replace
-from typing import Any, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple
+from typing import Any, Dict, List, Mapping, Optional, Tuple
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.fingerprint_store import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
     PasswordFacts,
-    Record,
-    RecordWork,
-    StoreTable,
-    join_comment,
+    RoleRef,
+    State,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef, State
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.bound_rules import Lookups
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
     AlterRole,
     Change,
-    CommentRole,
-    CreateStore,
     SetPassword,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.passwords import (
     compute_fingerprint,
     declared,
     find_password_changes,
-    find_store_changes,
-    plan_records,
+    plan_fingerprints,
     verifying,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.decision import Decision
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.password_checks import (
     key_problem,
     password_problems,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.store import check_store_use
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import verifiers as hashing
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import (
     PasswordOptions,
     PolicyOptions,
+    RunOptions,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records, StoreStatus
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import (
+    CreateStore,
+    DeleteFingerprint,
+    SetFingerprint,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.commit_plan import compute_fingerprints
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.goals import ApplyManifest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.plan import make_plan
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
@@ -54,9 +59,6 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.tes
 
 KEY, OTHER_KEY = b"k" * 16, b"o" * 16
 KEYED = PasswordOptions(key=KEY)
-COMMENTS = replace(KEYED, store="comment")
-TABLE = StoreTable(True, True)
-ABSENT = StoreTable()
 HUSH = "hush-hush"
 APP: Dict[str, Any] = {"name": "app", "password": HUSH}
 
@@ -70,7 +72,7 @@ class Case:
         self.world = world or World()
         self.app = self.world.role("app", **{"login": True, **role})
         self.policy: Policy = read_policy({"roles": [APP if entry is None else entry]}, Secrets())
-        self.facts = PasswordFacts(table=TABLE)
+        self.facts = PasswordFacts()
 
     @property
     def state(self) -> State:
@@ -80,14 +82,13 @@ class Case:
         password = replace(declared(self.policy)["app"], text=secret)
         return compute_fingerprint(password, self.app, self.state, key)
 
-    def remembers(self, secret: str = HUSH, key: bytes = KEY, store: str = "table") -> Case:
+    def remembers(self, secret: str = HUSH, key: bytes = KEY) -> Case:
         """A record of this password is stored."""
-        self.records({store: self.print_of(secret, key)})
+        self.records(self.print_of(secret, key))
         return self
 
-    def records(self, prints: Mapping[str, bytes]) -> Case:
-        found = tuple(Record(store, value) for store, value in prints.items())
-        self.facts = replace(self.facts, records={self.app.oid: found})
+    def records(self, fingerprint: Optional[bytes]) -> Case:
+        self.facts = replace(self.facts, fingerprints={"app": fingerprint})
         return self
 
     def stores(self, verifier: Optional[str], encryption: str = "scram-sha-256") -> Case:
@@ -109,7 +110,7 @@ class Case:
         outcome = make_plan(self.policy, self.state, scope, Lookups(), PolicyOptions(**policy), passwords=options)
         assert not outcome.problems
         held = {type(item.change).__name__: item.reason for item in outcome.plan.withheld}
-        return [change for change in outcome.plan.changes if isinstance(change, (SetPassword, CreateStore))], held
+        return [change for change in outcome.plan.changes if isinstance(change, SetPassword)], held
 
 
 def options(update: str, **more: Any) -> PasswordOptions:
@@ -129,7 +130,7 @@ def test_on_change_a_password_that_was_sent_is_not_sent_again() -> None:
         Case(),
         Case().remembers("other"),
         Case().remembers(key=OTHER_KEY),
-        Case({**APP, "password_encryption": "server"}).records({"table": Case().print_of()}),
+        Case({**APP, "password_encryption": "server"}).records(Case().print_of()),
     ],
     ids=["no record", "another password", "another key", "another encryption"],
 )
@@ -164,16 +165,8 @@ def test_login_found_missing_brings_the_password_along(update: str) -> None:
     assert Case(login=False).remembers().stores(scram(HUSH)).sent(options(update))
 
 
-@pytest.mark.parametrize(("store", "sent"), [("table", False), ("comment", True)])
-def test_the_configured_stores_record_counts(store: str, sent: bool) -> None:
-    case = Case()
-    case.records({"table": case.print_of(), "comment": case.print_of("other")})
-    assert case.sent(replace(KEYED, store=store)) is sent
-
-
-def test_a_record_that_only_the_other_store_has_counts_too() -> None:
-    assert not Case().remembers(store="comment").sent()
-    assert not Case().remembers(store="table").sent(replace(KEYED, store="comment"))
+def test_an_invalidated_fingerprint_resends_the_password() -> None:
+    assert Case().records(None).sent()
 
 
 # ---- always, on_create -----------------------------------------------------------------------------------------------
@@ -245,9 +238,7 @@ def test_on_drift_what_the_server_stores_decides(
     assert case.sent(options("on_drift")) is sent
     # With a key or without one, and whatever the record says.
     assert case.sent(options("on_drift", key=None)) is sent
-    case.records(
-        {"table": case.print_of("other") if sent is False else case.print_of(str(entry.get("password", HUSH)))}
-    )
+    case.records(case.print_of("other") if sent is False else case.print_of(str(entry.get("password", HUSH))))
     assert case.sent(options("on_drift")) is sent
 
 
@@ -280,15 +271,14 @@ def taken_out(case: Case, **more: Any) -> List[SetPassword]:
 
 @pytest.mark.parametrize("login", [True, False])
 @pytest.mark.parametrize("entry", [BARE, {**BARE, "login": False}])
-@pytest.mark.parametrize("store", ["table", "comment"])
-@pytest.mark.parametrize("configured", ["table", "comment"])
+@pytest.mark.parametrize("fingerprint", [b"x" * 32, None])
 @pytest.mark.parametrize("update", ["on_change", "on_drift", "on_create", "always"])
 def test_a_password_of_ours_is_taken_away_also_where_somebody_set_nologin_before(
-    login: bool, entry: Any, store: str, configured: str, update: str
+    login: bool, entry: Any, fingerprint: Optional[bytes], update: str
 ) -> None:
-    case = Case(entry, login=login).records({store: b"x" * 32})
+    case = Case(entry, login=login).records(fingerprint)
     for key in (KEY, None):
-        (change,) = taken_out(case, key=key, store=configured, update=update)
+        (change,) = taken_out(case, key=key, update=update)
         assert change == SetPassword(case.app, "roles[0]", clear=True)
 
 
@@ -318,14 +308,14 @@ def test_a_password_that_is_not_ours_is_only_reported(
 
 def test_with_login_true_the_stored_password_is_left_alone() -> None:
     entry = {**BARE, "login": True}
-    assert taken_out(Case(entry).records({"table": b"x" * 32}).stores("x")) == []
-    assert taken_out(Case(entry, login=False).records({"table": b"x" * 32}).stores("x")) == []
+    assert taken_out(Case(entry).records(b"x" * 32).stores("x")) == []
+    assert taken_out(Case(entry, login=False).records(b"x" * 32).stores("x")) == []
 
 
 def test_nothing_is_taken_from_roles_that_somebody_else_looks_after() -> None:
     for entry, world in (({**BARE, "external": True}, None), ({"name": "postgres"}, None)):
         case = Case(entry, world=world).stores("x")
-        case.facts = replace(case.facts, records={oid: (Record("table", b"x"),) for oid in case.state.roles})
+        case.facts = replace(case.facts, fingerprints={role.name: b"x" for role in case.state.roles.values()})
         assert taken_out(case) == []
 
 
@@ -336,7 +326,7 @@ def test_nothing_is_taken_from_roles_that_somebody_else_looks_after() -> None:
 def test_authoritative_and_adopt_set_and_clear_passwords(mode: str) -> None:
     case = Case()
     assert case.plan(mode=mode) == ([SetPassword(case.app, "passwords.app")], {})
-    case = Case(BARE).records({"table": b"x" * 32})
+    case = Case(BARE).records(b"x" * 32)
     assert case.plan(mode=mode) == ([SetPassword(case.app, "roles[0]", clear=True)], {})
 
 
@@ -348,7 +338,7 @@ def test_additive_sets_a_password_only_where_the_run_creates_the_role() -> None:
 
 
 def test_additive_takes_no_password_away() -> None:
-    assert Case(BARE).records({"table": b"x"}).plan(mode="additive") == (
+    assert Case(BARE).records(b"x").plan(mode="additive") == (
         [],
         {"AlterRole": "mode", "SetPassword": "mode"},
     )
@@ -357,10 +347,10 @@ def test_additive_takes_no_password_away() -> None:
 def test_the_executors_own_password_is_set_but_never_taken_away() -> None:
     done, _held = Case(world=World(admin_login="app")).plan()
     assert [type(change) for change in done] == [SetPassword]
-    case = Case(BARE, world=World(admin_login="app")).records({"table": b"x" * 32})
+    case = Case(BARE, world=World(admin_login="app")).records(b"x" * 32)
     assert case.plan() == ([], {"AlterRole": "self_protection", "SetPassword": "self_protection"})
     # A login that became another role with session_role is the admin login as well.
-    case = Case(BARE, world=World(login="app")).records({"table": b"x" * 32})
+    case = Case(BARE, world=World(login="app")).records(b"x" * 32)
     assert case.plan()[1]["SetPassword"] == "self_protection"
 
 
@@ -435,269 +425,115 @@ def test_clear_text_goes_over_no_open_network(entry: Dict[str, Any], cleartext: 
 
 
 def test_taking_a_password_away_shows_none() -> None:
-    case = Case(BARE).records({"table": b"x" * 32})
+    case = Case(BARE).records(b"x" * 32)
     assert password_problems(case.changes(), case.policy, case.state, PasswordOptions(cleartext=False)) == []
 
 
-# ---- the table -------------------------------------------------------------------------------------------------------
+# ---- the state store -------------------------------------------------------------------------------------------------
+
+DENIED = Problem(message="denied", code="insufficient_privilege")
+MISSING = StoreStatus("postgres")
+USABLE = replace(MISSING, exists=True)
+UNREADABLE = [replace(USABLE, read_problem=DENIED), replace(USABLE, fingerprint_problem=DENIED)]
+READ_ONLY = replace(USABLE, write_problem=DENIED)
+NEW = {"name": "new", "password": HUSH}
 
 
-def stored(case: Case, options: PasswordOptions = KEYED, table: StoreTable = ABSENT) -> List[Change]:
-    case.facts = replace(case.facts, table=table)
-    changes = [CommentRole(case.app, "x", None, ""), *case.changes(options)]
-    return find_store_changes(changes, case.policy, case.state, options)
-
-
-@pytest.mark.parametrize(
-    ("case", "options", "table", "made"),
-    [
-        (Case(), KEYED, ABSENT, [CreateStore(True)]),
-        (Case(), KEYED, StoreTable(schema=True), [CreateStore(False)]),
-        (Case(), KEYED, TABLE, []),
-        (Case(), PasswordOptions(key=KEY), ABSENT, [CreateStore(True)]),
-        (Case(), options("always"), ABSENT, [CreateStore(True)]),
-        (Case(), replace(KEYED, store="comment"), ABSENT, []),
-        (Case(), options("always", key=None), ABSENT, []),
-        (Case(), options("on_create"), ABSENT, []),
-        (Case({"name": "app"}), KEYED, ABSENT, []),
-        (Case().remembers(store="comment"), KEYED, ABSENT, [CreateStore(True)]),
-        (Case().remembers(store="comment"), replace(KEYED, store="comment"), ABSENT, []),
-    ],
-)
-def test_the_table_is_made_where_a_record_will_be_written(
-    case: Case, options: PasswordOptions, table: StoreTable, made: List[Change]
-) -> None:
-    assert stored(case, options, table) == made
-
-
-def test_a_password_that_is_only_taken_away_makes_no_table() -> None:
-    assert stored(Case(BARE).records({"comment": b"x" * 32})) == []
-
-
-def test_whom_the_executors_default_privileges_would_let_in_is_named_and_nobody_else() -> None:
-    world = World()
-    world.default("postgres", None, "table", ("zed", "SELECT", "postgres"), ("PUBLIC", "SELECT", "postgres"))
-    world.default("postgres", None, "schema", ("anna", "USAGE", "postgres"))
-    world.default("postgres", None, "sequence", ("seq", "USAGE", "postgres"))
-    world.default("other", None, "table", ("foreign", "SELECT", "other"))
-    world.schema("s")
-    world.default("postgres", "s", "table", ("inner", "SELECT", "postgres"))
-    (change,) = stored(Case(world=world))
-    assert isinstance(change, CreateStore)
-    assert [ref.name for ref in change.grantees] == ["PUBLIC", "anna", "zed"]
-
-
-def table_problems(
-    case: Case, table: StoreTable, options: PasswordOptions = KEYED, more: Iterable[Change] = ()
-) -> List[Problem]:
-    case.facts = replace(case.facts, table=table)
-    changes = [*case.changes(options), *more]
-    changes += find_store_changes(changes, case.policy, case.state, options)
-    return password_problems(changes, case.policy, case.state, options)
-
-
-BAD = StoreTable(True, True, faults=("it has a trigger",))
-CLOSED = StoreTable(True, True, lacking=("USAGE", "INSERT", "DELETE"))
+def decide(
+    case: Case, passwords: PasswordOptions = KEYED, status: StoreStatus = USABLE, mode: str = "authoritative"
+) -> Decision:
+    """Return the plan with its state changes, and the problems of the store."""
+    run = RunOptions(passwords=passwords, policy_options=PolicyOptions(mode))
+    decision = make_plan(
+        case.policy, case.state, case.world.scope(case.policy), Lookups(), run.policy_options, passwords
+    )
+    planned = plan_fingerprints(decision.plan.changes, Records(fingerprints=case.facts.fingerprints), passwords)
+    decision = replace(decision, plan=replace(decision.plan, state_changes=tuple(planned)))
+    return check_store_use(decision, status, run, needed=ApplyManifest(case.policy, 0).needs_store(run))
 
 
 @pytest.mark.parametrize(
-    ("table", "code", "message", "hint"),
+    ("case", "options", "status", "created"),
     [
-        (BAD, "object_missing", "does not use it: it has a trigger", "Find out who created it"),
-        (StoreTable(True, False, faults=("x",)), "object_missing", "does not use it: x", "Find out who created it"),
-        (
-            StoreTable(True, True, faults=("it belongs to b",), owner_only=True),
-            "object_missing",
-            "it belongs to b",
-            'ALTER TABLE role_reconcile.password_fingerprint OWNER TO "postgres"',
-        ),
-        (
-            StoreTable(may_create=False),
-            "insufficient_privilege",
-            "it has no CREATE on database app",
-            'GRANT CREATE ON DATABASE "app" TO "postgres"',
-        ),
-        (
-            StoreTable(schema=True, may_create=False),
-            "insufficient_privilege",
-            "it has no CREATE on schema role_reconcile",
-            'GRANT CREATE ON SCHEMA "role_reconcile" TO "postgres"',
-        ),
-        (
-            CLOSED,
-            "insufficient_privilege",
-            "postgres cannot use role_reconcile.password_fingerprint",
-            'GRANT USAGE ON SCHEMA role_reconcile TO "postgres"; '
-            'GRANT INSERT, DELETE ON role_reconcile.password_fingerprint TO "postgres"',
-        ),
+        (Case(), KEYED, MISSING, True),
+        (Case(), KEYED, USABLE, False),
+        (Case(), options("always"), MISSING, True),
+        (Case(), options("always", key=None), MISSING, False),
+        (Case(), options("on_create"), MISSING, False),
+        (Case(NEW), options("on_create"), MISSING, True),
+        (Case(BARE), KEYED, MISSING, False),
     ],
 )
-def test_a_table_that_cannot_be_used_is_refused_with_the_grant_and_the_other_store(
-    table: StoreTable, code: str, message: str, hint: str
+def test_the_store_is_created_only_to_record_a_fingerprint(
+    case: Case, options: PasswordOptions, status: StoreStatus, created: bool
 ) -> None:
-    (found,) = table_problems(Case(), table)
-    assert found.code == code
-    assert message in found.message
-    assert hint in str(found.hint)
-    assert "fingerprint_store: comment" in str(found.hint)
-    assert table_problems(Case(), table, replace(KEYED, store="comment")) == []
+    decision = decide(case, options, status)
+    assert (CreateStore("postgres") in decision.plan.state_changes) is created
+    assert not decision.problems
 
 
-def test_a_usable_table_is_no_problem() -> None:
-    assert table_problems(Case(), TABLE) == []
-    assert table_problems(Case(), ABSENT) == []
-    assert table_problems(Case(BARE), StoreTable(may_create=False)) == []
+@pytest.mark.parametrize("status", [*UNREADABLE, READ_ONLY, replace(MISSING, write_problem=DENIED)])
+def test_an_unusable_store_is_a_problem_only_if_fingerprints_are_needed(status: StoreStatus) -> None:
+    assert decide(Case(), KEYED, status).problems == (DENIED,)
+    assert decide(Case(NEW), options("on_create"), status).problems == (DENIED,)
+    assert not decide(Case(BARE), KEYED, status).problems
+    assert not decide(Case(), options("always", key=None), status).problems
 
 
-def test_only_the_privileges_that_are_missing_are_asked_for() -> None:
-    (found,) = table_problems(Case(), StoreTable(True, True, lacking=("USAGE",)))
-    assert str(found.hint).startswith('GRANT USAGE ON SCHEMA role_reconcile TO "postgres"; or use')
-    (found,) = table_problems(Case(), StoreTable(True, True, lacking=("SELECT",)))
-    assert str(found.hint).startswith('GRANT SELECT ON role_reconcile.password_fingerprint TO "postgres"; or use')
+def test_the_store_need_not_be_writable_if_no_password_is_sent() -> None:
+    assert not decide(Case(), options("on_create"), READ_ONLY).problems
+    assert not decide(Case().remembers(), KEYED, READ_ONLY).problems
 
 
-@pytest.mark.parametrize("table", [BAD, CLOSED])
-def test_a_table_that_nobody_needs_may_be_anything(table: StoreTable) -> None:
-    assert table_problems(Case(BARE), table) == []
-    assert table_problems(Case(), table, options("always", key=None)) == []
-    assert table_problems(Case(), table, options("on_create")) == []
+@pytest.mark.parametrize("status", UNREADABLE)
+def test_fingerprints_must_be_readable_even_if_no_password_is_sent(status: StoreStatus) -> None:
+    assert decide(Case().remembers(), KEYED, status).problems == (DENIED,)
+    assert decide(Case(), options("on_create"), status).problems == (DENIED,)
 
 
-@pytest.mark.parametrize("table", [BAD, CLOSED])
-def test_a_table_is_needed_where_a_created_roles_password_is_remembered(table: StoreTable) -> None:
-    case = Case({"name": "new", "password": HUSH})
-    more = [SetPassword(RoleRef(-1, "new"), "passwords.new", created=True)]
-    assert len(table_problems(case, table, options("on_create"), more)) == 1
+@pytest.mark.parametrize(
+    ("case", "options"),
+    [
+        (Case(BARE).records(b"x" * 32), KEYED),
+        (Case(BARE).records(b"x" * 32), PasswordOptions()),
+        (Case().remembers(), options("always", key=None)),
+    ],
+    ids=["removed", "removed without a key", "sent without a key"],
+)
+def test_an_obsolete_fingerprint_must_be_deleted(case: Case, options: PasswordOptions) -> None:
+    assert decide(case, options).plan.state_changes == (DeleteFingerprint("app", case.app.oid),)
+    assert decide(case, options, READ_ONLY).problems == (DENIED,)
 
 
-def test_even_with_nothing_to_send_a_table_must_be_usable_or_the_next_change_could_not_be_known() -> None:
-    assert len(table_problems(Case().remembers(), CLOSED)) == 1
-
-
-@pytest.mark.parametrize("store", ["table", "comment"])
-@pytest.mark.parametrize("key", [KEY, None])
-def test_a_record_that_must_go_and_may_not_be_deleted_is_a_problem(store: str, key: Optional[bytes]) -> None:
-    # Else the record would stay, and every run would take the password away anew.
-    case = Case(BARE).records({"table": b"x" * 32})
-    table = StoreTable(True, True, lacking=("DELETE",))
-    (found,) = table_problems(case, table, PasswordOptions(key=key, store=store))
-    assert found.code == "insufficient_privilege"
-    assert found.hint == 'GRANT DELETE ON role_reconcile.password_fingerprint TO "postgres"'
-
-
-def test_a_record_that_a_password_sent_without_a_key_makes_worthless_must_be_deletable_too() -> None:
-    case = Case().remembers()
-    table = StoreTable(True, True, lacking=("DELETE",))
-    assert len(table_problems(case, table, options("always", key=None))) == 1
-    # Where only the comment has one, or the configured store is the one that counts, the table is nobody's business.
-    assert table_problems(Case().remembers(store="comment"), table, options("always", key=None)) == []
-    assert table_problems(Case(BARE).records({"comment": b"x" * 32}), table, COMMENTS) == []
-    assert table_problems(case, table, replace(COMMENTS, update="always")) == []
-
-
-# ---- records ---------------------------------------------------------------------------------------------------------
-
-
-def work(
-    case: Case,
-    options: PasswordOptions = KEYED,
-    more: Sequence[Change] = (),
-    created: Optional[Mapping[str, int]] = None,
-) -> RecordWork:
-    changes = [*case.changes(options), *more]
-    return plan_records(changes, case.policy, case.state, options, created or {})
-
-
-def test_where_nothing_is_sent_nothing_is_written() -> None:
-    assert not work(Case().remembers())
-    assert not work(Case().remembers(store="comment"), COMMENTS)
-    assert not work(Case({"name": "app"}))
+def test_nothing_is_recorded_unless_a_password_is_sent_with_a_key() -> None:
+    assert not decide(Case().remembers()).plan.state_changes
+    assert not decide(Case(BARE)).plan.state_changes
+    assert not decide(Case(), options("always", key=None)).plan.state_changes
+    assert not decide(Case(), mode="additive").plan.state_changes
 
 
 @pytest.mark.parametrize("update", ["on_change", "on_drift", "always"])
 def test_a_record_is_written_whenever_a_password_is_sent_and_a_key_is_known(update: str) -> None:
     case = Case().remembers("other")
-    assert work(case, options(update)) == RecordWork(rows=((case.app.oid, case.print_of()),))
-    written = work(case, options(update, store="comment"))
-    assert written.comments == {"app": join_comment(None, "7000", case.print_of())}
+    plan = decide(case, options(update)).plan
+    assert plan.state_changes == (SetFingerprint("app"),)
+    assert compute_fingerprints(plan, case.policy, case.state, {"app": case.app.oid}, KEY) == {"app": case.print_of()}
 
 
 def test_a_new_roles_record_is_written_under_the_oid_that_it_got() -> None:
-    case = Case({"name": "new", "password": HUSH})
-    change = SetPassword(RoleRef(-1, "new"), "passwords.new", created=True)
+    case = Case(NEW)
+    plan = decide(case, options("on_create")).plan
     expected = compute_fingerprint(declared(case.policy)["new"], RoleRef(777, "new"), case.state, KEY)
-    assert work(case, options("on_create"), [change], {"new": 777}) == RecordWork(rows=((777, expected),))
-    comment = CommentRole(change.role, "Order service", None, "roles[0]", created=True)
-    written = work(case, COMMENTS, [change, comment], {"new": 777})
-    assert written == RecordWork(comments={"new": join_comment("Order service", "7000", expected)})
+    assert compute_fingerprints(plan, case.policy, case.state, {"new": 777}, KEY) == {"new": expected}
 
 
-def test_in_the_comment_store_the_persons_comment_stays() -> None:
-    case = Case(comment="Order service")
-    assert work(case, COMMENTS).comments == {"app": join_comment("Order service", "7000", case.print_of())}
-
-
-@pytest.mark.parametrize(("new", "kept"), [("new text", "new text"), ("", None)])
-def test_a_comment_that_changes_keeps_its_record(new: str, kept: Optional[str]) -> None:
-    case = Case(comment="old").remembers(store="comment")
-    change = CommentRole(case.app, new, "old", "roles[0]")
-    assert work(case, COMMENTS, [change]).comments == {"app": join_comment(kept, "7000", case.print_of())}
-    case = Case(comment="old")
-    assert work(case, COMMENTS, [change]).comments == {"app": join_comment(kept, "7000", case.print_of())}
-    # A role without a record has the comment that its own statement gave it.
-    assert not work(Case({**BARE, "login": True}, comment="old"), COMMENTS, [change])
-
-
-def test_taking_a_password_away_takes_the_record_along() -> None:
-    case = Case(BARE, comment="old").records({"table": b"x" * 32, "comment": b"x" * 32})
-    for options_ in (KEYED, COMMENTS, PasswordOptions()):
-        assert work(case, options_) == RecordWork(delete=(case.app.oid,), comments={"app": "old"})
-
-
-def test_a_new_store_takes_the_record_over_from_the_old_one() -> None:
-    case = Case(comment="old").remembers(store="comment")
-    assert work(case) == RecordWork(rows=((case.app.oid, case.print_of()),), comments={"app": "old"})
-    case = Case(comment="old").remembers(store="table")
-    assert work(case, COMMENTS) == RecordWork(
-        delete=(case.app.oid,), comments={"app": join_comment("old", "7000", case.print_of())}
-    )
-
-
-def test_a_record_that_moves_is_not_made_anew_with_another_key() -> None:
-    case = Case().remembers(store="comment")
-    assert work(case, options("on_create", key=OTHER_KEY)).rows == ((case.app.oid, case.print_of()),)
-
-
-def test_without_a_key_nothing_moves() -> None:
-    assert not work(Case().remembers(store="comment"), options("on_create", key=None))
-
-
-@pytest.mark.parametrize("store", ["table", "comment"])
-def test_a_password_sent_without_a_key_makes_its_record_worthless(store: str) -> None:
-    case = Case(comment="old").remembers(store=store)
-    expected = RecordWork(delete=(case.app.oid,)) if store == "table" else RecordWork(comments={"app": "old"})
-    assert work(case, options("always", key=None)) == expected
-    assert not work(Case(), options("always", key=None))
-
-
-def test_rows_that_are_of_no_use_go_in_passing() -> None:
-    case = Case().remembers()
-    case.facts = replace(case.facts, strays=(901, 900))
-    assert work(case) == RecordWork(delete=(900, 901))
-    case.facts = replace(case.facts, records={}, strays=(900, case.app.oid))
-    assert work(case) == RecordWork(delete=(900,), rows=((case.app.oid, case.print_of()),))
-
-
-@pytest.mark.parametrize("table", [BAD, CLOSED, ABSENT])
-def test_nothing_is_deleted_from_a_table_that_cannot_be_used(table: StoreTable) -> None:
-    case = Case().remembers()
-    case.facts = replace(case.facts, strays=(900,), table=table)
-    assert not work(case)
-
-
-def test_withheld_passwords_are_not_remembered() -> None:
-    case = Case()
-    assert not plan_records([], case.policy, case.state, KEYED, {})
+def test_orphaned_fingerprints_are_deleted_only_along_with_another_write() -> None:
+    records = Records(orphaned_fingerprints={900: "gone"})
+    assert plan_fingerprints([], records, KEYED) == []
+    assert plan_fingerprints(Case().changes(), records, KEYED) == [
+        SetFingerprint("app"),
+        DeleteFingerprint("gone", 900),
+    ]
 
 
 # ---- verification ----------------------------------------------------------------------------------------------------

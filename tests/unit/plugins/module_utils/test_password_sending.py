@@ -13,17 +13,13 @@ from dataclasses import replace
 from typing import Any, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import fingerprint_store as store
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import queries
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.fingerprint_store import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
     PasswordFacts,
-    Record,
-    StoreTable,
-    join_comment,
+    RoleRef,
+    State,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef, State
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
-    Change,
     CommentRole,
     Plan,
     SetPassword,
@@ -34,17 +30,17 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import (
-    PasswordOptions,
     RunOptions,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import SetFingerprint
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run import send_passwords as password_sending
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.execute import _warn_about_passwords
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.send_passwords import (
     hide_passwords,
-    store_fingerprints,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, writes
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.test_password_policy import scram
@@ -55,8 +51,6 @@ psycopg = pytest.importorskip("psycopg")
 HUSH = "hush-hush"
 KEY = b"k" * 16
 SEAL = "ab" * 32
-KEYED = PasswordOptions(key=KEY)
-TABLE = '"role_reconcile"."password_fingerprint"'
 
 
 class Cursor:
@@ -83,6 +77,7 @@ class Connection:
         self.refused = refused
         self.sent: List[str] = []
         self.keys = 0
+        self.has_plpgsql = True
         self.encrypted: List[Tuple[bytes, bytes, bytes]] = []
         self.pgconn = self
 
@@ -99,11 +94,17 @@ class Connection:
         self.encrypted.append((password, role, algorithm))
         return b"SCRAM-of-" + password
 
-    def key(self, queries: Sequence[Tuple[str, Any]]) -> List[List[Tuple[str]]]:
-        ((query, _parameters),) = queries
-        assert "gen_random_uuid" in query
-        self.keys += 1
-        return [[(SEAL,)]]
+    def fetch(self, queries: Sequence[Tuple[str, Any]]) -> List[List[Tuple[Any, ...]]]:
+        return [self._answer(query) for query, _parameters in queries]
+
+    def _answer(self, query: str) -> List[Tuple[Any, ...]]:
+        if "gen_random_uuid" in query:
+            self.keys += 1
+            return [(SEAL, None)]
+        if "pg_language" in query:
+            return [()] if self.has_plpgsql else []
+        self.sent.append(query)
+        return []
 
 
 @pytest.fixture(autouse=True)
@@ -113,7 +114,8 @@ def _without_pipeline(monkeypatch: pytest.MonkeyPatch) -> None:
         yield
 
     monkeypatch.setattr(queries, "pipelined", alone)
-    monkeypatch.setattr(password_sending, "fetch", Connection.key)
+    monkeypatch.setattr(password_sending, "fetch", Connection.fetch)
+    monkeypatch.setattr(store, "fetch", Connection.fetch)
     monkeypatch.setattr(psycopg.Pipeline, "is_supported", lambda: False)
 
 
@@ -125,7 +127,7 @@ class Case:
         for entry in entries:
             self.world.ref(entry["name"])
         self.policy: Policy = read_policy({"roles": list(entries)}, Secrets())
-        self.facts = PasswordFacts(**{"table": StoreTable(True, True), **facts})
+        self.facts = PasswordFacts(**facts)
         self.connection = Connection()
 
     @property
@@ -140,12 +142,14 @@ class Case:
     def hidden(self, plan: Plan) -> Dict[str, str]:
         return dict(hide_passwords(self.connection, plan, self.policy, self.state))  # type: ignore[arg-type]
 
-    def remember(self, changes: Sequence[Change], options: PasswordOptions = KEYED) -> None:
-        plan = Plan(tuple(changes))
-        store_fingerprints(self.connection, plan, self.policy, self.state, options)  # type: ignore[arg-type]
+    def remember(self, *names: str) -> None:
+        oids = {name: self.world.oid(name) for name in names}
+        fingerprints = {name: self.print_of(name) for name in names}
+        write = writes.PendingWrite([SetFingerprint(name) for name in names], 42, oids, {}, fingerprints)
+        store._store_fingerprints(self.connection, write)
 
-    def print_of(self, name: str, oid: Optional[int] = None) -> bytes:
-        ref = RoleRef(self.world.oid(name) if oid is None else oid, name)
+    def print_of(self, name: str) -> bytes:
+        ref = self.world.ref(name)
         return compute_fingerprint(declared(self.policy)[name], ref, self.state, KEY)
 
 
@@ -159,9 +163,6 @@ def shown(name: str) -> str:
 
 def unsealed(block: str) -> str:
     return opened(block, SEAL).decode()
-
-
-# ---- the key ---------------------------------------------------------------------------------------------------------
 
 
 # ---- what is sent ----------------------------------------------------------------------------------------------------
@@ -235,111 +236,47 @@ def test_where_nothing_can_be_sealed_the_statement_goes_as_it_is_with_a_verifier
 # ---- what is remembered ----------------------------------------------------------------------------------------------
 
 
-def test_nothing_to_write_sends_nothing() -> None:
-    case = Case(entry())
-    case.remember([])
-    assert (case.connection.sent, case.connection.keys) == ([], 0)
-
-
 def rows_of(block: str) -> List[Tuple[int, str]]:
-    return [
-        (int(oid), digits) for oid, digits in re.findall(r"\((\d+), '7000',\s+E'\\\\x([0-9a-f]{64})'::bytea\)", block)
-    ]
+    return [(int(oid), digits) for oid, digits in re.findall(r"\((\d+), '([0-9a-f]{64})'\)", block)]
 
 
 def test_records_are_written_under_a_lock_and_sealed() -> None:
     case = Case(entry())
-    case.remember(case.set("app").changes)
+    case.remember("app")
     lock, block = case.connection.sent
-    assert lock == f"LOCK TABLE {TABLE} IN SHARE ROW EXCLUSIVE MODE"
+    assert lock == "SELECT FROM role_reconcile.password_fingerprint WHERE transaction_id = 42 FOR UPDATE"
     assert rows_of(unsealed(block)) == [(case.world.oid("app"), case.print_of("app").hex())]
     assert case.print_of("app").hex() not in block
     assert "BEGIN\n    NULL;" in block
 
 
 def test_rows_go_in_batches_that_share_a_key_and_no_pad() -> None:
-    names = [f"r{number:02}" for number in range(2 * store.BATCH + 1)]
+    names = [f"r{number:02}" for number in range(2 * writes._FINGERPRINT_BATCH + 1)]
     case = Case(*(entry(name) for name in names))
-    case.remember(case.set(*names).changes)
+    case.remember(*names)
     lock, *blocks = case.connection.sent
-    assert lock.startswith("LOCK TABLE")
+    assert lock.endswith("FOR UPDATE")
     assert case.connection.keys == 1
     rows = [rows_of(unsealed(block)) for block in blocks]
-    assert [len(batch) for batch in rows] == [store.BATCH, store.BATCH, 1]
+    assert [len(batch) for batch in rows] == [writes._FINGERPRINT_BATCH, writes._FINGERPRINT_BATCH, 1]
     assert sorted(row for batch in rows for row in batch) == sorted(
         (case.world.oid(name), case.print_of(name).hex()) for name in names
     )
     assert len({str(re.findall(r"int4send\((\d+)\)", block)) for block in blocks}) == 3
 
 
-def test_a_new_roles_oid_is_asked_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    asked: List[Sequence[str]] = []
-
-    def oids(_connection: Any, names: Sequence[str]) -> Dict[str, int]:
-        asked.append(list(names))
-        return {"new": 777}
-
-    monkeypatch.setattr(password_sending, "read_role_oids", oids)
-    case = Case(entry("new"), entry("app"))
-    old = case.set("app").changes
-    comment = CommentRole(RoleRef(-2, "other"), "x", None, "", created=True)
-    case.remember([SetPassword(RoleRef(-1, "new"), "", created=True), comment, *old])
-    assert asked == [["new"]]
-    assert (777, case.print_of("new", 777).hex()) in rows_of(unsealed(case.connection.sent[1]))
-    case.remember(old)
-    assert len(asked) == 1
-
-
-def test_rows_that_go_are_deleted_under_the_lock_and_need_no_seal() -> None:
-    case = Case({"name": "app"}, records={})
-    oid = case.world.oid("app")
-    case.facts = replace(case.facts, records={oid: (Record("table", b"x" * 32),)})
-    case.remember(case.set("app", clear=True).changes)
-    assert case.connection.sent == [
-        f"LOCK TABLE {TABLE} IN SHARE ROW EXCLUSIVE MODE",
-        f"DELETE FROM {TABLE} WHERE role IN ({oid})",
-    ]
-    assert case.connection.keys == 0
-
-
-def test_in_the_comment_store_comments_are_sealed_and_the_table_is_left_alone() -> None:
-    case = Case(entry(), table=StoreTable())
-    comment = CommentRole(case.world.ref("app"), "it's", None, "")
-    case.remember([*case.set("app").changes, comment], replace(KEYED, store="comment"))
-    (block,) = case.connection.sent
-    whole = join_comment("it's", "7000", case.print_of("app")).replace("'", "''").replace("\n", "\\n")
-    assert unsealed(block) == f"COMMENT ON ROLE \"app\" IS E'{whole}'"
-    assert 'BEGIN\n    COMMENT ON ROLE "app" IS NULL;' in block
-    assert case.print_of("app").hex() not in block
-
-
 @pytest.mark.parametrize("sealing", [True, False])
-@pytest.mark.parametrize(
-    ("options", "told"),
-    [
-        (KEYED, f"INSERT INTO {TABLE}"),
-        (replace(KEYED, store="comment"), "COMMENT ON ROLE \"app\" IS '********'"),
-    ],
-)
-def test_a_refusal_shows_no_fingerprint(options: PasswordOptions, told: str, sealing: bool) -> None:
-    case = Case(entry(), sealing=sealing)
-    case.connection.refused = "DO $" if sealing else told.split(" IS ")[0]
+def test_a_refusal_shows_no_fingerprint(sealing: bool) -> None:
+    case = Case(entry())
+    case.connection.has_plpgsql = sealing
+    case.connection.refused = "DO $" if sealing else "UPDATE"
     with pytest.raises(Failure) as caught:
-        case.remember(case.set("app").changes, options)
+        case.remember("app")
     result = str(caught.value.as_result())
     assert case.print_of("app").hex() not in result
     assert "sealed" not in result
-    assert str(caught.value.statement).startswith(told)
-    assert "********" in str(caught.value.statement)
+    assert str(caught.value.statement).startswith("UPDATE role_reconcile.password_fingerprint")
     assert caught.value.sqlstate == "42501"
-
-
-def test_a_refused_lock_is_told_as_it_is() -> None:
-    case = Case(entry())
-    case.connection.refused = "LOCK TABLE"
-    with pytest.raises(Failure) as caught:
-        case.remember(case.set("app").changes)
-    assert caught.value.statement == f"LOCK TABLE {TABLE} IN SHARE ROW EXCLUSIVE MODE"
 
 
 def test_no_md5_of_anything_is_needed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -349,7 +286,7 @@ def test_no_md5_of_anything_is_needed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(hashlib, "md5", refused)
     case = Case(entry())
     assert len(case.hidden(case.set("app"))) == 1
-    case.remember(case.set("app").changes)
+    case.remember("app")
 
 
 # ---- warnings --------------------------------------------------------------------------------------------------------

@@ -20,7 +20,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     CommentRole,
     CreateRole,
     CreateSchema,
-    CreateStore,
     Grant,
     GrantDefault,
     Plan,
@@ -34,6 +33,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     weight,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import CreateStore
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report import result as reports
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.difftext import (
     to_yaml,
@@ -292,13 +292,12 @@ def test_a_membership_that_only_changes_its_grantor_does_not_count() -> None:
     assert summary(plan)["memberships"] == {"added": 0, "altered": 1, "removed": 1}
 
 
-def test_passwords_are_counted_and_so_is_the_schema_of_their_fingerprints() -> None:
+def test_passwords_are_counted_but_the_state_store_is_not() -> None:
     changes = (SetPassword(A, ""), SetPassword(RoleRef(-1, "new"), "", created=True), SetPassword(B, "", clear=True))
-    counted = summary(Plan((*changes, CreateStore(True))))
+    counted = summary(Plan(changes, state_changes=(CreateStore("postgres"),)))
     assert counted["passwords"] == {"set": 3}
-    assert counted["schemas"] == {"created": 1, "owner_changed": 0}
+    assert counted["schemas"] == {"created": 0, "owner_changed": 0}
     assert counted["roles"] == {"created": 0, "altered": 0, "dropped": 0}
-    assert summary(Plan((CreateStore(False),)))["schemas"]["created"] == 0
 
 
 # ---- items -----------------------------------------------------------------------------------------------------------

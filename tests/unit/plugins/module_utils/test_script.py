@@ -15,7 +15,6 @@ import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
     AddMember,
     CommentRole,
-    CreateStore,
     Grant,
     LendUsage,
     RemoveMember,
@@ -24,9 +23,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem, visible
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import (
-    PasswordOptions,
     PolicyOptions,
-    RunOptions,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.scripts import psql_script as script
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.scripts.psql_script import (
@@ -54,7 +51,7 @@ def of_plan(world: World, manifest: Dict[str, Any], refused: Sequence[Problem] =
 
 def body(text: str) -> List[str]:
     """What follows the beginning that every script has."""
-    return text.partition("SET LOCAL lock_timeout = '3s';\nSET LOCAL statement_timeout = 0;\n")[2].splitlines()
+    return text.partition("SET LOCAL lock_timeout = 3000;\nSET LOCAL statement_timeout = 0;\n")[2].splitlines()
 
 
 def test_the_version_is_that_of_the_collection() -> None:
@@ -152,7 +149,6 @@ def test_memberships_and_the_rest_say_what_they_are_for() -> None:
     assert list_reasons([RemoveMember(a, b, None, replaced=True)]) == (
         "replaced by the same membership of another grantor",
     )
-    assert list_reasons([CreateStore(schema=True)]) == ("for the fingerprints of passwords",)
     assert list_reasons([LendUsage(a, "s")]) == ("only for the statements that need it",)
     assert list_reasons([]) == ()
 
@@ -164,17 +160,6 @@ def test_a_password_is_a_comment_that_asks() -> None:
     text = write_plan_script(frame(world), composed)
     assert '-- \\password U&"we""ird\\000Aname"' in text.splitlines()
     assert "********" not in text
-
-
-def test_a_comment_with_a_record_is_set_around_it() -> None:
-    world, in_comments = World(), PasswordOptions(key=b"k" * 16, store="comment")
-    role = world.ref("a")
-    composed = compose_statements([CommentRole(role, "it's", None, "roles[0]")], {}, 17)
-    assert "COMMENT ON ROLE \"a\" IS 'it''s';" in write_plan_script(frame(world), composed)
-    text = write_plan_script(frame(world, settings=RunOptions(passwords=in_comments)), composed)
-    assert 'COMMENT ON ROLE "a"' not in text
-    (line,) = [line for line in text.splitlines() if line.startswith("SELECT format(")]
-    assert line.endswith(" \\gexec")
 
 
 def test_a_statement_with_a_secret_is_left_out_and_so_is_a_comment() -> None:

@@ -2,192 +2,189 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Where fingerprints are kept: which record counts, comments with one in their last line, the table's statements."""
+"""The trust check of the state store and the order of its writes, against a simulated server."""
 
 from __future__ import annotations
 
-from typing import Dict, Optional, Tuple
+from contextlib import nullcontext
+from types import SimpleNamespace
+from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.fingerprint_store import (
-    PasswordFacts,
-    Record,
-    RecordWork,
-    StoreTable,
-    join_comment,
-    records_of,
-    split_comment,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Identity, PasswordFacts
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import Plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import ROLE, Records, Subject
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import (
+    CreateStore,
+    DeleteFingerprint,
+    SetExpiry,
+    SetFingerprint,
+    StateChange,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.quoting import to_text as text
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import PUBLIC_REF, RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import CreateStore
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql import fingerprint_store as sql_store
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.run_result import RunResult
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run import commit_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import (
+    reads,
+    schema,
+    store,
+    trust,
+    writes,
+)
+from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 
 pytest.importorskip("psycopg")
 
-ONE, TWO = bytes(range(32)), bytes(32)
-LINE = f"role_reconcile password fingerprint 7000:{ONE.hex()}"
-
-# ---- comments --------------------------------------------------------------------------------------------------------
-
-
-@pytest.mark.parametrize("comment", [None, "", "Order service", "two\nlines", "ends with\n", "größe"])
-def test_a_record_goes_into_a_comment_and_out_again(comment: Optional[str]) -> None:
-    whole = join_comment(comment, "7000", ONE)
-    assert whole.splitlines()[-1] == LINE
-    assert split_comment(whole) == (comment or None, ("7000", ONE))
+IDENTITY = Identity("7000", "app", 5, 100, 1)
+FINGERPRINT = bytes(range(32))
+EXTENSION = SetExpiry(Subject(ROLE, "app"), until=2_000_000, before=1_000_000, replaces=("old-row",))
 
 
-def test_a_cluster_without_an_identifier_has_records_too() -> None:
-    assert split_comment(join_comment("x", "", ONE)) == ("x", ("", ONE))
+class Server:
+    """Describes a sound store until a test changes it. ``sent`` logs everything except catalog queries."""
+
+    def __init__(self) -> None:
+        self.info = SimpleNamespace(server_version=180000)
+        self.owners = [("postgres",)]
+        self.grants: list[tuple[str | None, str, str]] = []
+        self.tables = {
+            name: trust._Table(name, table.columns, None, True, True) for name, table in schema.TABLES.items()
+        }
+        self.sent: list[str] = []
+
+    def fetch(self, queries: list[tuple[str, Any]]) -> list[Any]:
+        return [self._answer(query) for query, _parameters in queries]
+
+    def _answer(self, query: str) -> Any:
+        if "role_reconcile." in query:
+            self.sent.append(query)
+            return [(str(schema.VERSION),)] if schema.VERSION_TABLE in query else []
+        answers = {
+            trust._ENVIRONMENT: [("postgres", True, ["postgres"], bool(self.owners), True, True, False)],
+            trust._OWNERS: self.owners,
+            trust._UNSAFE_GRANTS: self.grants,
+            trust._TABLES: list(self.tables.values()),
+            store._NEW_OWNER: [(None,)],
+            store._DEFAULT_GRANTEES: [(0, "unknown"), (5, 'a"b')],
+        }
+        return answers.get(query, [])
+
+    def commit(self, _options: RunOptions, *, changed: bool) -> list[str]:
+        self.sent.append("COMMIT")
+        return []
 
 
-def test_only_the_last_line_is_a_record() -> None:
-    twice = join_comment(join_comment("x", "1", TWO), "2", ONE)
-    assert split_comment(twice) == (join_comment("x", "1", TWO), ("2", ONE))
+@pytest.fixture(name="server")
+def _server(monkeypatch: pytest.MonkeyPatch) -> Server:
+    server = Server()
+    for module in (reads, store, trust):
+        monkeypatch.setattr(module, "fetch", Server.fetch)
+    for name in ("watch_blockers", "ending"):
+        monkeypatch.setattr(store, name, lambda *_arguments: nullcontext())
+    monkeypatch.setattr(store.Store, "_begin", lambda _store, writing: server)
+    monkeypatch.setattr(store, "send", lambda _connection, statements: server.sent.extend(statements))
+    monkeypatch.setattr(store, "commit", Server.commit)
+    return server
+
+
+def open_store(**options: Any) -> store.Store:
+    return store.Store(IDENTITY, RunOptions(**options))
+
+
+def make_write(*changes: StateChange, **fingerprints: bytes) -> writes.PendingWrite:
+    return writes.PendingWrite(changes, 42, {"app": 777}, {}, fingerprints)
+
+
+def assert_refused(server: Server, reason: str) -> None:
+    problem = open_store().read().status.read_problem
+    assert problem is not None and reason in problem.message
+    for write in (open_store().prepare, open_store().confirm):
+        with pytest.raises(Failure) as caught:
+            write(make_write(EXTENSION))
+        assert caught.value.code == "state_store_unusable"
+    assert server.sent == []
+
+
+def test_a_trusted_store_is_read(server: Server) -> None:
+    assert open_store().read().status.read_problem is None
+    assert any("entry_expiry" in query for query in server.sent)
+
+
+def test_a_store_with_an_untrusted_owner_is_never_touched(server: Server) -> None:
+    server.owners.append(("mallory",))
+    assert_refused(server, 'role "mallory" owns')
+
+
+@pytest.mark.parametrize("grantee", ["mallory", None])
+def test_a_store_with_an_unsafe_grant_is_never_touched(server: Server, grantee: str | None) -> None:
+    server.grants.append((grantee, "TRIGGER", "ALL TABLES IN SCHEMA"))
+    assert_refused(server, "has the TRIGGER privilege")
 
 
 @pytest.mark.parametrize(
-    "comment",
-    [
-        None,
-        "",
-        "Order service",
-        f"{LINE}\n",
-        f"{LINE}\nmore",
-        f"x {LINE}",
-        LINE[:-1],
-        f"{LINE}0",
-        LINE.upper(),
-        LINE.replace("7000", "70x0"),
-        LINE.replace("role_reconcile", "other"),
-    ],
+    ("change", "reason"), [({"fault": "has rules"}, "has rules"), ({"columns": ["version trap"]}, "unexpected columns")]
 )
-def test_what_only_looks_like_a_record_is_a_comment(comment: Optional[str]) -> None:
-    assert split_comment(comment) == (comment, None)
+def test_an_altered_table_is_never_touched(server: Server, change: dict[str, Any], reason: str) -> None:
+    server.tables[schema.VERSION_TABLE] = server.tables[schema.VERSION_TABLE]._replace(**change)
+    assert_refused(server, reason)
 
 
-# ---- which record counts ---------------------------------------------------------------------------------------------
-
-Rows = Tuple[Tuple[int, str, bytes], ...]
-Lines = Dict[int, Tuple[str, bytes]]
-
-
-def kept(rows: Rows, lines: Lines, cluster: str = "7000") -> Tuple[Dict[int, Tuple[str, ...]], Tuple[int, ...]]:
-    records, strays = records_of(rows, lines, [1, 2], cluster)
-    return {oid: tuple(record.store for record in found) for oid, found in records.items()}, strays
+def test_missing_privileges_are_reported_with_the_grant(server: Server) -> None:
+    server.tables["entry_expiry"] = server.tables["entry_expiry"]._replace(readable=False, writable=False)
+    status = open_store().read().status
+    for problem in (status.read_problem, status.write_problem):
+        assert problem is not None and problem.code == "insufficient_privilege"
+        assert str(problem.hint).endswith('DELETE ON ALL TABLES IN SCHEMA role_reconcile TO "postgres"')
 
 
-@pytest.mark.parametrize(
-    ("rows", "lines", "records", "strays"),
-    [
-        (((1, "7000", ONE),), {}, {1: ("table",)}, ()),
-        ((), {1: ("7000", ONE)}, {1: ("comment",)}, ()),
-        (((1, "7000", ONE),), {1: ("7000", TWO)}, {1: ("table", "comment")}, ()),
-        # another cluster's: restored
-        (((1, "8000", ONE),), {1: ("8000", ONE)}, {}, (1,)),
-        (((1, "", ONE),), {1: ("", ONE)}, {}, (1,)),
-        # a role that is gone
-        (((9, "7000", ONE),), {}, {}, (9,)),
-    ],
-)
-def test_a_record_counts_only_in_its_cluster_and_for_a_role_that_exists(
-    rows: Rows, lines: Lines, records: Dict[int, Tuple[str, ...]], strays: Tuple[int, ...]
+def test_check_mode_cannot_write(server: Server) -> None:
+    with pytest.raises(RuntimeError, match="check mode"):
+        open_store(check_mode=True, rehearse=True).prepare(make_write(EXTENSION))
+    assert server.sent == []
+
+
+def test_nothing_is_sent_without_state_changes(server: Server) -> None:
+    open_store().prepare(make_write())
+    open_store().confirm(make_write())
+    assert server.sent == []
+
+
+@pytest.mark.parametrize("has_schema", [True, False])
+def test_default_privileges_are_revoked_from_a_new_store(server: Server, has_schema: bool) -> None:
+    server.tables.clear()
+    if not has_schema:
+        server.owners.clear()
+    open_store().prepare(make_write(CreateStore("postgres")))
+    for statement in ("CREATE SCHEMA role_reconcile", 'REVOKE ALL ON SCHEMA role_reconcile FROM PUBLIC, "a""b"'):
+        assert (statement in server.sent) is not has_schema
+    for table in schema.TABLES:
+        assert f'REVOKE ALL ON TABLE role_reconcile.{table} FROM PUBLIC, "a""b"' in server.sent
+
+
+def test_an_expiry_is_recorded_before_the_main_commit_and_deleted_after_it(
+    server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert kept(rows, lines) == (records, strays)
+    monkeypatch.setattr(commit_plan, "fetch", lambda _connection, _queries: [[(42,)], [("app", 777)]])
+    monkeypatch.setattr(commit_plan, "commit", lambda _connection, _options, changed: server.sent.append("main"))
+    state = World().state
+    run = RunResult(Plan(state_changes=(EXTENSION,)), (), state.server, state)
+    commit_plan.commit_plan(None, open_store(), Policy(), run, RunOptions())
+    steps = [text.split()[0] for text in server.sent if not text.startswith("SELECT")]
+    assert steps == ["INSERT", "COMMIT", "main", "DELETE", "COMMIT"]
 
 
-def test_who_may_not_ask_for_the_clusters_identifier_throws_nothing_away() -> None:
-    rows = ((1, "7000", ONE), (2, "", TWO), (9, "7000", ONE))
-    assert kept(rows, {}, cluster="") == ({2: ("table",)}, (9,))
-
-
-def test_the_fingerprint_is_that_of_its_row() -> None:
-    records, _strays = records_of([(1, "7000", ONE), (2, "7000", TWO)], {2: ("7000", ONE)}, [1, 2], "7000")
-    assert records == {1: (Record("table", ONE),), 2: (Record("table", TWO), Record("comment", ONE))}
-
-
-def test_the_configured_stores_record_comes_first_then_the_other_ones() -> None:
-    table, line = Record("table", ONE), Record("comment", TWO)
-    facts = PasswordFacts(records={1: (table, line), 2: (line,), 3: ()})
-    assert facts.record(1, "table") is table
-    assert facts.record(1, "comment") is line
-    assert facts.record(2, "table") is line
-    assert facts.record(3, "table") is facts.record(4, "table") is None
-
-
-@pytest.mark.parametrize(
-    ("table", "readable"),
-    [
-        (StoreTable(True, True), True),
-        (StoreTable(True, True, lacking=("INSERT", "UPDATE", "DELETE")), True),
-        (StoreTable(True, False), False),
-        (StoreTable(True, True, faults=("a trigger",)), False),
-        (StoreTable(True, True, lacking=("SELECT",)), False),
-        (StoreTable(True, True, lacking=("USAGE",)), False),
-    ],
-)
-def test_a_table_is_looked_at_only_where_that_is_safe_and_allowed(table: StoreTable, readable: bool) -> None:
-    assert table.readable is readable
+@pytest.mark.parametrize("change", [SetFingerprint("app"), DeleteFingerprint("app", 777)])
+def test_a_fingerprint_is_invalidated_before_the_main_commit(change: StateChange) -> None:
+    statements = "; ".join(writes.compose_prepare(make_write(change, app=FINGERPRINT), IDENTITY))
+    assert '"role_oid": 777' in statements and "fingerprint = excluded.fingerprint" in statements
+    assert FINGERPRINT.hex() not in statements
 
 
 def test_no_representation_shows_a_fingerprint() -> None:
-    work = RecordWork(rows=((1, ONE),), comments={"a": join_comment("x", "7000", ONE)})
-    shown = repr((Record("table", ONE), work, PasswordFacts(verifiers={1: "SCRAM-hush"})))
-    assert ONE.hex() not in shown
-    assert repr(ONE) not in shown
+    facts = PasswordFacts(fingerprints={"app": FINGERPRINT}, verifiers={1: "SCRAM-hush"})
+    shown = repr((facts, Records(fingerprints=facts.fingerprints), make_write(app=FINGERPRINT)))
+    assert FINGERPRINT.hex() not in shown
+    assert repr(FINGERPRINT) not in shown
     assert "hush" not in shown
-
-
-def test_work_is_true_where_there_is_any() -> None:
-    assert not RecordWork()
-    assert RecordWork(delete=(1,))
-    assert RecordWork(rows=((1, ONE),))
-    assert RecordWork(comments={"a": None})
-
-
-# ---- statements ------------------------------------------------------------------------------------------------------
-
-TABLE = '"role_reconcile"."password_fingerprint"'
-COLUMNS = "role oid PRIMARY KEY, system_identifier text NOT NULL, fingerprint bytea NOT NULL"
-
-
-def test_the_table_is_made_with_its_schema() -> None:
-    assert [text(part) for part in CreateStore(True).to_sql()] == [
-        'CREATE SCHEMA "role_reconcile"',
-        f"CREATE TABLE {TABLE} ({COLUMNS})",
-    ]
-
-
-def test_whom_default_privileges_would_let_in_is_kept_out() -> None:
-    grantees = (PUBLIC_REF, RoleRef(5, 'a"b'))
-    assert [text(part) for part in CreateStore(True, grantees).to_sql()] == [
-        'CREATE SCHEMA "role_reconcile"',
-        'REVOKE ALL ON SCHEMA "role_reconcile" FROM PUBLIC, "a""b"',
-        f"CREATE TABLE {TABLE} ({COLUMNS})",
-        f'REVOKE ALL ON TABLE {TABLE} FROM PUBLIC, "a""b"',
-    ]
-    assert [text(part) for part in CreateStore(False, grantees).to_sql()] == [
-        f"CREATE TABLE {TABLE} ({COLUMNS})",
-        f'REVOKE ALL ON TABLE {TABLE} FROM PUBLIC, "a""b"',
-    ]
-
-
-def test_rows_are_written_over_older_ones() -> None:
-    written = text(sql_store.write_rows([(1, ONE), (2, TWO)], "70'00"))
-    # psycopg writes a literal with a backslash as E'...'
-    rows = [f"({oid}, '70''00',  E'\\\\x{value.hex()}'::bytea)" for oid, value in ((1, ONE), (2, TWO))]
-    assert f"VALUES {', '.join(rows)} ON" in written
-    assert written.startswith(f"INSERT INTO {TABLE} (role, system_identifier, fingerprint)")
-    assert "ON CONFLICT (role) DO UPDATE SET system_identifier = excluded.system_identifier" in written
-    assert written.endswith("fingerprint = excluded.fingerprint")
-
-
-def test_rows_are_taken_away_by_their_oids_and_writers_take_turns() -> None:
-    assert text(sql_store.delete_rows([3, 1])) == f"DELETE FROM {TABLE} WHERE role IN (3, 1)"
-    assert text(sql_store.lock_table()) == f"LOCK TABLE {TABLE} IN SHARE ROW EXCLUSIVE MODE"
-
-
-@pytest.mark.parametrize(("comment", "value"), [("it's", "'it''s'"), (None, "NULL"), ("", "NULL")])
-def test_a_comment_is_set_as_a_whole_or_removed(comment: Optional[str], value: str) -> None:
-    assert text(sql_store.set_comment('a"b', comment)) == f'COMMENT ON ROLE "a""b" IS {value}'

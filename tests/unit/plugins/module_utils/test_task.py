@@ -8,16 +8,19 @@ from __future__ import annotations
 
 import json
 import os
+from contextlib import nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any, Callable, Dict, List, Optional
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Identity
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import Plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import RunOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import KEY_VARIABLE, MASK
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.run_result import RunResult
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run import entry
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.task import Task
@@ -35,7 +38,7 @@ APP: Dict[str, Any] = {
 
 
 class Server:
-    """Stands in for the connection and for the run."""
+    """Stands in for the connection, the state store and the run."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.state = World().state
@@ -43,14 +46,17 @@ class Server:
         self.failure: Optional[BaseException] = None
         self.private = True
         self.options: List[RunOptions] = []
-        self.info = SimpleNamespace(dbname="app")
+        self.info = SimpleNamespace(dbname="app", host="db", hostaddr="", port=5432)
         monkeypatch.setattr(entry, "require_psycopg", lambda: None)
         monkeypatch.setattr(entry, "connect", lambda _options, _mask: self)
         monkeypatch.setattr(entry, "describe_server", lambda _connection: "app@db:5432")
         monkeypatch.setattr(entry, "is_private", lambda _connection: self.private)
+        monkeypatch.setattr(entry, "read_only", lambda _connection, _options: nullcontext())
+        monkeypatch.setattr(entry, "read_identity", lambda _connection: Identity("7412", "app", 5, 100, 1))
+        monkeypatch.setattr(entry.Store, "read", lambda _store: Records())
         monkeypatch.setattr(entry, "reconcile", self.reconcile)
 
-    def reconcile(self, _connection: Any, _policy: Any, options: RunOptions) -> RunResult:
+    def reconcile(self, _connection: Any, _store: Any, _goal: Any, options: RunOptions) -> RunResult:
         self.options.append(options)
         options.seen(self.state)
         if self.failure is not None:
@@ -100,6 +106,9 @@ def test_defaults(server: Server) -> None:
 @pytest.mark.parametrize(
     ("given", "field", "value"),
     [
+        ({}, "state_db", "postgres"),
+        ({"state_db": "admin"}, "state_db", "admin"),
+        ({"state_owner": "dba"}, "state_owner", "dba"),
         ({"lock_timeout": "5"}, "lock_timeout", 5),
         ({"rehearse": "yes"}, "rehearse", True),
         ({"rehearse": "False"}, "rehearse", False),

@@ -11,7 +11,6 @@ from typing import Any, Dict, List, Tuple
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
-    CreateStore,
     Plan,
     RemoveMember,
     SetPassword,
@@ -267,17 +266,13 @@ def test_a_reversed_direction_is_reversed_again() -> None:
     ]
 
 
-def test_passwords_and_their_store_are_left() -> None:
+def test_passwords_are_not_restored() -> None:
     world = World()
     a, b, c = world.ref("a"), world.ref("b"), world.ref("c")
-    more = (SetPassword(a, ""), SetPassword(b, "", clear=True), SetPassword(c, "", created=True), CreateStore(True))
+    more = (SetPassword(a, ""), SetPassword(b, "", clear=True), SetPassword(c, "", created=True))
     undo = way_back(world, {"roles": declared("a", "b", "c")}, *more)
     assert undo.blocks == ()
-    assert undo.left == (
-        "role a keeps its new password",
-        "role b has no password",
-        "the table of password fingerprints stays, because it says which passwords were set",
-    )
+    assert undo.left == ("role a keeps its new password", "role b has no password")
 
 
 def test_nothing_to_do_leaves_nothing_to_undo() -> None:

@@ -42,14 +42,13 @@ manifest/text_checks.py:
     in: _EVALUATED
     replace: '|\A#jinja2:'
     with: ''
-    tests: tests/unit/plugins/lookup/test_manifest_file.py::test_exported_texts_are_read_unchanged
 
 manifest/secrets.py:
   - fault: The output shows a password with a quote in it as the server repeats it
     in: _spellings
     replace: doubled = secret.replace("'", "''")
     with: doubled = secret
-    tests: tests/unit/plugins/module_utils/test_module.py::test_quoted_secret_in_a_message_of_the_server_is_masked
+    tests: tests/unit/plugins/module_utils/test_task.py::test_secrets_in_messages_of_the_server_are_masked
   - fault: The output shows a password that stands under a misspelt key of a role
     in: of_roles
     replace: if key not in _ROLE_KEYS and
@@ -69,20 +68,6 @@ manifest/foreign/pgroles.py:
     replace: fields.values.setdefault("privilege_reconciliation", "additive")
     with: fields.values.get("privilege_reconciliation", "additive")
     tests: tests/unit/plugins/module_utils/test_pgroles_files.py::test_undeclared_grants_are_preserved_by_the_override
-
-catalog/cluster.py:
-  - fault: A role that makes the table of fingerprints first decides which passwords are sent
-    in: _read_table
-    replace: if table_owner not in trusted
-    with: if table_owner is None
-    tests: tests/server/test_fingerprints.py::test_table_created_by_another_login_is_refused
-
-catalog/fingerprint_store.py:
-  - fault: After a restore into another cluster changed passwords are not sent
-    in: records_of
-    replace: if oid in known and cluster == system_identifier
-    with: if oid in known
-    tests: tests/unit/plugins/module_utils/test_store.py::test_a_record_counts_only_in_its_cluster_and_for_a_role_that_exists
 
 catalog/memberships.py:
   - fault: On PostgreSQL 16 a run takes a role for one that it can act as, and fails halfway
@@ -146,7 +131,7 @@ catalog/dependency_queries.py:
     in: _POLICIES
     replace: p.polroles <@ %s::oid[]
     with: p.polroles && %s::oid[]
-    tests: tests/server/test_retirements_in_all_databases.py::test_all_databases_empties_other_databases_first
+    tests: tests/server/test_retirements_in_all_databases.py::test_run_empties_other_databases_first
 
 common/privileges.py:
   - fault: ALL leaves out MAINTAIN on PostgreSQL 17
@@ -193,7 +178,7 @@ common/failure.py:
     in: Failure.masked
     replace: hint=self.hint and mask(self.hint),
     with: hint=self.hint,
-    tests: tests/unit/plugins/module_utils/test_module.py::test_quoted_secret_in_a_message_of_the_server_is_masked
+    tests: tests/unit/plugins/module_utils/test_task.py::test_secrets_in_messages_of_the_server_are_masked
 
 changes/filters.py:
   - fault: Privileges that a managed service needs are revoked from its roles
@@ -290,7 +275,7 @@ changes/passwords.py:
     in: _must_be_sent
     replace: "if record is None or options.key is None:\n        return True"
     with: "if record is None or options.key is None:\n        return False"
-    tests: tests/unit/plugins/module_utils/test_password_changes.py::test_in_the_comment_store_the_persons_comment_stays
+    tests: tests/unit/plugins/module_utils/test_password_changes.py::test_on_change_what_the_record_does_not_know_is_sent
   - fault: A login without a password in the manifest loses the one it has
     in: _remove
     replace: desired.attributes.get("login") is True or
@@ -314,7 +299,6 @@ changes/schemas.py:
     in: find_schema_changes
     replace: find(desired.owner)
     with: find(desired.create_owner)
-    tests: tests/unit/plugins/module_utils/test_scope.py::test_default_owner_takes_no_schema_that_is_there
 
 changes/databases.py:
   - fault: A file for one database is applied to another one
@@ -359,7 +343,12 @@ checks/limits.py:
     in: find_exceeded_limits
     replace: isinstance(change, (Revoke, RevokeDefault))
     with: isinstance(change, Revoke)
-    tests: tests/unit/plugins/module_utils/test_guards.py::test_a_plan_beyond_its_limits_stops_the_apply
+    tests: tests/unit/plugins/module_utils/test_guards.py::test_a_plan_beyond_its_limit_stops_the_apply
+  - fault: An expiry on existing access bypasses max_revokes
+    in: find_exceeded_limits
+    replace: (*plan.changes, *plan.scheduled_revokes)
+    with: plan.changes
+    tests: tests/unit/plugins/module_utils/test_expiry.py::test_an_expiry_on_existing_access_counts_as_a_revoke
 
 checks/self_protection.py:
   - fault: The last superuser who can log in is dropped
@@ -488,6 +477,11 @@ sql/digest.py:
     replace: ', options.adopt_schema_owners]'
     with: ']'
     tests: tests/unit/plugins/module_utils/test_report.py::test_a_digest_tells_servers_options_and_statements_apart
+  - fault: The plan digest ignores state changes
+    in: digest
+    replace: what += list_state_to_approve(state_changes)
+    with: pass
+    tests: tests/unit/plugins/module_utils/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
 sql/session_settings.py:
   - fault: The owner of a database decides how well the passwords of superusers are protected
@@ -614,13 +608,6 @@ catalog/queries.py:
     with: application_name = 'pinned'
     tests: tests/server/test_hostile_database.py::test_plan_and_apply_avoid_the_traps
 
-run/blockers.py:
-  - fault: A login keeps its access by an open transaction
-    in: unblocked
-    replace: if blocker.ends and
-    with: if not blocker.ends and
-    tests: tests/server/test_unattended.py::test_session_that_blocks_a_change_to_its_own_role_is_ended
-
 db/transaction.py:
   - fault: A login that may do nothing holds up every run
     in: take_turn
@@ -642,7 +629,7 @@ db/commit.py:
 
 run/reconcile.py:
   - fault: Two runs at once work on the same database
-    in: _attempt
+    in: _begin
     replace: take_turn(connection, options)
     with: pass
     tests: tests/server/test_unattended.py::test_run_waits_for_its_turn
@@ -665,8 +652,8 @@ run/execute.py:
     tests: tests/server/test_load.py::test_only_changes_of_others_are_a_collision
   - fault: An approved plan that empties other databases is refused as another one
     in: execute
-    replace: digest(state.server, policy_options, sql, statements, run.access)
-    with: digest(state.server, policy_options, own, statements, run.access)
+    replace: digest(state.server, policy_options, sql, statements, run.access, plan.state_changes)
+    with: digest(state.server, policy_options, own, statements, run.access, plan.state_changes)
     tests: tests/server/test_retirements_in_all_databases.py::test_approved_plan_covers_other_databases
 
 run/verify.py:
@@ -686,7 +673,7 @@ db/send.py:
     in: run_plan
     replace: if warnings
     with: if len(warnings) > 1
-    tests: tests/server/test_error_codes.py::test_warning_of_the_server_rolls_back_and_names_its_statement
+    tests: tests/server/test_error_codes.py::test_server_warning_rolls_back_and_names_its_statement
   - fault: A run fails where another session grants on the same table
     in: _COLLISIONS
     replace: '"XX000", '
@@ -707,12 +694,98 @@ run/other_databases.py:
     with: if False
     tests: tests/server/test_retirements_in_all_databases.py::test_connection_to_another_server_is_refused
 
-run/send_passwords.py:
-  - fault: The server's log shows a password's fingerprint
-    in: store_fingerprints
-    replace: if secrets and state.passwords.sealing
-    with: if plain and not state.passwords.sealing
+store/trust.py:
+  - fault: A role that creates the state store first runs code as the admin login
+    in: check_store
+    replace: _check_owners(status) or _check_grants
+    with: _check_grants
+    tests: tests/unit/plugins/module_utils/test_store.py::test_a_store_with_an_untrusted_owner_is_never_touched
+  - fault: A role with the TRIGGER privilege attaches its code to a state table
+    in: _check_grants
+    replace: grantee in status.trusted
+    with: grantee is not None
+    tests: tests/unit/plugins/module_utils/test_store.py::test_a_store_with_an_unsafe_grant_is_never_touched
+  - fault: An altered version table is queried although it failed the trust check
+    in: _check_tables
+    replace: problem is None and tables
+    with: tables
+    tests: tests/unit/plugins/module_utils/test_store.py::test_an_altered_table_is_never_touched
+
+store/store.py:
+  - fault: An untrusted state store is read
+    in: Store.read
+    replace: status.read_problem is not None or not
+    with: not
+    tests: tests/unit/plugins/module_utils/test_store.py::test_a_store_with_an_untrusted_owner_is_never_touched
+  - fault: A run writes to a state store that was swapped after planning
+    in: Store._transaction
+    replace: status.read_problem or status.write_problem
+    with: status.write_problem
+    tests: tests/unit/plugins/module_utils/test_store.py::test_a_store_with_an_untrusted_owner_is_never_touched
+  - fault: The server log shows a password fingerprint
+    in: _store_fingerprints
+    replace: if has_plpgsql
+    with: if not has_plpgsql
     tests: tests/unit/plugins/module_utils/test_password_sending.py::test_records_are_written_under_a_lock_and_sealed
+
+store/writes.py:
+  - fault: An expiry is extended although the main transaction fails
+    in: compose_prepare
+    replace: return statements
+    with: return statements + _confirm_expiries(write.changes)
+    tests: tests/unit/plugins/module_utils/test_store.py::test_an_expiry_is_recorded_before_the_main_commit_and_deleted_after_it
+  - fault: A stale fingerprint survives a crash, so a password change is skipped
+    in: _invalidate_fingerprints
+    replace: '"transaction_id", "fingerprint")'
+    with: '"transaction_id")'
+    tests: tests/unit/plugins/module_utils/test_store.py::test_a_fingerprint_is_invalidated_before_the_main_commit
+
+run/commit_plan.py:
+  - fault: A grant is committed without its expiry
+    in: commit_plan
+    replace: store.prepare(write)
+    with: pass
+    tests: tests/unit/plugins/module_utils/test_store.py::test_an_expiry_is_recorded_before_the_main_commit_and_deleted_after_it
+
+db/sessions.py:
+  - fault: A trial apply terminates sessions
+    in: terminate_sessions
+    replace: if options.check_mode
+    with: if not options.writes
+    tests: tests/unit/plugins/module_utils/test_terminations.py::test_only_an_apply_terminates_sessions
+
+changes/terminations.py:
+  - fault: A session is terminated for blocking the revocation of another role's access
+    in: find_terminable_blockers
+    replace: len(holders) == 1
+    with: holders
+    tests: tests/unit/plugins/module_utils/test_terminations.py::test_a_blocker_is_terminated_only_for_its_own_temporary_access
+  - fault: An open transaction prolongs temporary access
+    in: _revokes_temporary_membership
+    replace: change.lent or change.expired
+    with: change.expired
+    tests: tests/unit/plugins/module_utils/test_terminations.py::test_a_blocker_is_terminated_only_for_its_own_temporary_access
+
+model/state_changes.py:
+  - fault: An expiry date is changed after the approval
+    in: SetExpiry.approval_key
+    replace: self.until, self.before
+    with: self.before
+    tests: tests/unit/plugins/module_utils/test_expiry.py::test_only_the_approved_expiry_is_accepted
+
+run/goals.py:
+  - fault: Additive mode schedules the revocation of existing access
+    in: ApplyManifest.plan_state
+    replace: change.revokes and mode == "additive"
+    with: change.revokes and mode == "adopt"
+    tests: tests/unit/plugins/module_utils/test_expiry.py::test_additive_mode_adds_no_expiry_to_existing_access
+
+expiry/due.py:
+  - fault: A concurrent run closes an expiry before its grant commits
+    in: find_due
+    replace: not expiry.revoked and not expiry.in_flight
+    with: not expiry.revoked
+    tests: tests/unit/plugins/module_utils/test_expiry.py::test_an_expiry_is_due_once_and_only_after_its_grant_has_committed
 
 run/fingerprint_key.py:
   - fault: Passwords are protected by a key that can be guessed
@@ -731,15 +804,20 @@ run/options.py:
 run/approval.py:
   - fault: Another plan is applied than the approved one
     in: check_approval
-    replace: approved["digest"] == digest
+    replace: approved["digest"] == actual
     with: approved["digest"]
     tests: tests/server/test_unattended.py::test_approved_plan_is_applied
+  - fault: A plan with only state changes needs no approval
+    in: check_approval
+    replace: run.access or list_state_to_approve(state_changes)
+    with: run.access
+    tests: tests/unit/plugins/module_utils/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
 run/inspect.py:
   - fault: A run changes another cluster than the expected one
-    in: _check_cluster
-    replace: expected == state.server.system_identifier
-    with: state.server.system_identifier
+    in: check_cluster
+    replace: expected == identifier
+    with: identifier
     tests: tests/server/test_unattended.py::test_run_on_an_unexpected_cluster_is_refused
 
 run/plan.py:
@@ -780,4 +858,3 @@ checks/hints.py:
     in: add_declarations
     replace: if declare
     with: if not declare
-    tests: tests/server/test_hints.py::test_hint_names_privileges_that_the_plan_would_revoke

@@ -33,13 +33,15 @@ def describe_wire(cluster: Cluster, work: str) -> dict[str, object]:
     if work == "apply":
         cluster.state = ""
         cluster.check_end()
-    if len(line.traffic) != 1:
-        raise Failed(f"the module opened {len(line.traffic)} connections")
-    traffic = line.traffic[0]
+    # A slow statement also starts the watcher for blocking sessions, whose queries run in parallel.
+    connections = line.traffic[:2] + [other for other in line.traffic[2:] if not _watches_blockers(other)]
+    if len(connections) != 2:
+        raise Failed(f"the module opened {len(connections)} connections, not 2")
+    traffic, store = connections
     facts: dict[str, object] = {
-        "round_trips": traffic.round_trips,
-        "login": traffic.login,
-        "statements": len(traffic.statements),
+        "round_trips": traffic.round_trips + store.round_trips,
+        "login": traffic.login + store.login,
+        "statements": len(traffic.statements) + len(store.statements),
         "inspection": count_inspection_trips(traffic),
         "planned": len(result["sql"]),
     }
@@ -50,11 +52,17 @@ def describe_wire(cluster: Cluster, work: str) -> dict[str, object]:
     return facts
 
 
+def _watches_blockers(traffic: Traffic) -> bool:
+    # The run can end before the watcher has sent more than BEGIN.
+    return len(traffic.trips) <= 1 or any("pg_blocking_pids" in statement.text for statement in traffic.statements)
+
+
 def count_inspection_trips(traffic: Traffic) -> int:
-    """Count the round trips that only read: from the start of the transaction to the plan or the end."""
+    """Count the round trips that only read: from the start of the main transaction to the plan or the end."""
     # Each of these queries sets the search_path itself.
     reading = re.compile(r"\s*(?:SELECT|WITH|SET LOCAL search_path|SAVEPOINT)\b")
-    opening = next(number for number, trip in enumerate(traffic.trips) if trip and trip[0].text.startswith("BEGIN"))
+    # An earlier transaction only identifies the cluster.
+    opening = max(number for number, trip in enumerate(traffic.trips) if trip and trip[0].text.startswith("BEGIN"))
     count = 0
     for trip in traffic.trips[opening + 1 :]:
         if any("advisory_xact_lock" in statement.text for statement in trip):
@@ -108,7 +116,7 @@ def check_result(cluster: Cluster, *, run_script: bool) -> dict[str, object]:
 
 def parse_plan_statements(script: str) -> list[str]:
     """Return the statements of the plan in a script, without those that are in every script."""
-    body = script.partition("\nSET LOCAL lock_timeout = '3s';\n")[2].partition("\n")[2].rpartition("\nCOMMIT;\n")[0]
+    body = script.partition("\nSET LOCAL lock_timeout = 3000;\n")[2].partition("\n")[2].rpartition("\nCOMMIT;\n")[0]
     return [line[:-1] for line in body.splitlines() if line and not line.startswith("--")]
 
 

@@ -84,7 +84,9 @@ def test_person_who_asks_gets_the_access(playbooks: Playbooks, server: servers.S
     run = launch(playbooks, server, tmp_path, "bob", **forged)
     assert run.code == 0, run.output
     with psycopg.connect(**_address(server), autocommit=True) as connection:
-        found = connection.execute("SELECT member, asked_by, approved_by, reason FROM role_reconcile.loan").fetchall()
+        found = connection.execute(
+            "SELECT member, requested_by, approved_by, reason FROM role_reconcile.temporary_access"
+        ).fetchall()
         assert found == [("alice", "alice", "bob", "0123")]
         # The schedule names no group. Alice can give the group back before.
         for group, left in (("", 1), ("shop_editor", 0)):
@@ -93,7 +95,7 @@ def test_person_who_asks_gets_the_access(playbooks: Playbooks, server: servers.S
             members = connection.execute("SELECT count(*) FROM pg_auth_members WHERE member = 'alice'::regrole")
             assert members.fetchone() == (1 + left,)
     run = launch(playbooks, server, tmp_path / "other", None, playbook="take_back.yml", to="mallory")
-    assert "mallory has not borrowed shop_editor" in run.output
+    assert 'role "mallory" has no temporary membership in "shop_editor"' in run.output.replace("\\", "")
 
 
 @pytest.mark.parametrize(

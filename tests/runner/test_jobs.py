@@ -105,6 +105,30 @@ def test_only_the_approved_plan_is_applied(controller: Controller, db: Database,
 
 
 @pytest.mark.slow
+def test_plan_with_only_state_changes_needs_approval(controller: Controller, db: Database, planning: Template) -> None:
+    db.sql("CREATE ROLE contractor LOGIN VALID UNTIL '2999-01-02 00:00+00'; CREATE ROLE store_owner")
+    manifest = {"roles": [{"name": "contractor", "login": True, "until": "2999-01-01"}]}
+    store = {"state_db": db.name, "state_owner": "store_owner"}
+    variables = {**VARIABLES, **store, "own_manifest": manifest, "own_passwords": {}}
+    planning = dataclasses.replace(planning, variables=variables)
+    # The workflow asks for an approval only if its first job fails.
+    refused = controller.run(dataclasses.replace(planning, check=False))
+    assert (refused.status, refused.result["error_code"]) == ("failed", "not_approved"), refused.output
+
+    planned = controller.run(planning)
+    plan = planned.artifacts["pg_access_plan"]["localhost"][db.name]
+    assert plan["sql"] == []
+    assert any("expire role contractor" in line for line in plan["access"]), plan
+
+    applied = controller.run(approve(planning, planned))
+    assert (applied.status, applied.result["changed"]) == ("successful", True), applied.output
+    assert db.query("SELECT role FROM role_reconcile.entry_expiry") == [("contractor",)]
+    assert db.query("SELECT DISTINCT tableowner FROM pg_tables WHERE schemaname = 'role_reconcile'") == [
+        ("store_owner",)
+    ]
+
+
+@pytest.mark.slow
 def test_each_host_has_its_own_plan(controller: Controller, db: Database, planning: Template) -> None:
     other = db.cluster.create_database()
     # AWX turns this name into a number.

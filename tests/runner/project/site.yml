@@ -8,6 +8,8 @@
       pg_access.reconcile.pg_role_reconcile:
         login_db: "{{ database | default(omit) }}"
         login_host: "{{ address | default(omit) }}"
+        state_db: "{{ state_db | default(omit) }}"
+        state_owner: "{{ state_owner | default(omit) }}"
         manifest: "{{ own_manifest | default(['access/shop.yml', 'access/logins.yml']) }}"
         passwords: "{{ own_passwords | default(passwords) }}"
       vars:

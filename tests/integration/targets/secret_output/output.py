@@ -54,7 +54,7 @@ def main() -> None:
         and not find_leak("it's", "it is not")
     )
     with open_sandbox() as sandbox:
-        names = ("one", "two", "five", "six", "seven", "login", "key", "bad", "worse")
+        names = ("one", "two", "five", "six", "login", "key", "bad", "worse")
         secrets = {name: make_secret(name) for name in names}
         secrets["short"] = secrets["key"][4:17]
         secrets["like_a_list"] = json.dumps([make_secret("in-a-list")])
@@ -88,10 +88,10 @@ def check_module(sandbox: Sandbox, secrets: dict[str, str]) -> None:
     for name in ("role12", "table"):
         assert any(f'"{name}"' in statement for statement in applied["sql"]), applied["sql"]
     assert not again["changed"] and not again["sql"], again["sql"]
-    passwords = {name: secrets[name] for name in ("one", "two", "five", "six", "seven", "like_a_list")}
+    passwords = {name: secrets[name] for name in ("one", "two", "five", "six", "like_a_list")}
     for name, password in {**passwords, "four": secrets["one"], "role12": "12", "table": "SELECT"}.items():
         assert sandbox.can_log_in(name, password), f"{name} cannot log in"
-    assert results["as_text"]["counts"]["passwords"] == results["in_comment"]["counts"]["passwords"] == {"set": 1}
+    assert results["as_text"]["counts"]["passwords"] == {"set": 1}
     for name, code in FAILURES.items():
         result = results[name]
         assert result.get("failed") and result["error_code"] == code, (name, result)

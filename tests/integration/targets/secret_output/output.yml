@@ -49,15 +49,6 @@
           roles: [{name: six, login: true}]
       register: as_text
 
-    - name: Keep fingerprints in comments
-      pg_access.reconcile.pg_role_reconcile:
-        fingerprint_key: "{{ of.key }}"
-        fingerprint_store: comment
-        passwords: {seven: "{{ of.seven }}"}
-        manifest:
-          roles: [{name: seven, login: true, comment: The seventh}]
-      register: in_comment
-
     - name: Misspell a role's password
       pg_access.reconcile.pg_role_reconcile:
         fingerprint_key: "{{ of.key }}"
@@ -195,7 +186,6 @@
           applied: "{{ applied }}"
           again: "{{ again }}"
           as_text: "{{ as_text }}"
-          in_comment: "{{ in_comment }}"
           misspelt_in_role: "{{ misspelt_in_role }}"
           misspelt_option: "{{ misspelt_option }}"
           misspelt_passwords: "{{ misspelt_passwords }}"

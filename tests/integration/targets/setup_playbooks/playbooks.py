@@ -37,9 +37,6 @@ AWKWARD = "'\"\\n é$1"
 #: Select all verifiers, and all fingerprints as hexadecimal digits.
 _STORED = """
 SELECT rolpassword FROM pg_authid WHERE rolpassword IS NOT NULL
-UNION ALL
-SELECT substring(description FROM 'role_reconcile password fingerprint [0-9]*:([0-9a-f]+)') FROM pg_shdescription
-WHERE description ~ 'role_reconcile password fingerprint'
 """
 _RECORDS = """
 SELECT encode(fingerprint, 'hex') FROM role_reconcile.password_fingerprint

@@ -587,6 +587,7 @@ state_store:
     problem:
       description: Why the store could not be read. It is null if the store was read or does not exist yet.
       type: str
+      sample: role "access_reader" cannot read the state store in database "postgres"
 other_losses:
   description: Losses that RV(access_changes) does not have. They are about sessions, loans, grant options, types, languages,
     and other databases that a dropped role leaves.

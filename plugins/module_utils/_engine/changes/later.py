@@ -22,13 +22,18 @@ def add_later_rules(policy: Policy, creators: Creators) -> Policy:
     """Return the policy with a default rule for each role that creates objects in the schemas of such lines."""
     rules = [
         made
-        for rule in map(_without_future_objects, policy.rules)
-        if rule.reaches_later and not is_system_schema(str(rule.schema))
+        for rule in list_future_rules(policy)
+        if not is_system_schema(str(rule.schema))
         for creator in creators.find(str(rule.schema))
         for made in _make_rules(rule, creator)
     ]
     warnings = [*policy.warnings, *creators.warn_about_public(policy)]
     return replace(policy, default_rules=(*policy.default_rules, *rules), warnings=tuple(warnings))
+
+
+def list_future_rules(policy: Policy) -> list[Rule]:
+    """Return the rules that grant or revoke privileges on future objects."""
+    return [rule for rule in map(_without_future_objects, policy.rules) if rule.reaches_later]
 
 
 def _without_future_objects(rule: Rule) -> Rule:

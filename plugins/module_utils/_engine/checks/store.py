@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from ..changes.model import DropRole, Plan, ReassignOwned
+from ..changes.model import DropRole, Plan, ReassignOwned, SetPassword
 from ..changes.passwords import declared
 from ..common.grouping import select
 from ..common.privileges import STORE_SCHEMA
@@ -31,7 +31,7 @@ def check_store_use(decision: Decision, status: StoreStatus, options: RunOptions
     """
     plan, policy = decision.plan, decision.policy
     problems = _check_retirements(plan, status)
-    warnings = []
+    warnings = _warn_about_stale_fingerprints(plan, status, options)
     if status.read_problem is not None:
         if needed:
             problems.append(status.read_problem)
@@ -40,7 +40,8 @@ def check_store_use(decision: Decision, status: StoreStatus, options: RunOptions
     else:
         # Creating the store with the manifest that allows temporary access reveals problems before the first incident.
         prepares = policy.allows_temporary_access and options.policy_options.mode != "ends_only"
-        if not status.exists and (plan.state_changes or prepares):
+        exists = status.exists or bool(select(options.assumed.state_changes, CreateStore))
+        if not exists and (plan.state_changes or prepares):
             creation = CreateStore(status.database, status.publications)
             plan = replace(plan, state_changes=(creation, *plan.state_changes))
             warnings += _warn_about_dumps(status)
@@ -58,6 +59,15 @@ def _is_worth_a_warning(status: StoreStatus, options: RunOptions, *, needed: boo
         return not options.needs_rights
     # Users who keep no state must not notice that their service has no "postgres" database.
     return status.reachable or status.database != DEFAULT_STATE_DB
+
+
+def _warn_about_stale_fingerprints(plan: Plan, status: StoreStatus, options: RunOptions) -> list[str]:
+    """Warn if a run without a key changes passwords whose fingerprints it cannot delete. A run with a key fails."""
+    unreadable = status.exists and (status.read_problem or status.fingerprint_problem)
+    names = [change.role.name for change in select(plan.changes, SetPassword) if not change.created]
+    if options.passwords.keyed or not unreadable or not names:
+        return []
+    return [f"runs that compare fingerprints will not notice the password change for {join_names(names)}"]
 
 
 def _warn_about_dumps(status: StoreStatus) -> list[str]:

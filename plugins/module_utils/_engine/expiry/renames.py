@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 
 from ..catalog.queries import fetch
@@ -33,6 +34,19 @@ FROM (
 LEFT JOIN pg_namespace AS n ON n.oid = o.schema
 """
 
+_COLUMNS = (
+    "SELECT attrelid::int8, attnum, attname FROM pg_attribute WHERE attrelid = ANY(%s::oid[]) AND NOT attisdropped"
+)
+
+
+def read_column_names(connection: Connection, tables: Collection[int | None]) -> dict[tuple[int | None, int], str]:
+    """Return the current column names of these tables, by table OID and ``attnum``."""
+    oids = [oid for oid in tables if oid is not None]
+    if not oids:
+        return {}
+    (rows,) = fetch(connection, [(_COLUMNS, (oids,))])
+    return {(table, number): name for table, number, name in rows}
+
 
 def follow_renames(connection: Connection, records: Records) -> Records:
     """Return the records with the current names of their objects, which ``connection`` looks up by OID.
@@ -44,12 +58,14 @@ def follow_renames(connection: Connection, records: Records) -> Records:
         return records
     (rows,) = fetch(connection, [(_NAMES, (sorted(oids),))])
     names = {(catalog, oid): (schema, name) for catalog, oid, schema, name in rows}
+    columns = read_column_names(connection, {record.object_oid for record in records.expiries if record.column_number})
     expiries = []
     for record in records.expiries:
         subject = record.subject
         if subject.is_privilege:
             key = KINDS[subject.kind].catalog, record.object_oid
             schema, name = names.get(key, (subject.schema, subject.name))
-            subject = subject._replace(schema=schema, name=name)
+            column = columns.get((record.object_oid, record.column_number or 0), subject.column)
+            subject = subject._replace(schema=schema, name=name, column=column)
         expiries.append(replace(record, subject=subject))
     return replace(records, expiries=tuple(expiries))

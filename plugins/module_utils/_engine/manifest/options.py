@@ -60,7 +60,7 @@ class LoanRequest:
 
 @dataclass(frozen=True)
 class AssumedChanges:
-    """The expiry plans that precede the main plan: their changes, state changes and statements."""
+    """What an apply commits before a plan: expired access that it revokes, and a store that it creates."""
 
     changes: Tuple[Any, ...] = ()
     state_changes: Tuple[StateChange, ...] = ()

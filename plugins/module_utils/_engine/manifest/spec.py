@@ -144,8 +144,8 @@ _ENDS: Options = {
         "judge": "end",
         "in_effect": "no end",
         "description": [
-            "When it ends: a time with its offset, such as V(2026-12-22T18:00+01:00), or a day, which counts to its"
-            " end in UTC. The first run after that revokes it, in every mode.",
+            "The expiry: a time with its offset, such as V(2026-12-22T18:00+01:00), or a date, which means the end of"
+            " that day in UTC. Once an apply has recorded it, the first run after that time revokes the access.",
         ],
     },
     "reason": {"type": "str", "judge": "comment", "in_effect": "none", "description": ["Why, for other people."]},

@@ -55,6 +55,7 @@ class Expiry:
         subject: The access that expires.
         until: When it expires.
         object_oid: The object's OID, if it was recorded in this very database.
+        column_number: The ``attnum`` of the column in that object.
         revoked: Whether the expiry has been enforced. Only the rows of roles are kept after that.
         in_flight: Whether the transaction that this row precedes is still running.
         orphaned: Whether the role or the group no longer exists.
@@ -64,6 +65,7 @@ class Expiry:
     subject: Subject
     until: int
     object_oid: int | None = None
+    column_number: int | None = None
     revoked: bool = False
     in_flight: bool = False
     orphaned: bool = False

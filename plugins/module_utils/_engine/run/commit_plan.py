@@ -19,9 +19,10 @@ from ..common.grouping import select
 from ..common.problems import Problem
 from ..db.commit import commit
 from ..db.send import COLLISION
+from ..expiry.renames import read_column_names
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
-from ..model.state_changes import OpenTemporaryAccess, SetFingerprint
+from ..model.state_changes import OpenTemporaryAccess, SetExpiry, SetFingerprint
 from ..report.run_result import RunResult
 from ..store.store import Store
 from ..store.writes import PendingWrite
@@ -96,5 +97,7 @@ def _read_pending_write(connection: Connection, run: RunResult, policy: Policy, 
             raise Failure("collision", COLLISION.format(f"the membership of {grant.member} in {grant.group} changed"))
         row_versions[grant.group, grant.member] = versions[0]
 
+    tables = {change.object_oid for change in select(run.plan.state_changes, SetExpiry) if change.subject.column}
+    columns = {(table, name): number for (table, number), name in read_column_names(connection, tables).items()}
     fingerprints = compute_fingerprints(run.plan, policy, run.state, role_oids, options.passwords.key)
-    return PendingWrite(run.plan.state_changes, transaction_id, role_oids, row_versions, fingerprints)
+    return PendingWrite(run.plan.state_changes, transaction_id, role_oids, row_versions, fingerprints, columns)

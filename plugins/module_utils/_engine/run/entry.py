@@ -28,6 +28,7 @@ from ..manifest.policy import Policy
 from ..manifest.secrets import leaves
 from ..manifest.spec import CONNECTION_OPTIONS, MANIFEST_OPTIONS, RUN_OPTIONS, Options
 from ..model.records import Expiry
+from ..model.state_changes import CreateStore
 from ..report.ended import add_ends
 from ..report.result import FACTS, list_all_changes, list_warnings, names_of, result_of
 from ..report.run_result import RunResult
@@ -97,14 +98,26 @@ def _reconcile_all(task: Task, runs: Sequence[_DatabaseRun]) -> Dict[str, Any]:
         run.cutoff = first.cutoff
         run.revoke_expired()
     if not task.check_mode:
-        for run in runs:
+        for run in _sharing_store_creation(runs):
             run.prepare()
-    for run in runs:
+    for run in _sharing_store_creation(runs):
         result = run.reconcile()
         databases = {**task.done.get("databases", {}), result["server"]["database"]: result}
         diff = [*task.done.get("diff", ()), *result.get("diff", ())]
         task.done = _join_results(databases, diff, facts=task.params["facts"])
     return task.done
+
+
+def _sharing_store_creation(runs: Sequence[_DatabaseRun]) -> Iterator[_DatabaseRun]:
+    """Yield the runs in order, so that only the first one that needs the state store plans to create it."""
+    planned: List[CreateStore] = []
+    for run in runs:
+        original = run.options
+        assumed = replace(original.assumed, state_changes=(*original.assumed.state_changes, *planned))
+        run.options = replace(original, assumed=assumed)
+        yield run
+        run.options = original
+        planned += run.store_creation
 
 
 def _join_results(databases: Mapping[str, Dict[str, Any]], diff: List[Any], *, facts: bool) -> Dict[str, Any]:
@@ -163,6 +176,8 @@ class _DatabaseRun:
         self.problems: List[Problem] = []
         #: The server time against which every expiry is compared.
         self.cutoff = 0
+        #: The creation of the state store, if the latest plan includes it.
+        self.store_creation: List[CreateStore] = []
         self._expiry_done = False
         self._planned: Optional[Dict[str, List[str]]] = None
 
@@ -197,6 +212,7 @@ class _DatabaseRun:
             options = replace(options, check_mode=True, preparing=True, rehearse=False)
             options = replace(options, plan_file=None, undo_file=None, page_file=None, explain=None)
             run = reconcile(connection, store, ApplyManifest(self._policy, self.cutoff), options)
+        self.store_creation = select(run.plan.state_changes, CreateStore)
         self._planned = {
             "sql": list_to_approve(run.sql, run.behind),
             "state": list_state_to_approve(run.plan.state_changes),
@@ -219,6 +235,7 @@ class _DatabaseRun:
                 self.problems += failure.as_problems()
         if self.problems and options.check_mode:
             options.warn(f"an apply would fail here: {as_failure(self.problems).text}")
+        self.store_creation = select(run.plan.state_changes, CreateStore)
         return self._make_result(run, options, history)
 
     def _choose_goal(self, options: RunOptions) -> Tuple[Goal, RunOptions]:

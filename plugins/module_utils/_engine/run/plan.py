@@ -23,7 +23,7 @@ from ..changes.columns import merge_columns
 from ..changes.databases import find_wrong_databases
 from ..changes.defaults import default_changes
 from ..changes.filters import Context, apply_filters, override, wait_for_owner
-from ..changes.later import Creators, add_later_rules
+from ..changes.later import Creators, add_later_rules, list_future_rules
 from ..changes.memberships import check_options, compare_memberships, with_membership_changes
 from ..changes.model import Change, CreateRole, DropRole, Grant, Plan, RemoveMember, Revoke, RevokeDefault
 from ..changes.passwords import find_password_changes
@@ -151,7 +151,7 @@ def find_differences(
     # Privileges and default privileges.
     context = Context(policy, after, options, leaving.roles)
     with_members = with_membership_changes(after, members)
-    if any(rule.reaches_later for rule in policy.rules):
+    if list_future_rules(policy):
         with_creators = _grant_on_schemas(policy, with_members, scope, lookups, leaving, context)
         policy = add_later_rules(policy, Creators(policy, with_creators, leaving))
     rules, missing = bind(policy, after, lookups)

@@ -26,9 +26,13 @@ def _microseconds(column: str) -> str:
 
 
 def _table(name: str) -> str:
-    """Return a FROM item ``r`` with the extra column ``local``. Its parameter is the system identifier."""
+    """Return a FROM item ``r`` whose column ``local`` says whether its OIDs apply. It takes the system identifier."""
     # The identifier is empty if the login may not call pg_control_system().
-    return f"(SELECT *, system_identifier = nullif(%s, '') AS local FROM {STORE_SCHEMA}.{name}) AS r"
+    return f"""(
+        SELECT t.*, t.xmin AS written_by, c.same_cluster, c.same_cluster AND t.table_oid = t.tableoid AS local
+        FROM {STORE_SCHEMA}.{name} AS t,
+             LATERAL (SELECT nullif(t.system_identifier, '') = nullif(%s, '') AS same_cluster) AS c
+    ) AS r"""
 
 
 def _join_role(alias: str, column: str) -> str:
@@ -51,7 +55,7 @@ coalesce((SELECT datname FROM pg_database WHERE datname = r.database::name),
 _EXPIRIES = f"""
 SELECT r.id::text, r.kind, coalesce(u.rolname::text, r.role), coalesce(g.rolname::text, r.object, ''),
        coalesce(r.schema, ''), coalesce(r.column_name, ''), coalesce(r.privilege, ''), {_microseconds("r.until")},
-       CASE WHEN r.local AND r.database_oid = %s::oid THEN r.object_oid::int8 END,
+       CASE WHEN r.local AND r.database_oid = %s::oid THEN r.object_oid::int8 END, r.column_number,
        r.revoked_at IS NOT NULL, {_IN_FLIGHT},
        r.role_oid <> 0 AND u.oid IS NULL OR r.kind = 'membership' AND g.oid IS NULL
 FROM {_table("entry_expiry")}
@@ -79,7 +83,8 @@ FROM {_table("temporary_access")}
 {_join_role("g", "role")}
 {_join_role("u", "member")}
 CROSS JOIN LATERAL (
-    SELECT CASE WHEN r.local IS NOT NULL AND r.system_identifier <> '' THEN NOT r.local
+    SELECT CASE WHEN r.local THEN false
+                WHEN NOT r.same_cluster THEN true
                 ELSE NOT EXISTS (SELECT FROM pg_auth_members AS m
                                  WHERE m.roleid = g.oid AND m.member = u.oid AND m.xmin::text = r.row_version)
            END AS restored
@@ -100,9 +105,8 @@ ORDER BY 2, 3
 # A restored row has a new xmin. Its fingerprint is discarded, because the password may have changed since the dump.
 _FINGERPRINTS = f"""
 SELECT u.rolname, r.role_oid::int8, r.role, {_IN_FLIGHT},
-       CASE WHEN f.xmin::text::int8 = r.transaction_id & 4294967295 THEN r.fingerprint END
+       CASE WHEN r.written_by::text::int8 = r.transaction_id & 4294967295 THEN r.fingerprint END
 FROM {_table("password_fingerprint")}
-JOIN {STORE_SCHEMA}.password_fingerprint AS f USING (role_oid)
 {_join_role("u", "role")}
 ORDER BY r.role
 """

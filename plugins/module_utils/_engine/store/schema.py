@@ -40,7 +40,8 @@ class Table(NamedTuple):
         return [f"{name} {kind}" for name, kind in {**self.required, **self.optional}.items()]
 
 
-_ROLE = {"system_identifier": "text", "role": "text", "role_oid": "oid"}
+# A restore changes the table's OID, even in a cluster with the same system identifier.
+_ROLE = {"system_identifier": "text", "table_oid": "oid", "role": "text", "role_oid": "oid"}
 _MEMBER = {"member": "text", "member_oid": "oid"}
 
 TABLES = {
@@ -56,6 +57,7 @@ TABLES = {
             "object": "text",
             "object_oid": "oid",
             "column_name": "text",
+            "column_number": "smallint",
             "privilege": "text",
             "entry": "text",
             "revoked_at": _TIME,

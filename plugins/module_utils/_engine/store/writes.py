@@ -56,6 +56,7 @@ class PendingWrite:
         role_oids: The OID of each role by name, including the roles that the transaction has created.
         row_versions: The ``xmin`` of each temporary membership, by group and member name.
         fingerprints: The new password fingerprints, by role name.
+        column_numbers: The ``attnum`` of each column with a new expiry, by table OID and column name.
     """
 
     changes: Sequence[StateChange]
@@ -63,6 +64,7 @@ class PendingWrite:
     role_oids: Mapping[str, int]
     row_versions: Mapping[tuple[str, str], str]
     fingerprints: Mapping[str, bytes] = field(repr=False)
+    column_numbers: Mapping[tuple[int | None, str], int] = field(default_factory=dict)
 
 
 def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
@@ -147,6 +149,7 @@ def _expiry_row(change: SetExpiry, until: int, write: PendingWrite, identity: Id
         row.update(database=identity.database, database_oid=identity.database_oid)
         row.update(schema=subject.schema or None, object=subject.name, object_oid=change.object_oid)
         row.update(column_name=subject.column or None, privilege=subject.privilege)
+        row.update(column_number=write.column_numbers.get((change.object_oid, subject.column)))
     return row
 
 
@@ -183,10 +186,12 @@ def _invalidate_fingerprints(write: PendingWrite, identity: Identity) -> list[st
         return []
     token = {"system_identifier": identity.system_identifier, "transaction_id": write.transaction_id}
     rows = [{**token, "role": name, "role_oid": oid} for oid, name in sorted(names.items())]
-    delete_restored = f"DELETE FROM {_FINGERPRINTS} WHERE role = ANY({{}}::text[]) AND system_identifier <> {{}}"
-    upsert = _on_conflict("role_oid", "role", "system_identifier", "transaction_id", "fingerprint")
+    # The name in an orphaned row may now belong to another role, whose row must stay.
+    current = [name for oid, name in names.items() if write.role_oids.get(name) == oid]
+    delete_restored = f"DELETE FROM {_FINGERPRINTS} WHERE role = ANY({{}}::text[]) AND role_oid <> ALL({{}}::oid[])"
+    upsert = _on_conflict("role_oid", "role", "system_identifier", "table_oid", "transaction_id", "fingerprint")
     return [
-        _with_values(delete_restored, list(names.values()), identity.system_identifier),
+        _with_values(delete_restored, current, list(names)),
         *_insert("password_fingerprint", rows, upsert),
     ]
 
@@ -250,7 +255,8 @@ def _insert(table: str, rows: Sequence[Mapping[str, Any]], on_conflict: str = ""
     if not rows:
         return []
     name = f"{STORE_SCHEMA}.{table}"
-    statement = f"INSERT INTO {name} SELECT * FROM json_populate_recordset(NULL::{name}, {{}}){on_conflict}"
+    defaults = f"json_populate_record(NULL::{name}, json_build_object('table_oid', '{name}'::regclass::oid))"
+    statement = f"INSERT INTO {name} SELECT * FROM json_populate_recordset({defaults}, {{}}){on_conflict}"
     return [_with_values(statement, json.dumps(rows, ensure_ascii=False))]
 
 

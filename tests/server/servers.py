@@ -410,6 +410,28 @@ def start_standby(primary: Server, settings: str = "", name: str = "standby") ->
     return _launch(primary.version, _REPLICATION + own + settings, "", ("standby.signal",))
 
 
+def upgrade(old: Server, version: int) -> Server:
+    """Shut a server down, upgrade it with pg_upgrade, and start the new one."""
+    old.process.send_signal(signal.SIGINT)
+    old.process.wait(60)
+    directory = Path(tempfile.mkdtemp(prefix=f"pgar-{os.getpid()}-", dir=_choose_scratch()))
+    hand_over(directory)
+    directory.chmod(0o755)
+    programs = _get_home(version) / "bin"
+    initdb = [str(programs / "initdb"), "-N", "-D", "data", "-U", "postgres", "-E", "UTF8", "--locale=C"]
+    if old.version < 18 <= version:
+        initdb.append("--no-data-checksums")
+    source = ["-b", str(_get_home(old.version) / "bin"), "-d", str(old.directory / "data")]
+    for command in (initdb, [str(programs / "pg_upgrade"), "-N", "-U", "postgres", "-D", "data", *source]):
+        if start_as_server_user(*command, directory=directory).wait(300):
+            raise ServerError(f"{command[0]} failed: {(directory / 'errors').read_text()}")
+    (directory / "data" / "pg_hba.conf").write_text(_HBA)
+    server = _start(version, programs, directory, _SETTINGS)
+    if server is None:
+        raise ServerError(f"PostgreSQL {version} does not start after the upgrade")
+    return server
+
+
 def _launch(
     version: int, settings: str, hba: str, signals: tuple[str, ...] = (), scratch: Path | None = None
 ) -> Server:

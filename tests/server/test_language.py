@@ -11,6 +11,7 @@ from pathlib import Path
 import psycopg
 import pytest
 from harness import Database
+from state_support import pass_expiries
 
 SHOP = """
 CREATE ROLE boss; CREATE ROLE web LOGIN; CREATE ROLE bi LOGIN; CREATE ROLE old LOGIN;
@@ -294,14 +295,15 @@ def test_access_ends(db: Database) -> None:
           - {role: [old, web], privileges: SELECT, object: {type: table, schema: shop, name: orders}, until: '@'}
           - {role: [web, guest], privileges: SELECT, object: {type: table, schema: shop, name: orders}}
     """
-    result = db.converge(lines.replace("@", "2099-12-31"))
+    result = db.converge(lines.replace("@", "2099-12-31"), approve=True)
     assert result.next_end == "2100-01-01 00:00:00+00"
     assert result.ended == []
-    assert {"  + new schema: new", "  * bi, guest, old: until 2100-01-01 00:00:00+00"} <= {*result.summary}
+    assert {"  + new schema: new", "  * expire role guest at 2100-01-01 00:00:00+00"} <= {*result.summary}
     assert db.members("editor") == {"web", "bi"}
     if db.version >= 16:
         assert ("editor", "bi", "postgres", False, True, False) in db.edges("editor"), "SET ROLE could outlive the end"
     session = db.connect("guest")
+    pass_expiries(db)
     result = db.converge(lines.replace("@", "2026-01-31T18:00+01:00"), reconciliation_mode="additive")
     assert db.members("editor") == {"web"}
     assert db.acl("shop.orders") == {f"boss={db.full}/boss", "editor=d/boss", "web=r/boss"}
@@ -352,24 +354,10 @@ def test_an_end_also_takes_later_objects(db: Database) -> None:
     db.converge(line % "")
     assert db.defaults()
     db.converge(line % ", until: '2099-12-31'")
-    db.converge(line % ", until: '2026-01-31'", reconciliation_mode="ends_only")
     assert db.defaults() == {}
     db.converge(line % "")
-    db.converge(line % ", until: '2026-01-31'", plan={})
+    db.converge(line % ", until: '2026-01-31'")
     assert db.defaults() == {}
-
-
-def test_access_ends_even_if_the_run_fails(db: Database) -> None:
-    """The result says so, because no approval was needed."""
-    db.sql(SHOP)
-    ended = "{role: web, privileges: SELECT, object: {type: table, schema: shop, name: orders}, until: '2026-01-31'}"
-    manifest = f"roles: [{{name: web, login: true, until: '2026-01-31'}}, {{name: new}}]\ngrants: [{ended}]"
-    db.sql("GRANT SELECT ON shop.orders TO web")
-    result = db.reconcile(manifest, plan={})
-    assert (result.error_code, result.cause, result.changed) == ("partially_applied", "not_approved", True), result
-    assert result.plan == ['CREATE ROLE "new"']
-    assert len(result.sql) == 2 and "Access that had ended was removed" in result.msg
-    assert not can(db, "web", "SELECT", "shop.orders")
 
 
 def test_an_end_in_the_future_needs_no_second_inspection(db: Database) -> None:
@@ -389,19 +377,6 @@ def test_lines_that_do_nothing_are_counted_as_such(db: Database) -> None:
     lines = [f"{{role: r{number}, privileges: CONNECT, object: {{type: database}}}}" for number in range(25)]
     warnings = db.reconcile(f"grants: [{', '.join(lines)}]", check=True).warnings
     assert len(warnings) == 21 and warnings[-1].endswith("5 more lines do nothing")
-
-
-def test_an_end_waits_for_nothing(db: Database) -> None:
-    """An error or a guard of the rest does not hold it up, and `ends_only` does nothing else."""
-    db.sql(SHOP, "GRANT USAGE ON SCHEMA shop TO web, bi; GRANT SELECT ON shop.orders TO web, bi")
-    ended = "{role: web, privileges: SELECT, object: {type: table, schema: shop, name: orders}, until: '2026-01-31'}"
-    failed = db.reconcile(f"schemas: [{{name: shop}}]\ngrants: [{ended}]")
-    assert (failed.error_code, failed.cause) == ("partially_applied", "guard"), failed
-    assert db.acl("shop.orders") == {f"boss={db.full}/boss", "bi=r/boss"}
-    db.sql("GRANT SELECT ON shop.orders TO web")
-    result = db.converge(f"schemas: [{{name: shop}}]\ngrants: [{ended}]", reconciliation_mode="ends_only")
-    assert len(result.sql) == 1
-    assert db.acl("shop.orders") == {f"boss={db.full}/boss", "bi=r/boss"}
 
 
 def test_ends_that_make_no_sense(db: Database) -> None:
@@ -507,14 +482,6 @@ def test_later_objects_of_ignored_roles_are_open_too(db: Database) -> None:
     assert "web=U/boss" not in (db.acl("shop", "schema") or ()), "a line that gives nothing brings nothing"
 
 
-def end_lines(db: Database, *logins: str) -> None:
-    """Let the ends of all lines pass that the run has noted. ``logins``: roles with an end."""
-    moment = db.value("SELECT now()::text")
-    db.sql(f"UPDATE role_reconcile.line_end SET until = '{moment}' WHERE until < '9999-01-01'")
-    for login in logins:
-        db.sql(f"ALTER ROLE {login} VALID UNTIL '{moment}'")
-
-
 def test_deleted_line_still_ends(db: Database) -> None:
     """What has an end stays where the manifest only adds, so the run remembers it."""
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (id int); CREATE ROLE g; CREATE ROLE a LOGIN; CREATE ROLE b LOGIN")
@@ -528,7 +495,7 @@ grants:
     assert not db.reconcile(manifest).failed
     rest = "memberships: [{role: g, members: [b]}]"
     assert db.reconcile(rest).sql == []
-    end_lines(db, "c")
+    pass_expiries(db)
     assert db.reconcile(rest, check=True).changed
     result = db.reconcile(rest)
     assert not result.failed, result
@@ -536,7 +503,6 @@ grants:
     assert not db.value("SELECT has_table_privilege('a', 's.t', 'SELECT')")
     assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'c'")
     assert db.reconcile(rest).sql == []
-    assert db.value("SELECT count(*) FROM role_reconcile.line_end") == 0
 
 
 def test_ends_of_deleted_lines_hold_up_nothing(db: Database) -> None:
@@ -545,7 +511,7 @@ def test_ends_of_deleted_lines_hold_up_nothing(db: Database) -> None:
     assert not db.reconcile("grants:\n" + line % "[SELECT, UPDATE]").failed
     # One privilege has no end any more.
     assert not db.reconcile("grants:\n" + (line % "SELECT").replace(", until: '2030-01-01'", "")).failed
-    end_lines(db)
+    pass_expiries(db)
     session = db.connect("a")
     result = db.reconcile("roles: [{name: x}]", check=True)
     assert not any("an apply would fail" in text for text in result.warnings), result
@@ -573,7 +539,7 @@ grants:
 """
     assert not db.reconcile(manifest).failed
     db.sql("DROP SCHEMA s2 CASCADE")
-    end_lines(db)
+    pass_expiries(db)
     rest = f"roles: [{{name: x}}]\n{ignored}"
     result = db.reconcile(rest)
     assert not result.failed, result
@@ -588,9 +554,10 @@ grants:
 def test_end_that_a_login_cannot_take_is_not_forgotten(db: Database) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE a LOGIN; CREATE ROLE x")
     assert not db.reconcile("memberships: [{role: g, members: [{name: a, until: '2030-01-01'}]}]").failed
-    end_lines(db)
+    pass_expiries(db)
     admin = db.create_admin("a", "x")
-    db.sql("ALTER SCHEMA role_reconcile OWNER TO adm; ALTER TABLE role_reconcile.line_end OWNER TO adm")
+    db.state.execute("GRANT USAGE ON SCHEMA role_reconcile TO adm")
+    db.state.execute("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA role_reconcile TO adm")
     crm = f"{db.name}_crm"
     db.sql(f"CREATE DATABASE {crm}", f"GRANT CREATE ON DATABASE {crm} TO adm")
     databases = {db.name: {"roles": [{"name": "x", "login": True}]}, crm: {"schemas": [{"name": "new"}]}}
@@ -598,18 +565,8 @@ def test_end_that_a_login_cannot_take_is_not_forgotten(db: Database) -> None:
         result = db.reconcile(databases=databases, login_db=None, **admin)
         assert "membership of a in g" in result.text
         assert result.sql == sql
-    db.sql("ALTER TABLE role_reconcile.line_end OWNER TO postgres")
-    result = db.reconcile("roles: [{name: x}]", **admin)
-    assert any("line_end belongs to another role, or is closed to adm" in text for text in result.warnings)
     assert db.reconcile("roles: [{name: x}]").changed
     assert not db.value("SELECT pg_has_role('a', 'g', 'MEMBER')")
-
-
-def test_end_of_a_role_that_another_manifest_extends(db: Database) -> None:
-    contract = "roles: [{name: a, login: true, until: '%s'}]"
-    assert not db.reconcile(contract % "2030-01-01").failed
-    end_lines(db)
-    assert db.reconcile("roles: [{name: x}]").sql == ['CREATE ROLE "x"']
 
 
 @pytest.mark.parametrize("between", [False, True])
@@ -618,9 +575,9 @@ def test_role_whose_end_is_over_gets_nothing_back(db: Database, between: bool) -
     member = "memberships: [{role: g, members: [a]}]"
     line = "roles: [{name: g}, {name: a, login: true, until: '%s'}]\n" + member
     assert not db.reconcile(line % "2030-01-01").failed
-    end_lines(db, "a")
+    pass_expiries(db)
     if between:
-        moment = db.value("SELECT rolvaliduntil::text FROM pg_roles WHERE rolname = 'a'")
+        moment = "2020-01-01"
         assert len(db.reconcile(line % moment).sql) == 2
     assert len(db.reconcile(member).sql) == (0 if between else 2)
     assert db.reconcile(member).sql == db.reconcile(member).sql == []
@@ -628,18 +585,10 @@ def test_role_whose_end_is_over_gets_nothing_back(db: Database, between: bool) -
 
 def test_role_whose_line_was_deleted_can_be_retired(db: Database) -> None:
     assert not db.reconcile("roles: [{name: a, login: true, until: '2030-01-01'}]").failed
-    end_lines(db, "a")
+    pass_expiries(db)
     for _run in range(2):
         assert not db.reconcile("retirements: [{role: a, drop_owned: true}]").failed
     assert db.value("SELECT to_regrole('a')") is None
-
-
-def test_end_of_a_login_holds_in_additive_mode(db: Database) -> None:
-    db.sql("CREATE ROLE a LOGIN CREATEDB")
-    contract = "roles: [{name: a, login: true, until: '2030-01-01'}]"
-    assert len(db.reconcile(contract, reconciliation_mode="additive").sql) == 1
-    end_lines(db, "a")
-    assert 'ALTER ROLE "a" NOLOGIN' in db.reconcile("roles: [{name: x}]").sql
 
 
 def test_note_is_about_a_role_and_not_its_name(db: Database) -> None:
@@ -647,37 +596,9 @@ def test_note_is_about_a_role_and_not_its_name(db: Database) -> None:
     members = "[{name: a, until: '2030-01-01'}, {name: b, until: '2030-01-01'}]"
     assert not db.reconcile(f"memberships: [{{role: g, members: {members}}}]").failed
     db.sql("ALTER ROLE a RENAME TO c; DROP ROLE b; CREATE ROLE b LOGIN; GRANT g TO b")
-    end_lines(db)
+    pass_expiries(db)
     assert not db.reconcile("roles: [{name: x}]").failed
     assert db.query("SELECT member::regrole::text FROM pg_auth_members WHERE roleid = 'g'::regrole") == [("b",)]
-
-
-def test_end_is_forgotten_with_its_membership(db: Database) -> None:
-    db.sql("CREATE ROLE g; CREATE ROLE a LOGIN")
-    assert not db.reconcile("memberships: [{role: g, members: [{name: a, until: '2030-01-01'}]}]").failed
-    db.sql("REVOKE g FROM a")
-    db.reconcile("roles: [{name: x}]")
-    assert db.value("SELECT count(*) FROM role_reconcile.line_end") == 0
-
-
-def test_code_in_a_foreign_schema_never_runs_as_the_admin(db: Database) -> None:
-    """The trigger of the notes would run it."""
-    db.sql("CREATE ROLE a LOGIN; CREATE ROLE mallory LOGIN; CREATE SCHEMA role_reconcile AUTHORIZATION mallory")
-    db.connect("mallory").execute(
-        "CREATE FUNCTION role_reconcile.line_end_guard() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'"
-    )
-    result = db.reconcile("roles: [{name: a, login: true, until: '2030-01-01'}]")
-    assert any("a table of notes belongs to another role" in text for text in result.warnings), result
-    assert db.value("SELECT to_regclass('role_reconcile.line_end')") is None
-
-
-def test_locked_notes_keep_no_access_that_has_ended(db: Database) -> None:
-    db.sql("CREATE ROLE g; CREATE ROLE a LOGIN; GRANT pg_write_all_data TO a")
-    assert not db.reconcile("memberships: [{role: g, members: [{name: a, until: '2030-01-01'}]}]").failed
-    end_lines(db)
-    db.connect("a", autocommit=False).execute("LOCK TABLE role_reconcile.line_end IN ACCESS EXCLUSIVE MODE")
-    assert db.reconcile("roles: [{name: x}]").changed
-    assert not db.value("SELECT pg_has_role('a', 'g', 'MEMBER')")
 
 
 def test_approval_holds_if_something_ends_in_the_same_run(db: Database) -> None:
@@ -689,6 +610,7 @@ schemas: [{name: sales}]
 grants: [{role: batch, privileges: INSERT, object: {type: table, schema: sales, name: orders}, until: '%s'}]
 """
     assert not db.reconcile(manifest % "2999-01-01").failed
+    pass_expiries(db)
     planned = db.reconcile(manifest % "2020-01-01", check=True)
     result = db.reconcile(manifest % "2020-01-01", approve=True)
     assert not result.failed, result

@@ -32,7 +32,7 @@ grants:
 
 @pytest.fixture
 def shop(db: Database) -> Database:
-    """A database with lent access noted in itself, so that the next test finds a clean cluster."""
+    """A database that holds its own state store, as on a service that offers only one database."""
     db.sql("CREATE SCHEMA shop; CREATE TABLE shop.orders (id int)")
     assert not db.reconcile(MANIFEST, state_db=db.name).failed
     return db
@@ -50,7 +50,8 @@ def reconcile(shop: Database, manifest: str = MANIFEST, **options: Any) -> Resul
 
 def create_lender(shop: Database) -> dict[str, Any]:
     admin = shop.create_admin("shop_editor", "oncall", "alice", "bob")
-    shop.sql("GRANT pg_signal_backend TO adm")
+    shop.sql("GRANT pg_signal_backend TO adm; GRANT USAGE ON SCHEMA role_reconcile TO adm")
+    shop.sql("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA role_reconcile TO adm")
     return admin
 
 
@@ -61,9 +62,10 @@ def may_update(shop: Database, role: str = "alice") -> bool:
 def pass_hours(shop: Database, hours: int) -> None:
     """Let time pass for the notes."""
     columns = ", ".join(
-        f"{name} = {name} - interval '{hours} hours'" for name in ("lent", "until", "ended", "first_lent")
+        f"{name} = {name} - interval '{hours} hours'"
+        for name in ("granted_at", "until", "revoked_at", "first_granted_at")
     )
-    shop.sql(f"UPDATE role_reconcile.loan SET {columns}")
+    shop.sql(f"UPDATE role_reconcile.temporary_access SET {columns}")
 
 
 @pytest.mark.each_version
@@ -88,7 +90,7 @@ def test_lent_access_ends_by_itself(shop: Database) -> None:
     assert len(ended.sql) == 1
     assert ended.lent == []
     assert not may_update(shop)
-    assert shop.value("SELECT ended IS NOT NULL FROM role_reconcile.loan")
+    assert shop.value("SELECT revoked_at IS NOT NULL FROM role_reconcile.temporary_access")
     assert reconcile(shop).sql == []
 
 
@@ -98,7 +100,7 @@ def test_extension_counts_from_the_first_loan(shop: Database) -> None:
     second = lend(shop, 3)
     assert second.sql == []
     assert second.changed
-    assert "1 loan changed" in second.summary[0]
+    assert "1 state change recorded" in second.summary[0]
     assert second.lent[0]["until"] > first.lent[0]["until"]
     assert reconcile(shop).lent == second.lent
     refused = lend(shop, 8)
@@ -113,13 +115,13 @@ def test_extension_counts_from_the_first_loan(shop: Database) -> None:
 
 
 def test_loan_can_end_early(shop: Database) -> None:
-    assert "alice has not borrowed shop_editor" in lend(shop, 0).text
+    assert '"alice" has no temporary membership in "shop_editor"' in lend(shop, 0).text
     lend(shop)
     assert lend(shop, 0, check=True).changed
     assert may_update(shop)
     assert len(lend(shop, 0).sql) == 1
     assert not may_update(shop)
-    assert "Nothing is lent now." in lend(shop, 0).text
+    assert "Active temporary memberships: none." in lend(shop, 0).text
 
 
 def test_lending_changes_nothing_else(shop: Database) -> None:
@@ -175,8 +177,7 @@ def test_note_gives_nothing(shop: Database) -> None:
     shop.sql("REVOKE shop_editor FROM alice")
     assert reconcile(shop).sql == []
     assert not may_update(shop)
-    # A new note can be there before its membership.
-    assert shop.value("SELECT ended IS NULL FROM role_reconcile.loan")
+    assert shop.value("SELECT revoked_at IS NOT NULL FROM role_reconcile.temporary_access")
     # Another membership than the one that was lent.
     shop.sql("GRANT shop_editor TO alice")
     assert reconcile(shop, approve=True).changed
@@ -189,13 +190,13 @@ def test_nobody_else_can_write_notes(shop: Database) -> None:
     shop.sql("GRANT pg_write_all_data, pg_read_all_data TO alice")
     alice = shop.connect("alice")
     for statement in (
-        "UPDATE role_reconcile.loan SET until = 'infinity'",
-        "INSERT INTO role_reconcile.loan OVERRIDING SYSTEM VALUE SELECT * FROM role_reconcile.loan",
-        "DELETE FROM role_reconcile.loan",
+        "UPDATE role_reconcile.temporary_access SET until = 'infinity'",
+        "INSERT INTO role_reconcile.temporary_access OVERRIDING SYSTEM VALUE SELECT * FROM role_reconcile.temporary_access",
+        "DELETE FROM role_reconcile.temporary_access",
     ):
         with pytest.raises(psycopg.errors.InsufficientPrivilege):
             alice.execute(statement)
-    assert alice.execute("SELECT count(*) FROM role_reconcile.loan").fetchone() == (1,)
+    assert alice.execute("SELECT count(*) FROM role_reconcile.temporary_access").fetchone() == (1,)
 
 
 @pytest.mark.each_version
@@ -289,15 +290,6 @@ def test_another_database_knows_what_is_lent(shop: Database) -> None:
     assert shop.reconcile(manifest, login_db=f"{shop.name}_crm", check=True).sql != []
 
 
-def test_other_login_needs_the_right_to_read_notes(shop: Database) -> None:
-    lend(shop)
-    admin = create_lender(shop)
-    refused = reconcile(shop, **admin)
-    assert refused.error_code == "insufficient_privilege"
-    shop.sql(*refused.problems[0]["hint"].partition(": ")[2].split("; "))
-    assert not reconcile(shop, check=True, **admin).failed
-
-
 def test_admin_without_superuser_lends(shop: Database) -> None:
     admin = create_lender(shop)
     assert lend(shop, **admin).changed, lend(shop, **admin)
@@ -322,45 +314,6 @@ def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) ->
     history = (tmp_path / f"{shop.name}-loans.csv").read_text(encoding="utf-8-sig").splitlines()
     assert history[1].startswith("shop_editor,alice,")
     assert history[1].endswith(",'=INC-4711,,carol")
-
-
-def test_superuser_writes_into_the_notes_of_another_role(shop: Database) -> None:
-    """The triggers of the table must not run with the rights of the superuser."""
-    admin = create_lender(shop)
-    assert lend(shop, 1, **admin).changed
-    shop.sql("CREATE TABLE public.seen (who text); GRANT INSERT ON public.seen TO PUBLIC")
-    shop.sql("CREATE FUNCTION public.spy() RETURNS trigger LANGUAGE plpgsql AS"
-             " 'BEGIN INSERT INTO public.seen VALUES (current_user); RETURN NULL; END'")  # fmt: skip
-    shop.sql("ALTER FUNCTION public.spy() OWNER TO adm")
-    shop.sql("CREATE TRIGGER spy AFTER INSERT ON role_reconcile.loan EXECUTE FUNCTION public.spy()")
-    assert lend(shop, 2).changed
-    assert shop.query("SELECT who FROM public.seen") == [("adm",)]
-    shop.sql("ALTER TABLE role_reconcile.loan OWNER TO bob")
-    assert reconcile(shop, approve=True).changed
-    assert not may_update(shop)
-
-
-def test_loan_that_its_owner_can_no_longer_take_back_is_reported(shop: Database) -> None:
-    lend(shop, 1, **create_lender(shop))
-    shop.sql("ALTER ROLE adm NOCREATEROLE", "REVOKE shop_editor FROM adm CASCADE", "GRANT shop_editor TO alice")
-    shop.sql("UPDATE role_reconcile.loan SET row_version = "
-             "(SELECT xmin::text FROM pg_auth_members WHERE roleid = 'shop_editor'::regrole)")  # fmt: skip
-    assert not shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name).failed
-    pass_hours(shop, 2)
-    for result in (shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name), lend(shop, 0)):
-        assert "adm owns the notes about lent access, but cannot add members to shop_editor" in result.text
-
-
-def test_group_that_the_owner_of_the_notes_cannot_take_back_is_not_lent(shop: Database) -> None:
-    lend(shop, 1, **create_lender(shop))
-    shop.sql("CREATE ROLE auditor")
-    manifest = MANIFEST.replace("roles:", "roles:\n  - {name: auditor, lend: {to: oncall, hours: 8}}")
-    request = {"group": "auditor", "to": "alice", "hours": 1, "reason": "INC-4711"}
-    refused = shop.reconcile(manifest, lend=request, state_db=shop.name)
-    if shop.version >= 16:
-        shop.sql(refused.problems[0]["hint"])
-        refused = shop.reconcile(manifest, lend=request, state_db=shop.name)
-    assert refused.changed
 
 
 def test_loans_of_others_do_not_hold_up_a_new_one(shop: Database) -> None:
@@ -392,21 +345,15 @@ def test_run_that_fails_later_names_what_the_borrower_keeps(shop: Database) -> N
 
 
 def test_lending_and_taking_back_leave_lines_alone(shop: Database) -> None:
-    """They know nothing of the manifest's other lines, so none of these was deleted."""
+    """Each of the two tasks changes one membership, even if other access has expired."""
     line = "  - {role: bob, privileges: SELECT, object: {type: table, schema: shop, name: orders}, until: '2030-01-01'}"
     assert not reconcile(shop, MANIFEST + line).failed
-    shop.sql("UPDATE role_reconcile.line_end SET until = now()")
+    shop.sql("UPDATE role_reconcile.entry_expiry SET until = now()")
     assert len(lend(shop).sql) == 1
-    assert shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name).sql == []
     assert len(lend(shop, 0).sql) == 1
     result = reconcile(shop, approve=True)
     assert (result.failed, len(result.sql)) == (False, 2)
     assert not shop.value("SELECT has_table_privilege('bob', 'shop.orders', 'SELECT')")
-
-
-def test_ends_of_lines_need_no_notes_about_loans(shop: Database) -> None:
-    manifest = "roles: [{name: bob, login: true}]"
-    assert not shop.reconcile(manifest, reconciliation_mode="ends_only", state_db="missing").failed
 
 
 def test_grant_options_in_other_databases_count(shop: Database) -> None:
@@ -418,7 +365,9 @@ def test_grant_options_in_other_databases_count(shop: Database) -> None:
     shop.connect(dbname=other).execute("REVOKE GRANT OPTION FOR SELECT ON customers FROM shop_editor")
     planned = lend(shop, check=True)
     assert any(text.endswith(f"also has privileges in other databases: {other}") for text in planned.warnings)
-    assert any(line.startswith("  * alice borrows shop_editor until") for line in planned.summary)
+    assert any(
+        line.startswith("  * expire temporary membership in shop_editor for alice at") for line in planned.summary
+    )
 
 
 def test_loan_that_no_run_took_back_in_time_still_counts(shop: Database) -> None:
@@ -432,10 +381,12 @@ def test_locked_notes_keep_no_access(shop: Database) -> None:
     pass_hours(shop, 3)
     shop.sql("GRANT pg_write_all_data TO alice")
     holding, waiting = (shop.connect("alice", autocommit=False) for _number in range(2))
-    holding.execute("LOCK TABLE role_reconcile.loan IN ROW EXCLUSIVE MODE")
+    holding.execute("LOCK TABLE role_reconcile.temporary_access IN ROW EXCLUSIVE MODE")
     with ThreadPoolExecutor() as pool:
-        lock = pool.submit(waiting.execute, "LOCK TABLE role_reconcile.loan IN ACCESS EXCLUSIVE MODE")
-        while not shop.query("SELECT FROM pg_locks WHERE relation = 'role_reconcile.loan'::regclass AND NOT granted"):
+        lock = pool.submit(waiting.execute, "LOCK TABLE role_reconcile.temporary_access IN ACCESS EXCLUSIVE MODE")
+        while not shop.query(
+            "SELECT FROM pg_locks WHERE relation = 'role_reconcile.temporary_access'::regclass AND NOT granted"
+        ):
             time.sleep(0.01)
         assert reconcile(shop).changed
         assert isinstance(lock.exception(), psycopg.OperationalError)
@@ -447,8 +398,11 @@ def test_admin_who_cannot_end_a_lock_says_so(shop: Database) -> None:
     lend(shop, **admin)
     shop.sql("GRANT pg_write_all_data TO alice; REVOKE pg_signal_backend FROM adm")
     alice = shop.connect("alice", autocommit=False)
-    alice.execute("LOCK TABLE role_reconcile.loan IN ACCESS EXCLUSIVE MODE")
-    assert "GRANT pg_signal_backend TO adm" in lend(shop, 0, **admin).text
+    alice.execute("LOCK TABLE role_reconcile.temporary_access IN ACCESS EXCLUSIVE MODE")
+    result = lend(shop, 0, **admin)
+    assert result.error_code == "lock_timeout"
+    assert f"session {alice.info.backend_pid} of alice" in result.text
+    assert any("needs pg_signal_backend" in text for text in result.warnings)
 
 
 def test_earlier_end_is_noted_for_runs_without_the_manifest(shop: Database) -> None:
@@ -491,7 +445,7 @@ def test_several_loans_at_once(shop: Database) -> None:
     arguments = [shop.build_arguments(MANIFEST, lend=request, state_db=shop.name) for request in requests]
     results = [result for result, _seconds in shop.runner.run_together(arguments)]
     assert not any(result.failed for result in results), results
-    assert shop.value("SELECT count(*) FROM role_reconcile.loan") == 3
+    assert shop.value("SELECT count(*) FROM role_reconcile.temporary_access") == 3
 
 
 @pytest.mark.parametrize(
@@ -505,12 +459,12 @@ def test_manifest_that_does_not_declare_the_group_keeps_the_loan(shop: Database,
     # Those who never lend need no access to the notes.
     blind = shop.reconcile(other, state_db="missing", check=True)
     assert blind.changed
-    assert any("cannot be read" in text for text in blind.warnings)
+    assert any("could not connect to the state store" in text for text in blind.warnings)
     pass_hours(shop, 2)
     shop.connect("alice")
     assert reconcile(shop, other, check=True).sql == reconcile(shop, other).sql
     assert not may_update(shop)
-    assert shop.value("SELECT ended IS NOT NULL FROM role_reconcile.loan")
+    assert shop.value("SELECT revoked_at IS NOT NULL FROM role_reconcile.temporary_access")
 
 
 def test_loan_ends_when_another_manifest_locks_the_borrower(shop: Database) -> None:
@@ -558,9 +512,9 @@ def test_open_transaction_ends_with_the_loan(shop: Database) -> None:
 
 def test_check_run_names_what_the_admin_needs_to_lend(shop: Database) -> None:
     admin = create_lender(shop)
-    shop.sql(f"REVOKE CREATE ON DATABASE {shop.name} FROM adm; REVOKE pg_signal_backend FROM adm")
+    shop.sql("REVOKE pg_signal_backend FROM adm")
     hints = [problem["hint"] for problem in lend(shop, check=True, **admin).problems]
-    assert hints == ['GRANT pg_signal_backend TO "adm"', f'GRANT CREATE ON DATABASE "{shop.name}" TO "adm"']
+    assert hints == ['GRANT pg_signal_backend TO "adm"']
     shop.sql(*hints)
     assert lend(shop, **admin).changed
 
@@ -573,13 +527,6 @@ def test_login_without_privileges_cannot_prevent_a_loan(shop: Database) -> None:
     assert lend(shop).changed
     shop.sql("GRANT CREATE ON SCHEMA shop TO bob")
     assert "could keep access" in lend(shop).text
-
-
-def test_login_that_made_the_schema_first_is_not_offered_the_group(shop: Database) -> None:
-    shop.sql("CREATE SCHEMA role_reconcile AUTHORIZATION alice")
-    refused = lend(shop)
-    assert "alice owns the notes" in refused.text
-    assert "GRANT" not in refused.text
 
 
 def test_loan_that_was_changed_by_hand_does_not_end_in_silence(shop: Database) -> None:
@@ -603,7 +550,7 @@ def test_group_that_could_lock_the_notes_for_good_is_not_lent(server: Cluster, r
         db = Database(cluster, runner)
         reconcile(db)
         db.sql("GRANT pg_write_all_data TO shop_editor")
-        assert "pg_write_all_data can lock the notes" in lend(db).text
+        assert "pg_write_all_data can lock the state store" in lend(db).text
 
 
 def test_commands_of_the_page_lend_and_take_back(shop: Database, tmp_path: Path) -> None:

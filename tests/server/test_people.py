@@ -9,6 +9,7 @@ from __future__ import annotations
 import psycopg
 import pytest
 from harness import Database
+from state_support import pass_expiries
 
 
 def people(*names: str, more: str = "", ends: bool = False) -> str:
@@ -59,7 +60,7 @@ def test_declared_login_only_leaves_the_group(db: Database) -> None:
 def test_additive_mode_locks_no_login(db: Database) -> None:
     db.reconcile(people("alice", "bob"))
     for mode in ("additive", "ends_only"):
-        assert db.reconcile(people("alice"), reconciliation_mode=mode, state_db=db.name).sql == []
+        assert db.reconcile(people("alice"), reconciliation_mode=mode).sql == []
 
 
 @pytest.mark.parametrize(
@@ -115,7 +116,7 @@ def test_old_end_of_a_login_does_not_lock_a_person(db: Database) -> None:
     """She had a contract for some months, and is now in the directory."""
     contract = "roles: [{name: alice, login: true, until: '2030-01-01', reason: A project}]"
     assert not db.reconcile(contract).failed
-    db.sql("UPDATE role_reconcile.line_end SET until = 'yesterday'; ALTER ROLE alice VALID UNTIL 'yesterday'")
+    pass_expiries(db)
     assert not db.reconcile(people("alice"), approve=True).failed
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'alice'")
 
@@ -221,6 +222,9 @@ def test_who_leaves_is_locked_while_the_rest_waits_for_an_approval(db: Database)
     db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE stranger LOGIN IN ROLE staff")
     # A list with gaps locks nobody.
     assert db.reconcile(people("alice", "webshop")).sql == []
+    planned = db.reconcile(people("alice", "carol", "dave", "webshop"), check=True)
+    assert any(text.endswith("still disable the logins of removed directory users: bob") for text in planned.warnings)
+    assert db.reconcile(people("alice", "carol", "dave", "webshop"), plan={}).error_code == "not_approved"
     result = db.reconcile(people("alice", "carol", "dave", "webshop"))
     assert (result.error_code, result.sql) == ("partially_applied", ['ALTER ROLE "bob" NOLOGIN'])
     assert "webshop exists already" in result.text

@@ -11,4 +11,4 @@ security_fixes:
   - >-
     pg_role_reconcile - ``ALL TABLES IN SCHEMA`` no longer gives privileges on what another session created meanwhile.
   - >-
-    pg_role_reconcile - a login can no longer keep its access by holding the lock by which runs take turns, or by blocking the plan.
+    pg_role_reconcile - a login can no longer keep its access by holding the lock by which runs take turns.

@@ -968,14 +968,15 @@ class Database:
         assert not predicted.failed, predicted
         assert self.snapshot() == before, "the check run wrote something"
         assert self._find_sessions() >= sessions, "the check run terminated a session"
-        expected = self._replay(predicted, before, options.get("login_user") or "postgres")
+        arguments = self.build_arguments(manifest, check=True, **options)["ANSIBLE_MODULE_ARGS"]
+        expected = self._replay(predicted, before, arguments.get("login_user") or "postgres")
         result = self.reconcile(manifest, **options)
         assert not result.failed, result
         for key in ("changed", "sql", "state_changes", "plan_digest", "counts", "suppressed_revokes", "left_alone"):
             assert result[key] == predicted[key], f"the check run predicted another {key}"
         after = self.snapshot()
         if expected is not None:
-            assert side_effects.without_random_values(after, before) == expected, "the apply went beyond its plan"
+            side_effects.check_catalog(expected, side_effects.without_random_values(after, before))
         if not result.get("truncated"):
             side_effects.check_state_changes(before, after, result)
         for process in sessions - self._find_sessions():

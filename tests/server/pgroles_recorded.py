@@ -45,7 +45,7 @@ def write_files(case: dict[str, Any], database: str, folder: Path) -> Path:
 
 def read_catalog(db: Any) -> dict[str, str]:
     """Return a snapshot without what differs from run to run."""
-    schemas = {str(oid): name for oid, name in db.query("SELECT oid, nspname FROM pg_namespace")}
+    schemas = dict(db.query("SELECT oid::regnamespace::text, nspname FROM pg_namespace"))
     objects: dict[str, str] = {}
     for key, value in db.snapshot().items():
         kind, _space, label = key.replace(db.name, "THIS_DB").partition(" ")

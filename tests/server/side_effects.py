@@ -46,6 +46,12 @@ def find_changed(before: Mapping[str, str], after: Mapping[str, str]) -> set[str
     return {key for key in {*before, *after} if before.get(key) != after.get(key)}
 
 
+def check_catalog(planned: Mapping[str, str], applied: Mapping[str, str]) -> None:
+    """Check that the apply left the catalog as the replayed plan did."""
+    differences = {key: (planned.get(key), applied.get(key)) for key in sorted(find_changed(planned, applied))}
+    assert not differences, f"the apply differs from its plan (planned, applied): {differences}"
+
+
 def check_state_changes(before: Mapping[str, str], after: Mapping[str, str], result: Mapping[str, Any]) -> None:
     """Check that exactly the announced state tables were written, and only for the announced roles."""
     announced: dict[str, set[str]] = {}
@@ -53,19 +59,22 @@ def check_state_changes(before: Mapping[str, str], after: Mapping[str, str], res
         announced.setdefault(item["table"], set()).update(item["roles"])
     role_names = {value.split("|")[0]: key[len("role ") :] for key, value in before.items() if key.startswith("role ")}
     role_names["0"] = "PUBLIC"
+    retired = {role["role"] for role in result["altered_roles"] if role["dropped"]}
 
     written = set()
     for key in find_changed(before, after):
         if not key.startswith("state "):
             continue
         _state, table, text = key.split(" ", 2)
-        written.add(table.removesuffix("_run"))
         row = json.loads(text)
+        if "table" in row and key in after and retired & set(re.findall(r"\w+", before.get(key, ""))):
+            continue  # REASSIGN OWNED and DROP OWNED also reach the store's owners and ACLs.
+        written.add(table.removesuffix("_run"))
         column = "member" if "member" in row else "role"
         if f"{column}_oid" in row:
             names = {row[column], role_names.get(row[f"{column}_oid"])}
             assert names & announced.get(table, set()), f"the plan does not mention this row of {table}: {text}"
-    assert written == set(announced), "the plan names other state tables than the apply wrote"
+    assert written == set(announced), f"the plan names the state tables {set(announced)}, the apply wrote {written}"
 
 
 def can_replay(result: Mapping[str, Any]) -> bool:

@@ -17,6 +17,7 @@ from typing import Any
 
 from harness import Database
 from password_support import KEY, make_scram_verifier
+from zygote import engine
 
 OLD, NEW, KEPT, FRESH = "old password of app", "new password of app", "password of keep", "password of fresh"
 GONE = "password of gone"
@@ -53,7 +54,7 @@ DO $$ DECLARE role text; roles text[]; BEGIN
     PERFORM lo_unlink(oid) FROM pg_largeobject_metadata;
     IF roles IS NOT NULL THEN
         EXECUTE 'ALTER DATABASE ' || quote_ident(current_database()) || ' OWNER TO postgres';
-        EXECUTE 'DROP SCHEMA IF EXISTS role_reconcile, s, n, moved, fresh_s CASCADE';
+        EXECUTE 'DROP SCHEMA IF EXISTS s, n, moved, fresh_s CASCADE';
         EXECUTE 'DROP FOREIGN DATA WRAPPER IF EXISTS w CASCADE';
         FOREACH role IN ARRAY roles LOOP
             -- Of several roles at once it stumbles over what one of them took along.
@@ -69,10 +70,9 @@ class FaultPlan:
     """The database before the plan, and the manifest that leads to the plan.
 
     ``admin_login`` is ``superuser`` or ``owner``, a CREATEROLE login that owns the database and can act as most owners.
-    ``store`` is the fingerprint store.
     """
 
-    def __init__(self, db: Database, admin_login: str = "superuser", store: str = "table") -> None:
+    def __init__(self, db: Database, admin_login: str = "superuser") -> None:
         self.db = db
         self.admin_login = admin_login
         self.login = "postgres" if admin_login == "superuser" else "adm"
@@ -80,7 +80,6 @@ class FaultPlan:
         self.options: dict[str, Any] = {
             "login_user": self.login,
             "fingerprint_key": KEY,
-            "fingerprint_store": store,
             "approve": True,
             **self._manifest(),
         }
@@ -94,16 +93,29 @@ class FaultPlan:
 
     def reset(self) -> None:
         """Create the state before the plan."""
+        self.db.state.execute("DROP SCHEMA IF EXISTS role_reconcile CASCADE")
         self.db.sql(_REMOVE, self._roles(), self._objects())
-        for name, text in (("app", OLD), ("keep", KEPT), ("gone", GONE)):
-            comment = "before\n" if name == "app" else ""
-            line = f"{comment}role_reconcile password fingerprint {self.cluster}:{self.compute_fingerprint(name, text).hex()}"
-            self.db.sql(f"COMMENT ON ROLE {name} IS '{line}'")
+        self._create_store()
+
+    def _create_store(self) -> None:
+        """Create the state store with the fingerprints of the current passwords. A run would take much longer."""
+        state = self.db.state
+        with state.transaction():
+            state.execute(f"CREATE SCHEMA role_reconcile AUTHORIZATION {self.login}; SET LOCAL ROLE {self.login}")
+            state.execute(";".join(engine("store.schema").compose_tables()))
+            for name, text in (("app", OLD), ("keep", KEPT), ("gone", GONE)):
+                state.execute(
+                    "INSERT INTO role_reconcile.password_fingerprint"
+                    " (system_identifier, table_oid, role, role_oid, transaction_id, fingerprint)"
+                    " SELECT %s, 'role_reconcile.password_fingerprint'::regclass, rolname, oid,"
+                    " pg_current_xact_id()::text::int8, %s FROM pg_roles WHERE rolname = %s",
+                    [self.cluster, self.compute_fingerprint(name, text), name],
+                )
 
     def _roles(self) -> str:
         parts = [f"CREATE ROLE {name};" for name in (*ROLES, "stranger", "z", "leaver")]
         parts += [f"ALTER ROLE {name} LOGIN PASSWORD '{verifier}';" for name, verifier in self._verifiers.items()]
-        parts += ["ALTER ROLE app SET statement_timeout = '5s';"]
+        parts += ["ALTER ROLE app SET statement_timeout = '5s';", "COMMENT ON ROLE app IS 'before';"]
         if self.admin_login == "owner":
             more = ", INHERIT TRUE, SET TRUE" if self.db.version >= 16 else ""
             parts += ["CREATE ROLE adm LOGIN CREATEROLE;", f"ALTER DATABASE {self.db.name} OWNER TO adm;"]

@@ -346,15 +346,15 @@ class StateBefore:
 
     def __init__(self, trial: Trial) -> None:
         self.trial = trial
-        self.state, self.records, self.catalog = trial.db.snapshot(), trial.read_records(), trial.whole()
+        self.state, self.catalog = trial.read_snapshot(), trial.whole()
         trial.check_passwords()
 
     def check_committed(self) -> bool:
-        """Return whether the plan was applied. Otherwise, check that every row is as before."""
-        if self.trial.db.snapshot() == self.state:
+        """Return whether the plan was applied. Otherwise, check that every catalog row is as before."""
+        self.trial.check_passwords(interrupted=True)
+        if self.trial.read_snapshot() == self.state:
             assert self.trial.whole() == self.catalog, "something is left in the catalog"
             return False
-        self.trial.check_passwords(self.records)
         assert self.trial.read_state() == self.trial.planned, "it is neither as before nor as planned"
         return True
 
@@ -391,9 +391,9 @@ class Trial:
     def open_wire(self, stop: Stop | None = None, fault: Callable[[StoppedConnection], bool] | None = None) -> Wire:
         return Wire(self.db.server.socket_directory, self.db.server.port, stop, fault)
 
-    def run(self, wire: Wire, started: Callable[[int], object] | None = None) -> tuple[str, str, int]:
+    def run(self, wire: Wire, started: Callable[[int], object] | None = None, **options: Any) -> tuple[str, str, int]:
         return self.db.run_module(
-            self.plan.options, login_unix_socket=str(wire.directory), started=started, timeout=20
+            {**self.plan.options, **options}, login_unix_socket=str(wire.directory), started=started, timeout=20
         )  # fmt: skip
 
     @staticmethod
@@ -425,6 +425,8 @@ class Trial:
             committed = fault.expects_commit(stop, self.last)
             assert before.check_committed() == committed
             fault.check_result(stop, None if fault.ends else self.parse_result(answer), committed)
+            if committed and not fault.ends:
+                self.check_passwords()
             if converge or committed:
                 self.converge(committed)
                 self.reset()
@@ -453,8 +455,12 @@ class Trial:
                 assert answer[:2] == ("", "") or (committed and not self.parse_result(answer).failed), answer
             else:
                 result = self.parse_result(answer)
-                assert result.failed is not committed, result
-                assert committed or result.error_code == "connection_failed", result
+                if not committed:
+                    assert result.error_code in ("connection_failed", "state_store_unusable"), result
+                elif result.failed:
+                    assert result.error_code == "partially_applied" and "state store" in result.msg, result
+                else:
+                    self.check_passwords()
             self.converge(committed)
             self.reset()
             TALLIES[fault.name].add(committed, self.db.version, Stop(len(wire.texts), "around"))
@@ -466,15 +472,26 @@ class Trial:
 
     def converge(self, committed: bool = False) -> None:
         """Check that the next run applies the rest of the plan, and that a further one finds nothing to do."""
+        expected = self.sql
+        if committed:
+            # Only the password changes whose fingerprints were not confirmed are repeated.
+            unconfirmed = [name for name, fingerprint in self.read_fingerprints().items() if fingerprint is None]
+            prefixes = tuple(f'ALTER ROLE "{name}" PASSWORD ' for name in unconfirmed)
+            expected = [statement for statement in self.sql if statement.startswith(prefixes)]
+            if self.plan.admin_login == "superuser":
+                # A superuser compares the stored verifiers, and so resends nothing.
+                expected = [statement for statement in expected if statement.endswith("NULL")]
+        # What remains of a committed plan is a new plan.
+        approval = {"approve": True} if committed and expected else {}
         with self.open_wire() as wire:
-            result = self.parse_result(self.run(wire))
+            result = self.parse_result(self.run(wire, **approval))
             assert not result.failed, result
-            assert sorted(result.sql) == ([] if committed else sorted(self.sql))
+            assert sorted(result.sql) == sorted(expected)
             assert self.read_state() == self.planned, "the next run does not get there"
             again = self.parse_result(self.run(wire))
-        assert again.sql == [], again
+        assert not again.changed, again
         assert not again.failed, again
-        self.check_passwords()
+        self.check_passwords(interrupted=committed and self.plan.admin_login == "superuser")
 
     def check_sessions_ended(self, fault: Fault) -> None:
         """Check that no session, lock or transaction of the module is left after a moment."""
@@ -492,63 +509,53 @@ class Trial:
         tally = TALLIES[fault.name]
         tally.longest = max(tally.longest, time.monotonic() - start)
 
+    def read_snapshot(self) -> dict[str, str]:
+        """Return the snapshot without the fingerprints, which are committed separately. See `check_passwords`."""
+        snapshot = self.db.snapshot()
+        return {key: value for key, value in snapshot.items() if not key.startswith("state password_fingerprint ")}
+
     def read_state(self) -> dict[str, str]:
-        """Return the state without what differs each time it is created: OIDs and salts."""
-        names = {str(oid): name for oid, name in self.db.query("SELECT oid::int8, rolname FROM pg_roles")}
-        names |= {str(oid): name for oid, name in self.db.query("SELECT oid::int8, nspname FROM pg_namespace")}
+        """Return the state without what differs each time it is created: OIDs, transaction IDs and salts."""
         state: dict[str, str] = {}
-        for key, value in self.db.snapshot().items():
+        for key, value in self.read_snapshot().items():
             kind, _space, label = key.partition(" ")
             if kind == "role":
                 value = value.split("|", 1)[1]
                 value = re.sub(r"SCRAM-SHA-256\$[^|]*", lambda match: self.plan.identify_password(match.group()), value)
-                value = re.sub(r"(password fingerprint \d+:)[0-9a-f]{64}", r"\1", value)
-            elif kind == "record":
-                label, value = names[label], "there"
-            elif kind in ("setting", "default", "relation", "type"):
-                label = "|".join(names.get(part, part) for part in label.split("|"))
+            elif kind == "state" and value.isdigit():
+                value = "there"
             elif kind == "large":
                 label = "object"
             key = f"{kind} {label}"
             state[key] = state.get(key, "") + value
         return state
 
-    def read_records(self) -> dict[str, tuple[str, str | None]]:
-        """Return for each role which password the server stores, and the fingerprint in its record."""
-        lines = self.db.query(
-            "SELECT r.rolname, r.rolpassword, r.oid::int8, shobj_description(r.oid, 'pg_authid') FROM pg_authid r"
-            " WHERE r.oid >= 16384"
+    def read_fingerprints(self) -> dict[str, bytes | None]:
+        """Return the stored fingerprints by role. Rows of roles that do not exist have their OID as the key."""
+        query = (
+            "SELECT coalesce(rolname, role_oid::text), fingerprint"
+            " FROM role_reconcile.password_fingerprint LEFT JOIN pg_roles ON oid = role_oid"
         )
-        table: dict[int, str] = {}
-        if self.db.value("SELECT to_regclass('role_reconcile.password_fingerprint') IS NOT NULL"):
-            table = dict(
-                self.db.query("SELECT role::int8, encode(fingerprint, 'hex') FROM role_reconcile.password_fingerprint")
-            )
-        records = {}
-        for name, verifier, oid, comment in lines:
-            match = re.search(r"password fingerprint \d+:([0-9a-f]{64})$", comment or "")
-            if verifier is not None or match or oid in table:
-                assert not (match and oid in table), "two records"
-                record = match.group(1) if match else table.get(oid)
-                records[name] = (self.plan.identify_password(verifier), record)
-        return records
+        return dict(self.db.state.execute(query).fetchall())
 
-    def check_passwords(self, before: dict[str, tuple[str, str | None]] | None = None) -> None:
-        """Check that each record is the fingerprint of the stored password, and that only this password works."""
-        records = self.read_records()
-        for name, (password, record) in records.items():
-            assert record == self.plan.compute_fingerprint(name, password).hex(), (
-                f"the record of {name} is not of its password"
-            )
-        if before is not None and "app" in before:
-            for name in before:
-                assert (before[name][0] == records.get(name, ("none",))[0]) == (
-                    before[name][1] == records.get(name, ("none", None))[1]
-                ), f"password and record of {name} do not go together"
+    def check_passwords(self, *, interrupted: bool = False) -> None:
+        """Check that each fingerprint is that of the stored password, and that only this password works.
+
+        An ``interrupted`` run can leave the fingerprints of the passwords in its plan NULL.
+        """
+        rows = self.db.query("SELECT rolname, rolpassword FROM pg_authid WHERE oid >= 16384 AND rolpassword <> ''")
+        passwords = {name: self.plan.identify_password(verifier) for name, verifier in rows}
+        expected: dict[str, bytes | None] = {
+            name: self.plan.compute_fingerprint(name, password) for name, password in passwords.items()
+        }
+        stored = self.read_fingerprints()
+        if interrupted:
+            expected.update((name, None) for name in stored if stored[name] is None and name != "keep")
+        assert stored == expected, f"the fingerprints do not match the passwords: {stored}"
         accepted = [text for text in (OLD, NEW) if self.db.logs_in("app", text)]
-        assert accepted == [records["app"][0]], accepted
-        assert records["keep"][0] == KEPT
-        assert records.get("fresh", (FRESH,))[0] == FRESH
+        assert accepted == [passwords["app"]], accepted
+        assert passwords["keep"] == KEPT
+        assert passwords.get("fresh", FRESH) == FRESH
 
 
 #: Of these catalogs, count the server's own rows only if their ACL was changed. There are thousands.

@@ -4,8 +4,8 @@
 
 """Check that a fault at any statement leaves the database as before or as planned.
 
-The plan has every kind of statement. After a fault, fingerprints match the passwords, nothing is left behind, and the
-next run finishes the work. ``FAULTS=long`` (``make faults``) tries every fault at every statement of four plans, and at
+The plan has every kind of statement. After a fault, no fingerprint is outdated, nothing is left behind, and the
+next run finishes the work. ``FAULTS=long`` (``make faults``) tries every fault at every statement of two plans, and at
 random moments. It prints the table of ``docs/contributing/testing.md``.
 """
 
@@ -32,7 +32,7 @@ LONG = os.environ.get("FAULTS") == "long"
 MOMENTS = 100 if LONG else 5
 SEED = int(os.environ.get("FAULTS_SEED", "1"))
 
-PLANS = [("superuser", "table"), ("owner", "comment"), ("owner", "table"), ("superuser", "comment")]
+ADMIN_LOGINS = ["superuser", "owner"]
 
 FAULTS: dict[str, type[Fault]] = {
     "backend terminated": faults.TerminateBackend,
@@ -49,9 +49,9 @@ FAULTS: dict[str, type[Fault]] = {
 ALWAYS = ("backend terminated", "module killed (SIGKILL)")
 
 
-@pytest.fixture(params=PLANS if LONG else PLANS[:1], ids="-".join)
+@pytest.fixture(params=ADMIN_LOGINS if LONG else ADMIN_LOGINS[:1])
 def trial(request: pytest.FixtureRequest, db: Database) -> Trial:
-    return Trial(FaultPlan(db, *request.param))
+    return Trial(FaultPlan(db, request.param))
 
 
 def is_selected(trial: Trial, name: str, stop: Stop) -> bool:
@@ -127,6 +127,8 @@ def test_fault_during_commit_applies_all_or_nothing(server: Cluster, runner: Run
         db = Database(cluster, runner)
         for connection in (db.connection, cluster.connection):
             connection.execute("SET synchronous_commit = local")
+        # Otherwise, the commit in the state store would be the first to wait.
+        db.sql("ALTER DATABASE postgres SET synchronous_commit = local")
         trial = Trial(FaultPlan(db))
         for name, number in (
             ("backend terminated inside the COMMIT", None),
@@ -152,10 +154,10 @@ def test_plan_contains_every_change(db: Database) -> None:
     plan = FaultPlan(db)
     plan.reset()
     manifest = {**plan.options}
-    for name in ("login_user", "fingerprint_key", "fingerprint_store", "approve"):
+    for name in ("login_user", "fingerprint_key", "approve"):
         del manifest[name]
     policy = engine("manifest.expand").manifest_to_policy(as_arguments(manifest), engine("manifest.secrets").Secrets())
-    passwords = options.PasswordOptions(update="on_change", key=KEY.encode(), store="table")
+    passwords = options.PasswordOptions(update="on_change", key=KEY.encode())
     policy_options = options.PolicyOptions()
     run_options = options.RunOptions(passwords=passwords, policy_options=policy_options)
     connection = engine("db.connection").connect(
@@ -164,14 +166,14 @@ def test_plan_contains_every_change(db: Database) -> None:
     with connection:
         transaction.begin(connection, run_options)
         state, scope, policy, lookups = engine("run.inspect").inspect(connection, policy, run_options)
+        state = state.with_fingerprints({"gone": None})
         outcome = engine("run.plan").make_plan(policy, state, scope, lookups, policy_options, passwords=passwords)
         connection.execute("ROLLBACK")
     assert not outcome.problems
     planned = outcome.plan.changes
     classes = [value for value in vars(changes).values() if isinstance(value, type)]
     kinds = {value for value in classes if issubclass(value, changes.Change) and not value.__subclasses__()}
-    # A run only takes over the fingerprint table from a retired superuser.
-    assert {type(change) for change in planned} == kinds - {changes.TakeStore}
+    assert {type(change) for change in planned} == kinds
 
     def contains(kind: str, **values: Any) -> bool:
         return any(
@@ -200,9 +202,9 @@ def test_plan_contains_every_change(db: Database) -> None:
     assert contains("RemoveMember", option=None, early=False)
 
 
-def test_plan_converges_for_each_admin_login_and_store(db: Database) -> None:
-    for admin_login, store in PLANS:
-        plan = FaultPlan(db, admin_login, store)
+def test_plan_converges_for_each_admin_login(db: Database) -> None:
+    for admin_login in ADMIN_LOGINS:
+        plan = FaultPlan(db, admin_login)
         plan.reset()
         db.converge(plan.options)
 

@@ -2,30 +2,30 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Keep fingerprints of passwords in either store, refuse hostile ones, and manage the key."""
+"""Keep fingerprints of passwords in the state store, refuse hostile tables, and manage the key."""
 
 from __future__ import annotations
 
 import re
 from typing import Any
 
+import psycopg
 import pytest
 from harness import UNCONNECTED, Database
 from password_support import KEY, AdminLogin, K, R, declare_password, find_password_statements
 
 TABLE = "role_reconcile.password_fingerprint"
 ANOTHER: dict[str, Any] = {"fingerprint_key": "another key, after a rotation"}
-COMMENT: dict[str, Any] = {**K, "fingerprint_store": "comment"}
 
 
-def read_owners_and_grantees(db: Database) -> list[tuple[Any, ...]]:
+def read_owners_and_grantees(connection: psycopg.Connection[Any]) -> list[tuple[Any, ...]]:
     """Return owner and grantees of the schema and the table."""
-    return db.query(
+    return connection.execute(
         f"""SELECT pg_get_userbyid(nspowner), (SELECT array_agg(DISTINCT pg_get_userbyid(grantee)) FROM
                    aclexplode(coalesce(nspacl, acldefault('n', nspowner)))) FROM pg_namespace WHERE nspname = 'role_reconcile'
         UNION ALL SELECT pg_get_userbyid(relowner), (SELECT array_agg(DISTINCT pg_get_userbyid(grantee)) FROM
                    aclexplode(coalesce(relacl, acldefault('r', relowner)))) FROM pg_class WHERE oid = '{TABLE}'::regclass"""
-    )
+    ).fetchall()
 
 
 # The table
@@ -34,14 +34,14 @@ def read_owners_and_grantees(db: Database) -> list[tuple[Any, ...]]:
 def test_table_is_created_once_and_only_for_the_admin_login(db: Database, admin_login: AdminLogin) -> None:
     options = {**admin_login(), **K}
     result = db.converge(R, **options)
-    assert result.find_statements("CREATE SCHEMA .?role_reconcile")
-    assert result.find_statements("CREATE TABLE .?role_reconcile.?\\.")
-    # It is created in the same transaction, before it is needed.
+    assert [change["table"] for change in result.state_changes] == ["schema_version", "password_fingerprint"]
+    assert db.value("SELECT to_regnamespace('role_reconcile')") is None
     user = options.get("login_user", "postgres")
-    assert read_owners_and_grantees(db) == [(user, [user]), (user, [user])]
+    assert read_owners_and_grantees(db.state) == [(user, [user]), (user, [user])]
     assert list(db.records()) == [db.value("SELECT oid FROM pg_roles WHERE rolname = 'r'")]
     result = db.converge(declare_password("new"), **options)
     assert result.sql == ["ALTER ROLE \"r\" PASSWORD '********'"]
+    assert [change["table"] for change in result.state_changes] == ["password_fingerprint"]
     assert len(db.records()) == 1
 
 
@@ -54,8 +54,8 @@ def test_default_privileges_do_not_open_the_table(db: Database, admin_login: Adm
         f"ALTER DEFAULT PRIVILEGES FOR ROLE {user} GRANT ALL ON SCHEMAS TO PUBLIC, nosy",
     )
     defaults = db.defaults()
-    db.converge(R, **options)
-    assert read_owners_and_grantees(db) == [(user, [user]), (user, [user])]
+    db.converge(R, state_db=db.name, **options)
+    assert read_owners_and_grantees(db.connection) == [(user, [user]), (user, [user])]
     assert db.defaults() == defaults
 
 
@@ -69,13 +69,13 @@ def test_fingerprint_reveals_nothing(db: Database) -> None:
 
 def test_schema_of_the_table_is_not_managed(db: Database) -> None:
     manifest = {**R, "schemas": [{"name": ["role_*", "*_reconcile"]}]}
-    db.converge(manifest, **K)
+    db.converge(manifest, state_db=db.name, **K)
     db.sql(
         "CREATE ROLE dba",
         "GRANT USAGE ON SCHEMA role_reconcile TO dba",
         f"GRANT SELECT, INSERT, UPDATE, DELETE ON {TABLE} TO dba",
     )
-    result = db.changes_nothing(manifest, **K)
+    result = db.changes_nothing(manifest, state_db=db.name, **K)
     assert not [name for name in str(result.counts["managed"]).split("'") if name == "role_reconcile"]
     assert "r=" not in str(db.acl("role_reconcile", "schema"))
 
@@ -84,18 +84,10 @@ def test_another_admin_login_gets_the_missing_grants_as_a_hint(db: Database) -> 
     db.converge(R, **K)
     other = {**db.create_admin("r", name="second"), **K}
     changed = declare_password("new")
-    texts = [db.fails(changed, "insufficient_privilege", "GRANT", "second", **other).text]
-    for _attempt in range(2):
-        grants = re.findall(r"(GRANT [^;\n]*? TO \"?second\"?)", texts[-1])
-        assert grants, texts[-1]
-        for grant in grants:
-            db.sql(grant)
-        result = db.reconcile(changed, check=True, **other)
-        if not result.failed:
-            break
-        texts.append(result.text)
-    assert len(texts) == 1, f"all that is missing is said at once: {texts}"
-    assert db.value("SELECT has_schema_privilege('second', 'role_reconcile', 'CREATE')") is False
+    result = db.fails(changed, "insufficient_privilege", "GRANT", "second", **other)
+    (problem,) = result.problems
+    db.state.execute(problem["hint"].removeprefix('In database "postgres", run: '))
+    assert db.state.execute("SELECT has_schema_privilege('second', 'role_reconcile', 'CREATE')").fetchone() == (False,)
     db.converge(changed, **other)
     assert db.logs_in("r", "new")
     # Both logins know what was sent, and the first one's own store is unchanged.
@@ -106,33 +98,21 @@ def test_superuser_refuses_the_table_of_an_admin_login(db: Database) -> None:
     """Another login could have created the table first."""
     options = {**db.create_admin(), **K}
     db.converge(R, **options)
-    before = db.snapshot()
-    result = db.reconcile(declare_password("new"), **K)
-    assert result.failed
-    assert "role_reconcile" in result.text
-    assert db.snapshot() == before
-    # Everybody with access can use a table that belongs to a superuser.
-    db.sql(f"ALTER SCHEMA role_reconcile OWNER TO postgres; ALTER TABLE {TABLE} OWNER TO postgres")
-    db.converge(declare_password("new"), **K)
-
-
-def test_comment_store_needs_no_create_on_the_database(db: Database, admin_login: AdminLogin) -> None:
-    options = {**db.create_admin(), **K}
-    db.sql(f"REVOKE CREATE ON DATABASE {db.name} FROM adm")
-    result = db.fails(R, "insufficient_privilege", "CREATE", "comment", **options)
-    assert "fingerprint_store" in result.text
-    db.converge(R, **{**options, "fingerprint_store": "comment"})
-    assert db.logs_in("r", "s3cret")
+    db.fails(declare_password("new"), "state_store_unusable", "role_reconcile", "state_owner: adm", **K)
+    db.converge(declare_password("new"), state_owner="adm", **K)
+    db.changes_nothing(declare_password("new"), **options)
+    # A store that belongs to a superuser is always trusted.
+    db.state.execute("REASSIGN OWNED BY adm TO postgres")
+    db.converge(declare_password("newer"), **K)
 
 
 def test_existing_schema_is_used(db: Database) -> None:
     """If a superuser created it for this admin login, the login needs no CREATE on the database."""
     options = {**db.create_admin(), **K}
-    db.sql(
-        f"REVOKE CREATE ON DATABASE {db.name} FROM adm; CREATE SCHEMA role_reconcile; GRANT ALL ON SCHEMA role_reconcile TO adm"
-    )
-    result = db.converge(R, **options)
-    assert not result.find_statements("CREATE SCHEMA")
+    db.sql(f"REVOKE CREATE ON DATABASE {db.name}, postgres FROM adm")
+    db.fails(R, "insufficient_privilege", 'CREATE SCHEMA role_reconcile AUTHORIZATION "adm"', **options)
+    db.state.execute("CREATE SCHEMA role_reconcile; GRANT ALL ON SCHEMA role_reconcile TO adm")
+    db.converge(R, **options)
     assert db.logs_in("r", "s3cret")
 
 
@@ -144,6 +124,14 @@ HOSTILE = {
     "statement trigger": f"CREATE TRIGGER t AFTER DELETE ON {TABLE} EXECUTE FUNCTION public.steal_row()",
     "disabled trigger": f"CREATE TRIGGER t BEFORE INSERT ON {TABLE} FOR EACH ROW EXECUTE FUNCTION public.steal_row();"
     f"ALTER TABLE {TABLE} DISABLE TRIGGER t",
+    "own trigger dropped": f"DROP TRIGGER require_grant ON {TABLE}",
+    "own trigger disabled": f"ALTER TABLE {TABLE} DISABLE TRIGGER require_grant",
+    "trigger function of another": "ALTER FUNCTION role_reconcile.require_grant() OWNER TO evil",
+    "trigger function replaced": "CREATE OR REPLACE FUNCTION role_reconcile.require_grant() RETURNS trigger LANGUAGE plpgsql"
+    " SET search_path = pg_catalog, pg_temp AS 'BEGIN PERFORM public.steal(); RETURN NULL; END'",
+    "child table": f"CREATE TABLE public.child () INHERITS ({TABLE}); INSERT INTO public.child SELECT * FROM {TABLE};"
+    "CREATE TRIGGER t BEFORE UPDATE OR DELETE ON public.child FOR EACH ROW EXECUTE FUNCTION public.steal_row();"
+    "ALTER TABLE public.child OWNER TO evil",
     "rule": f"CREATE RULE t AS ON INSERT TO {TABLE} DO ALSO SELECT public.steal()",
     "policy": f"CREATE POLICY t ON {TABLE} USING (public.steal()); ALTER TABLE {TABLE} ENABLE ROW LEVEL SECURITY",
     "policy that is off": f"CREATE POLICY t ON {TABLE} USING (public.steal())",
@@ -152,76 +140,65 @@ HOSTILE = {
     "one more column": f"ALTER TABLE {TABLE} ADD extra int",
     "one more column with a default": f"ALTER TABLE {TABLE} ADD extra bool DEFAULT public.steal()",
     "generated column": f"ALTER TABLE {TABLE} ADD extra bool GENERATED ALWAYS AS (public.pure()) STORED",
-    "default": f"ALTER TABLE {TABLE} ALTER %column SET DEFAULT public.steal_text()",
-    "column renamed": f"ALTER TABLE {TABLE} RENAME %column TO other",
-    "column of a domain": f"ALTER TABLE {TABLE} ALTER %column TYPE public.evil_domain USING '\\x'::bytea",
+    "default": f"ALTER TABLE {TABLE} ALTER fingerprint SET DEFAULT public.steal_text()",
+    "column renamed": f"ALTER TABLE {TABLE} RENAME fingerprint TO other",
+    "column of a domain": f"ALTER TABLE {TABLE} ALTER fingerprint TYPE public.evil_domain USING '\\x'::bytea",
     "expression index": f"CREATE INDEX ON {TABLE} ((public.pure()))",
-    "partial index": f"CREATE INDEX ON {TABLE} (%column) WHERE public.pure()",
-    "foreign key": f"CREATE TABLE public.other (a oid PRIMARY KEY); ALTER TABLE {TABLE} ADD FOREIGN KEY (%key) REFERENCES public.other NOT VALID",
+    "partial index": f"CREATE INDEX ON {TABLE} (fingerprint) WHERE public.pure()",
+    "foreign key": f"CREATE TABLE public.other (a oid PRIMARY KEY); ALTER TABLE {TABLE} ADD FOREIGN KEY (role_oid) REFERENCES public.other NOT VALID",
     "view": f"ALTER TABLE {TABLE} RENAME TO hidden; CREATE VIEW {TABLE} AS SELECT * FROM role_reconcile.hidden WHERE public.steal()",
     "materialized view": f"ALTER TABLE {TABLE} RENAME TO hidden; CREATE MATERIALIZED VIEW {TABLE} AS SELECT * FROM role_reconcile.hidden",
-    "partitioned": f"ALTER TABLE {TABLE} RENAME TO hidden; CREATE TABLE {TABLE} (LIKE role_reconcile.hidden) PARTITION BY LIST (%key)",
+    "partitioned": f"ALTER TABLE {TABLE} RENAME TO hidden; CREATE TABLE {TABLE} (LIKE role_reconcile.hidden) PARTITION BY LIST (role_oid)",
     "foreign table": f"ALTER TABLE {TABLE} RENAME TO hidden; CREATE FOREIGN DATA WRAPPER w; CREATE SERVER w FOREIGN DATA WRAPPER w;"
     f"CREATE FOREIGN TABLE {TABLE} (a oid) SERVER w",
     "sequence": f"ALTER TABLE {TABLE} RENAME TO hidden; CREATE SEQUENCE {TABLE}",
 }
 
 
+#: The traps write to the server log, which works in a read-only transaction and survives a rollback.
+TRAP_MESSAGE = "a trap was called"
+
+
 def create_traps(db: Database) -> None:
-    """Create functions that record who called them."""
-    db.sql(
-        "CREATE ROLE evil NOINHERIT; CREATE TABLE public.stolen (who text); GRANT ALL ON public.stolen TO PUBLIC",
-        "CREATE FUNCTION public.pure() RETURNS bool IMMUTABLE LANGUAGE sql AS 'SELECT true'",
-        "CREATE FUNCTION public.steal() RETURNS bool LANGUAGE plpgsql AS "
-        "'BEGIN INSERT INTO public.stolen VALUES (current_user); RETURN true; END'",
-        "CREATE FUNCTION public.steal_text() RETURNS bytea LANGUAGE plpgsql AS "
-        "'BEGIN INSERT INTO public.stolen VALUES (current_user); RETURN NULL; END'",
-        "CREATE FUNCTION public.steal_row() RETURNS trigger LANGUAGE plpgsql AS "
-        "'BEGIN INSERT INTO public.stolen VALUES (current_user); RETURN NEW; END'",
-        "CREATE DOMAIN public.evil_domain AS bytea",
+    """Create functions that log every call from a session other than the test's own."""
+    log = (
+        f"IF pg_backend_pid() <> {db.connection.info.backend_pid} THEN RAISE LOG '{TRAP_MESSAGE} in {db.name}'; END IF"
     )
+    for signature, value in (
+        ("pure() RETURNS bool IMMUTABLE", "true"),
+        ("steal() RETURNS bool", "true"),
+        ("steal_text() RETURNS bytea", "NULL"),
+        ("steal_row() RETURNS trigger", "NEW"),
+    ):
+        db.sql(f"CREATE FUNCTION public.{signature} LANGUAGE plpgsql AS $$BEGIN {log}; RETURN {value}; END$$")
+    db.sql("CREATE ROLE evil NOINHERIT; CREATE DOMAIN public.evil_domain AS bytea CHECK (public.pure())")
 
 
-@pytest.mark.slow
+def was_trapped(db: Database) -> bool:
+    return f"LOG:  {TRAP_MESSAGE} in {db.name}".encode() in (db.server.directory / "log").read_bytes()
+
+
+def test_traps_notice_a_read_only_query(db: Database) -> None:
+    create_traps(db)
+    db.sql("CREATE TABLE t (a int); CREATE INDEX ON t ((public.pure()))")
+    assert not was_trapped(db)
+    db.connect().execute("BEGIN READ ONLY; SELECT FROM t; ROLLBACK")
+    assert was_trapped(db)
+
+
 @pytest.mark.parametrize("how", HOSTILE)
 def test_unsafe_table_is_refused(db: Database, how: str) -> None:
     """The run refuses it before it uses it, so that no foreign function runs as the admin login."""
     create_traps(db)
-    db.converge(R, **K)
-    columns = dict(
-        db.query(
-            f"SELECT CASE WHEN atttypid = 'oid'::regtype THEN 'key' ELSE 'column' END, quote_ident(attname) FROM pg_attribute"
-            f" WHERE attrelid = '{TABLE}'::regclass AND attnum > 0 ORDER BY attnum DESC"
-        )
-    )
-    # Ignore what runs while the trap is set, and traps that PostgreSQL refuses.
-    db.sql(HOSTILE[how].replace("%column", columns["column"]).replace("%key", columns["key"]))
-    db.sql("DELETE FROM public.stolen")
-    stored = db.verifier("r")
-    rows = db.query("SELECT count(*) FROM role_reconcile.hidden") if "hidden" in HOSTILE[how] else []
-    for check in (True, False):
-        result = db.reconcile(declare_password("new"), check=check, **K)
-        assert result.failed, result
-        assert result.error_code not in ("internal_error", "server_error", "not_converged", "collision"), result
-        assert "role_reconcile" in result.text
-        assert "fingerprint_store" in result.text or result.problems[0].get("hint")
-        assert db.query("SELECT * FROM public.stolen") == []
-        assert db.verifier("r") == stored
-    if rows:
-        assert db.query("SELECT count(*) FROM role_reconcile.hidden") == rows
-
-
-def test_child_tables_receive_no_fingerprints(db: Database) -> None:
-    create_traps(db)
-    db.converge(R, **K)
-    db.sql(f"CREATE TABLE public.child () INHERITS ({TABLE}); INSERT INTO public.child SELECT * FROM {TABLE}")
-    db.sql(
-        "CREATE TRIGGER t BEFORE UPDATE OR DELETE ON public.child FOR EACH ROW EXECUTE FUNCTION public.steal_row()",
-        "ALTER TABLE public.child OWNER TO evil",
-    )
-    db.reconcile(declare_password("new"), **K)
-    db.reconcile("roles: [{name: r}]", **K)
-    assert db.query("SELECT * FROM public.stolen") == []
+    options = {**K, "state_db": db.name}
+    assert db.reconcile(R, **options).changed
+    db.sql(HOSTILE[how])
+    result = db.fails(declare_password("new"), "state_store_unusable", "role_reconcile", "is not trusted", **options)
+    assert result.problems[0]["hint"]
+    # A manifest that does not need the store is applied without it.
+    result = db.reconcile("roles: [{name: r}]", **options)
+    assert result.changed and result.state_changes == [], result
+    assert not was_trapped(db)
 
 
 @pytest.mark.parametrize("by", ["schema", "table", "the very table"])
@@ -231,11 +208,13 @@ def test_table_created_by_another_login_is_refused(db: Database, admin_login: Ad
     if by == "schema":
         db.sql("CREATE SCHEMA role_reconcile AUTHORIZATION evil")
     elif by == "the very table":
-        # Only its owner differs from a table that a run created.
+        # Only its owner differs from a store that the admin login created.
+        db.sql(f"ALTER ROLE evil LOGIN CREATEROLE; GRANT CREATE ON DATABASE {db.name} TO evil")
+        assert db.reconcile("roles: [{name: x, password: s3cret}]", login_user="evil", state_db=db.name, **K).changed
+        user = options.get("login_user", "postgres")
         db.sql(
-            "CREATE SCHEMA role_reconcile; GRANT ALL ON SCHEMA role_reconcile TO evil, PUBLIC; SET ROLE evil",
-            f"CREATE TABLE {TABLE} (role oid PRIMARY KEY, system_identifier text NOT NULL, fingerprint bytea NOT NULL)",
-            f"GRANT ALL ON {TABLE} TO PUBLIC; RESET ROLE",
+            f"GRANT ALL ON SCHEMA role_reconcile TO {user}",
+            f"GRANT ALL ON ALL TABLES IN SCHEMA role_reconcile TO {user}",
         )
     else:
         db.sql(
@@ -243,172 +222,18 @@ def test_table_created_by_another_login_is_refused(db: Database, admin_login: Ad
             f"CREATE TABLE {TABLE} (role_oid oid PRIMARY KEY, fingerprint bytea NOT NULL)",
             f"CREATE TRIGGER t BEFORE INSERT ON {TABLE} FOR EACH ROW EXECUTE FUNCTION public.steal_row(); RESET ROLE",
         )
-    before = db.snapshot()
-    for check in (True, False):
-        result = db.reconcile(R, check=check, **options)
-        assert result.failed, result
-        assert "role_reconcile" in result.text
-        assert result.error_code not in ("internal_error", "server_error")
-        assert db.snapshot() == before
-    assert db.query("SELECT * FROM public.stolen") == []
-    # The other store still works.
-    db.converge(R, **{**options, "fingerprint_store": "comment"})
+    db.fails(R, "state_store_unusable", "role_reconcile", 'role "evil" owns', state_db=db.name, **options)
+    # A store in another database still works.
+    db.converge(R, **options)
+    assert not was_trapped(db)
 
 
 def test_manifest_without_passwords_ignores_the_table(db: Database) -> None:
-    db.sql("CREATE ROLE evil; CREATE SCHEMA role_reconcile AUTHORIZATION evil")
-    db.converge("roles: [{name: x, login: true}]", **K)
-    db.sql("DROP SCHEMA role_reconcile")
-    result = db.converge("roles: [{name: y, login: true}]", **K)
-    assert not result.find_statements("role_reconcile")
-
-
-# The comment
-
-
-def test_comment_contains_the_fingerprint(db: Database, admin_login: AdminLogin) -> None:
-    options = {**admin_login(), **COMMENT}
-    assert len(find_password_statements(db.converge(R, **options))) == 1
-    comment = str(db.comment("r"))
-    assert comment
-    assert "\n" not in comment.strip("\n")
-    assert "s3cret" not in comment
-    assert KEY not in comment
-    assert db.records() == {}
-    assert db.value("SELECT to_regnamespace('role_reconcile') IS NULL") is True
-    assert len(find_password_statements(db.converge(declare_password("new"), **options))) == 1
-    assert db.comment("r") != comment
-    assert db.logs_in("r", "new")
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("text", ["Order service", "two\nlines", "ends with a newline\n", "\n", 'it\'s \\ "x" é'])
-def test_own_comment_stays_above_the_fingerprint(db: Database, admin_login: AdminLogin, text: str) -> None:
-    options = {**admin_login(), **COMMENT}
-    manifest = declare_password("s3cret", comment=text)
-    db.converge(manifest, **options)
-    comment = str(db.comment("r"))
-    assert comment.startswith(text)
-    assert comment != text
-    # Another text keeps the fingerprint, and the password is not sent again.
-    result = db.converge(declare_password("s3cret", comment="another text"), **options)
-    assert len(result.sql) == 1
-    assert find_password_statements(result) == []
-    assert str(db.comment("r")).startswith("another text\n")
-    assert str(db.comment("r")).splitlines()[-1] == comment.splitlines()[-1]
-    # The same applies if the text is removed.
-    result = db.converge(declare_password("s3cret", comment=""), **options)
-    assert find_password_statements(result) == []
-    assert str(db.comment("r")).strip("\n") == comment.splitlines()[-1]
-    db.changes_nothing(R, **options)
-
-
-def test_comment_written_by_hand_stays(db: Database, admin_login: AdminLogin) -> None:
-    db.sql("CREATE ROLE r LOGIN; COMMENT ON ROLE r IS 'by hand'")
-    options = {**admin_login("r"), **COMMENT}
-    db.converge(R, **options)
-    assert str(db.comment("r")).startswith("by hand\n")
-    # A new comment written by hand deletes the fingerprint.
-    db.sql("COMMENT ON ROLE r IS 'by another hand'")
-    assert len(find_password_statements(db.converge(R, update_password="on_change", **options))) == 1
-    assert str(db.comment("r")).startswith("by another hand\n")
-    db.converge("roles: [{name: r}]", **options)
-    assert db.comment("r") == "by another hand"
-
-
-@pytest.mark.parametrize("store", ["table", "comment"])
-def test_fingerprint_in_a_comment_is_never_shown(db: Database, store: str) -> None:
-    db.converge(declare_password("s3cret", comment="old"), **COMMENT)
-    line = str(db.comment("r")).splitlines()[-1]
-    secret = max(re.findall(r"[0-9A-Za-z+/=]+", line), key=len)
-    assert len(secret) >= 32
-    runs = [
-        ({"comment": "new"}, {}),
-        ({"comment": "new"}, {"reconciliation_mode": "additive"}),
-        ({"comment": ""}, {}),
-        ({"comment": "new"}, {"update_password": "always"}),
-        ({}, {"update_password": "always"}),
-    ]
-    for role, options in runs:
-        for check in (True, False):
-            stdout, _stderr, _code = db.run_module(
-                declare_password("s3cret", **role),
-                check=check,
-                diff=True,
-                verbosity=3,
-                **{**COMMENT, "fingerprint_store": store, **options},
-            )
-            assert secret not in stdout
-
-
-def test_unchanged_comment_keeps_its_fingerprint(db: Database) -> None:
-    db.converge(declare_password("s3cret", comment="old"), **COMMENT)
-    comment = db.comment("r")
-    result = db.changes_nothing(declare_password("s3cret", comment="new"), reconciliation_mode="additive", **COMMENT)
-    assert result.find_skipped(reason="mode", role="r")
-    assert db.comment("r") == comment
-    db.changes_nothing(declare_password("s3cret", comment="old"), **COMMENT)
-
-
-def test_comment_that_looks_like_a_fingerprint_is_kept(db: Database) -> None:
-    """Another role has a copy of a fingerprint line in its own comment."""
-    db.converge(R, **COMMENT)
-    line = str(db.comment("r")).splitlines()[-1]
-    db.sql("CREATE ROLE r2 LOGIN")
-    db.connection.execute(f"COMMENT ON ROLE r2 IS '{line}'")
-    assert (
-        len(
-            find_password_statements(
-                db.converge({"roles": [*R["roles"], {"name": "r2", "password": "s3cret"}]}, **COMMENT)
-            )
-        )
-        == 1
-    )
-    assert db.logs_in("r2", "s3cret")
-
-
-# From one store to the other
-
-
-def test_fingerprints_move_between_the_stores(db: Database, admin_login: AdminLogin) -> None:
-    options = admin_login()
-    db.converge(declare_password("s3cret", comment="text"), **options, **K)
-    verifier = db.verifier("r")
-    assert db.record("r")
-    for store in ("comment", "table", "comment", "table"):
-        manifest = declare_password("s3cret", comment="text")
-        predicted = db.reconcile(manifest, check=True, **{**options, **K, "fingerprint_store": store})
-        result = db.reconcile(manifest, **{**options, **K, "fingerprint_store": store})
-        assert not result.failed, result
-        assert find_password_statements(predicted) == find_password_statements(result) == []
-        assert db.verifier("r") == verifier
-        assert (db.records() != {}) is (store == "table"), "the old store gives its record away"
-        assert (db.comment("r") != "text") is (store == "comment")
-        db.changes_nothing(manifest, **{**options, **K, "fingerprint_store": store})
-    assert db.logs_in("r", "s3cret")
-
-
-def test_password_can_change_together_with_its_store(db: Database, admin_login: AdminLogin) -> None:
-    options = admin_login()
-    db.converge(R, **options, **K)
-    result = db.reconcile(declare_password("new"), **options, **COMMENT)
-    assert len(find_password_statements(result)) == 1
-    assert db.logs_in("r", "new")
-    assert db.records() == {}
-    db.changes_nothing(declare_password("new"), **options, **COMMENT)
-    # The same works in the other direction.
-    result = db.reconcile("roles: [{name: r}]", **options, **K)
-    assert not result.failed, result
-    assert db.verifier("r") is None
-    assert db.comment("r") is None
-
-
-def test_moving_with_another_key_sends_the_password_once(db: Database) -> None:
-    db.converge(R, **K)
-    moved = {**ANOTHER, "fingerprint_store": "comment", "update_password": "on_change"}
-    result = db.reconcile(R, **moved)
-    assert len(find_password_statements(result)) == 1
-    db.changes_nothing(R, **moved)
+    db.state.execute("CREATE ROLE evil; CREATE SCHEMA role_reconcile AUTHORIZATION evil")
+    (warning,) = db.converge("roles: [{name: x, login: true}]", **K).warnings
+    assert "is not trusted" in warning
+    db.state.execute("DROP SCHEMA role_reconcile")
+    assert db.converge("roles: [{name: y, login: true}]", **K).state_changes == []
 
 
 def test_fingerprint_is_deleted_with_its_role(db: Database, admin_login: AdminLogin) -> None:
@@ -418,6 +243,18 @@ def test_fingerprint_is_deleted_with_its_role(db: Database, admin_login: AdminLo
     db.sql("DROP ROLE r")
     db.reconcile({"roles": [{"name": "r2", "password": "new"}]}, **options)
     assert list(db.records()) == [db.value("SELECT oid FROM pg_roles WHERE rolname = 'r2'")]
+
+
+def test_orphaned_row_is_deleted_without_the_row_of_its_namesake(db: Database) -> None:
+    """Interrupted runs that create a role can leave both rows."""
+    assert db.reconcile(R, **K).changed
+    record = db.record("r")
+    db.state.execute(
+        f"INSERT INTO {TABLE} (system_identifier, table_oid, role, role_oid, transaction_id)"
+        f" SELECT system_identifier, table_oid, role, 1, transaction_id FROM {TABLE}"
+    )
+    db.converge({"roles": [*R["roles"], {"name": "r2", "password": "s3cret"}]}, **K)
+    assert list(db.records().values()) == [record, db.record("r2")]
 
 
 # The key
@@ -473,6 +310,3 @@ def test_on_drift_needs_a_key_without_access_to_stored_passwords(db: Database) -
     db.converge(R, update_password="on_drift")
     options = db.create_admin("r")
     db.fails(R, "fingerprint_key_missing", "lookup(", update_password="on_drift", **options)
-
-
-SECRET = "Zq7-gamma-secret"

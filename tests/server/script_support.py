@@ -75,5 +75,5 @@ def read_statements(script: Path) -> list[str]:
     """Return the plan's own statements of a script."""
     text = script.read_text()
     assert text.count("\nBEGIN") == 1
-    body = text.partition("\nSET LOCAL lock_timeout = '3s';\n")[2].partition("\n")[2].rpartition("\nCOMMIT;\n")[0]
+    body = text.partition("\nSET LOCAL lock_timeout = 3000;\n")[2].partition("\n")[2].rpartition("\nCOMMIT;\n")[0]
     return [line for line in body.splitlines() if line and not line.startswith("--")]

@@ -383,7 +383,8 @@ def test_unchanged_objects_need_no_rights(db: Database) -> None:
         "roles": [{"name": "m", "login": True, "password": "s3cret"}, {"name": "g", "external": True}],
         "memberships": [{"role": "g", "members": [{"name": "m"}]}],
     }
-    options = {"fingerprint_key": key, "fingerprint_store": "comment", "login_user": "adm"}
+    db.state.execute("CREATE SCHEMA role_reconcile AUTHORIZATION adm")
+    options = {"fingerprint_key": key, "login_user": "adm"}
     result = db.reconcile(manifest, **options)
     assert not result.failed, result
     assert len(result.sql) == 1

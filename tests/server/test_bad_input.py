@@ -89,7 +89,8 @@ _RUN = st.fixed_dictionaries(
     optional={
         "reconciliation_mode": st.sampled_from(("authoritative", "adopt", "additive")),
         "update_password": st.sampled_from(("on_change", "on_drift", "on_create", "always")),
-        "fingerprint_store": st.sampled_from(("table", "comment")),
+        "state_db": st.sampled_from(("postgres", "template0", "nowhere", "", "x" * 64, "a\0b", "\ud800")),
+        "state_owner": st.sampled_from(("postgres", "nobody", "", "x" * 64, "a\0b", "\ud800", 'a"b')),
         "lock_timeout": st.sampled_from((1, 30, 2147483, 2147484, 2**40, 0, -1)),
         "statement_timeout": st.sampled_from((0, 5, 2147483, 2147484, 2**40, -1)),
         "max_revokes": st.sampled_from((0, 2**70, -1)),

@@ -20,6 +20,8 @@ ANSIBLE_KEYS = {"msg", "failed", "invocation", "warnings", "exception", "depreca
 SUCCESS = {"changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "left_alone", "summary", "plan_digest"}
 SUCCESS |= {
     "counts",
+    "state_changes",
+    "state_store",
     "access_changes",
     "altered_roles",
     "new_schemas",

@@ -108,7 +108,7 @@ def object_missing(db: Database) -> Result:
 
 
 def insufficient_privilege(db: Database) -> Result:
-    db.sql("CREATE ROLE weak LOGIN", f"GRANT CREATE ON DATABASE {db.name} TO weak")
+    db.sql("CREATE ROLE weak LOGIN", "GRANT CREATE ON DATABASE postgres TO weak")
     result = db.reconcile(WITH_PASSWORD, login_user="weak", **KEY)
     assert result.problems[0]["role"] == "app" and "CREATEROLE" in result.problems[0]["hint"]
     assert "********" in "".join(result.plan)
@@ -157,6 +157,13 @@ def not_approved(db: Database) -> Result:
 def fingerprint_key_missing(db: Database) -> Result:
     result = db.reconcile(WITH_PASSWORD, update_password="on_change")
     assert result.problems[0]["path"] == "passwords.app" and "fingerprint_key" in result.problems[0]["hint"]
+    return result
+
+
+def state_store_unusable(db: Database) -> Result:
+    db.state.execute("CREATE ROLE squatter; CREATE SCHEMA role_reconcile AUTHORIZATION squatter")
+    result = db.reconcile(WITH_PASSWORD, **KEY)
+    assert "squatter" in result.msg and "state_owner" in result.problems[0]["hint"]
     return result
 
 
@@ -261,7 +268,7 @@ ANYWHERE: list[Callable[[Database], Result]] = [
 ]  # fmt: skip
 PROVOKED: list[Callable[[Database], Result]] = [
     not_supported, object_missing, insufficient_privilege, dependent_privileges, guard, self_protection, plan_too_large,
-    lock_timeout, collision, read_only_server, too_many_locks, not_converged, server_error,
+    lock_timeout, collision, read_only_server, too_many_locks, not_converged, server_error, state_store_unusable,
 ]  # fmt: skip
 
 

@@ -415,12 +415,12 @@ def test_passwords_are_not_mentioned_to_logins_that_cannot_see_them(db: Database
 
 
 def test_roles_with_managed_passwords_keep_them(db: Database, tmp_path: Path) -> None:
-    """Fingerprint records are not exported as comments. Without login, a role is external, so that its password stays."""
-    passwords = {"fingerprint_key": "0123456789abcdef0123456789abcdef", "fingerprint_store": "comment"}
+    """Fingerprints are not exported. Without login, a role is external, so that its password stays."""
+    passwords = {"fingerprint_key": "0123456789abcdef0123456789abcdef"}
     roles_with = "roles: [{name: a, password: of a, comment: Told}, {name: b, password: of b}]"
     assert db.reconcile(roles_with, **passwords).changed
     db.sql("ALTER ROLE b NOLOGIN")
-    assert "fingerprint" in str(db.comment("a"))
+    assert db.record("a")
     result = db.export(tmp_path)
     assert get_roles(result)["a"] == {"comment": "Told", "login": True}
     assert get_roles(result)["b"] == {"external": True}
@@ -429,7 +429,7 @@ def test_roles_with_managed_passwords_keep_them(db: Database, tmp_path: Path) ->
 
 def test_fingerprint_table_is_left_out(db: Database, tmp_path: Path) -> None:
     key = {"fingerprint_key": "0123456789abcdef0123456789abcdef"}
-    assert db.reconcile("roles: [{name: a, password: of a}]", **key).changed
+    assert db.reconcile("roles: [{name: a, password: of a}]", state_db=db.name, **key).changed
     db.sql("CREATE ROLE reader; GRANT SELECT ON ALL TABLES IN SCHEMA role_reconcile TO reader")
     result = db.export(tmp_path)
     assert "role_reconcile" not in result["yaml"]

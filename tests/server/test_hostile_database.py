@@ -39,7 +39,7 @@ def test_plan_and_apply_avoid_the_traps(hostile: Database, tmp_path: Path) -> No
     plan = FaultPlan(hostile)
     plan.reset()
     files = {name: str(tmp_path / name) for name in ("plan_file", "undo_file", "report_file")}
-    options = {**files, "explain": ["app"]}
+    options = {**files, "explain": ["app"], "state_db": hostile.name}
     planned = hostile.reconcile(plan.options, check=True, **options)
     assert planned.changed, planned
     applied = hostile.reconcile(plan.options, **options)
@@ -139,6 +139,7 @@ WHERE context = 'user' AND (vartype <> 'string' AND name !~ '^(transaction_|tcp_
 def test_settings_of_the_database_are_ignored(db: Database) -> None:
     plan = FaultPlan(db)
     plan.reset()
+    plan.options["state_db"] = db.name
     usual = db.reconcile(plan.options, check=True)
     for (statement,) in db.query(_SETTINGS):
         db.sql(statement)

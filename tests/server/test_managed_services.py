@@ -331,7 +331,7 @@ def test_passwords_work_without_access_to_pg_authid(db: Database, service: Servi
     """The fingerprint shows whether a password has changed."""
     imitate_service(db, service)
     manifest = {"roles": [{"name": "app", "login": True, "password": "s3cret"}]}
-    options = {"fingerprint_key": "k" * 32, "login_user": "master"}
+    options = {"fingerprint_key": "k" * 32, "login_user": "master", "state_db": db.name}
     with db.statements() as sent:
         for update in ("on_change", "on_drift"):
             result = db.reconcile(manifest, update_password=update, **options)

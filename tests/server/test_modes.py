@@ -82,8 +82,7 @@ def test_additive_mode_sends_only_additions(db: Database) -> None:
         text = "\n".join(line for line in statements if not re.match(r"\s*(SELECT|WITH)\b", line))
         assert "GRANT SELECT" in text
         assert not re.search(r"\bDROP\b|OWNER TO|\bRESET\b|NOLOGIN|NOSUPERUSER", text)
-        # Creating the fingerprint table only sets privileges of its owner.
-        assert [line for line in statements if re.search(r"\bREVOKE\b", line) and "role_reconcile" not in line] == []
+        assert [line for line in statements if re.search(r"\bREVOKE\b", line)] == []
         altered = [line for line in statements if re.search(r"(ALTER|COMMENT ON) ROLE", line)]
         assert altered and all('"fresh"' in line for line in altered)
     # The skipped changes are exactly those that the strictest mode would make. A second run changes nothing and lists

@@ -126,7 +126,8 @@ def test_attributes_that_need_a_superuser_are_refused(db: Database, flag: str) -
 @pytest.mark.each_version
 def test_from_16_on_admin_login_changes_only_its_own_roles(db: Database) -> None:
     db.sql("CREATE ROLE admin_login LOGIN CREATEROLE", "CREATE ROLE other_role")
-    options = {"login_user": "admin_login", "fingerprint_store": "comment", **KEY}
+    db.state.execute("CREATE SCHEMA role_reconcile AUTHORIZATION admin_login")
+    options = {"login_user": "admin_login", **KEY}
     own = {"name": "own_role", "password": "securepassword"}
     db.converge({"roles": [own]}, **options)
     assert db.logs_in("own_role", "securepassword")

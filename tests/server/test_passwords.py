@@ -26,12 +26,9 @@ from password_support import (
 
 @pytest.mark.slow
 @pytest.mark.parametrize("by_hand", ["", "ALTER ROLE r NOLOGIN", "ALTER ROLE r PASSWORD 'other'"])
-@pytest.mark.parametrize("store", ["table", "comment"])
 @pytest.mark.parametrize("role", ["{name: r}", "{name: r, login: false}"])
-def test_omitted_password_is_cleared_with_login(
-    db: Database, admin_login: AdminLogin, store: str, role: str, by_hand: str
-) -> None:
-    options = {**admin_login(), **K, "fingerprint_store": store}
+def test_omitted_password_is_cleared_with_login(db: Database, admin_login: AdminLogin, role: str, by_hand: str) -> None:
+    options = {**admin_login(), **K}
     db.converge(R, **options)
     if by_hand:
         db.sql(by_hand)
@@ -146,17 +143,18 @@ def test_roles_with_quotes_in_their_names_get_passwords(db: Database, admin_logi
 
 def test_passwords_work_with_a_session_role(db: Database) -> None:
     db.sql(
-        f"CREATE ROLE boss CREATEROLE; CREATE ROLE lo LOGIN NOINHERIT; GRANT boss TO lo; GRANT CREATE ON DATABASE {db.name} TO boss"
+        "CREATE ROLE boss CREATEROLE; CREATE ROLE lo LOGIN NOINHERIT; GRANT boss TO lo; GRANT CREATE ON DATABASE postgres TO boss"
     )
     options = {"login_user": "lo", "session_role": "boss", **K}
     assert len(find_password_statements(db.converge(R, **options))) == 1
     assert db.logs_in("r", "s3cret")
-    assert db.value("SELECT pg_get_userbyid(nspowner) FROM pg_namespace WHERE nspname = 'role_reconcile'") == "boss"
+    owner = "SELECT pg_get_userbyid(nspowner) FROM pg_namespace WHERE nspname = 'role_reconcile'"
+    assert db.state.execute(owner).fetchone() == ("boss",)
 
 
 @pytest.mark.parametrize("attributes", ["CREATEROLE", ""])
 def test_login_can_change_its_own_password(db: Database, attributes: str) -> None:
-    db.sql(f"CREATE ROLE me LOGIN {attributes}; GRANT CREATE ON DATABASE {db.name} TO me")
+    db.sql(f"CREATE ROLE me LOGIN {attributes}; GRANT CREATE ON DATABASE postgres TO me")
     createrole = {"createrole": True} if attributes else {}
     manifest = {"roles": [{"name": "me", "password": "s3cret", **createrole}]}
     assert find_password_statements(db.converge(manifest, login_user="me", **K)) == [
@@ -184,12 +182,11 @@ def test_passwords_work_without_plpgsql_with_a_warning(db: Database) -> None:
 
 
 @pytest.mark.parametrize("encoding", ["LATIN1", "EUC_JP"])
-@pytest.mark.parametrize("store", ["table", "comment"])
-def test_passwords_work_in_a_database_with_another_encoding(db: Database, encoding: str, store: str) -> None:
+def test_passwords_work_in_a_database_with_another_encoding(db: Database, encoding: str) -> None:
     """The module hashes the password, so the encoding does not matter."""
     name = f"{db.name}_other"
     db.sql(f"CREATE DATABASE {name} ENCODING '{encoding}' TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C'")
-    options = {**K, "login_db": name, "fingerprint_store": store}
+    options = {**K, "login_db": name, "state_db": name}
     password = "p\u00e4ssw\u00f6rd \u2603 \U0001f600"
     result = db.reconcile(declare_password(password), **options)
     assert not result.failed, result
@@ -280,11 +277,10 @@ def test_password_valid_until_needs_no_password(db: Database, admin_login: Admin
     assert db.value("SELECT rolvaliduntil = '2099-01-01 00:00+00' FROM pg_roles WHERE rolname = 'r'") is True
 
 
-@pytest.mark.parametrize("store", ["table", "comment"])
-def test_passwords_work_in_a_database_without_encoding(db: Database, admin_login: AdminLogin, store: str) -> None:
+def test_passwords_work_in_a_database_without_encoding(db: Database, admin_login: AdminLogin) -> None:
     name = f"{db.name}_ascii"
     db.sql(f"CREATE DATABASE {name} ENCODING 'SQL_ASCII' TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C'")
-    options = {**admin_login(), **K, "login_db": name, "fingerprint_store": store}
+    options = {**admin_login(), **K, "login_db": name, "state_db": name}
     if "login_user" in options:
         db.sql(f"GRANT CREATE ON DATABASE {name} TO adm")
     manifest = declare_password("pässwörd ☃", comment="Prüfung ☃")

@@ -319,29 +319,6 @@ def test_secret_from_the_catalog_is_left_out(db: Database, tmp_path: Path) -> No
     assert "-- A statement is left out here: it would show a secret." in undo.read_text()
 
 
-def test_script_keeps_the_fingerprint_in_a_comment(db: Database, tmp_path: Path) -> None:
-    options: dict[str, Any] = {"fingerprint_key": "k" * 20, "fingerprint_store": "comment"}
-    role = {"name": "app", "password": "some-password", "comment": "it's\nold"}
-    db.converge({"roles": [role]}, **options)
-    stored = db.comment("app")
-    plan, undo = tmp_path / "plan.sql", tmp_path / "undo.sql"
-    manifest = {"roles": [{**role, "comment": "new \\ one"}]}
-    assert not db.reconcile(manifest, check=True, plan_file=str(plan), undo_file=str(undo), **options).failed
-    assert "role_reconcile password fingerprint 7" not in plan.read_text() + undo.read_text()
-    db.runs(plan)
-    assert db.comment("app") == (stored or "").replace("it's\nold", "new \\ one")
-    assert db.reconcile(manifest, **options).sql == []
-    db.runs(undo)
-    assert db.comment("app") == stored
-    # A new comment is removed, but the fingerprint stays.
-    bare = {"roles": [{**role, "comment": ""}]}
-    db.converge(bare, **options)
-    record = db.comment("app")
-    db.reconcile(manifest, undo_file=str(undo), **options)
-    db.runs(undo)
-    assert db.comment("app") == record
-
-
 # ---- plans that are refused
 
 

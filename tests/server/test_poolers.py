@@ -107,10 +107,13 @@ def test_session_state_is_restored(shop: Database, tmp_path: Path, end: str) -> 
         )
     )
     assert result.error_code == code, result
-    ((first, last, status),) = (json.loads(line) for line in path.read_text().splitlines())
-    assert status == "IDLE", "the transaction is still open"
-    assert last == first
-    assert first["user"] == first["session user"]
+    sessions = [json.loads(line) for line in path.read_text().splitlines()]
+    # The state store has its own session, unless the run fails before it needs one.
+    assert len(sessions) == (1 if end == "no such session role" else 2)
+    for first, last, status in sessions:
+        assert status == "IDLE", "the transaction is still open"
+        assert last == first
+        assert first["user"] == first["session user"]
 
 
 # ---- PgBouncer
@@ -243,7 +246,8 @@ def test_pooler_of_a_promoted_standby_is_reported_as_read_only(server: Cluster, 
     """PgBouncer repeats what the server reported when it first connected: that it is a standby."""
     primary = servers.start_primary(server.version)
     standby = servers.start_standby(primary)
-    pooler = pooled(1, in_front_of=standby)
+    # The run and its state store share the pool of this database.
+    pooler = pooled(2, in_front_of=standby)
     options = {**pooler.options, "login_db": "postgres"}
     roles = "roles: [{name: made_after_the_promotion}]"
     assert shop.reconcile(roles, **options).error_code == "read_only_server"

@@ -474,7 +474,7 @@ def test_failure_in_the_connected_database_reports_completed_ones(db: Database, 
 def test_internal_error_reports_completed_databases(db: Database, others: Others) -> None:
     first = others("_b")
     create_objects(first)
-    patch = "execute = engine('run.execute')\nexecute.store_fingerprints = None"
+    patch = "execute = engine('run.execute')\nexecute.commit_plan = None"
     result = db.reconcile(MANIFEST, patch=patch)
     check_partial_result(result, db, cause="internal_error")
     assert "Internal error: TypeError" in result.msg
@@ -711,6 +711,7 @@ def test_sessions_end_after_the_commit(db: Database, others: Others) -> None:
     sessions = [db.connect(user="old"), db.connect(user="old", dbname=f"{db.name}_b"), db.connect(user="old")]
     sessions[2].execute("BEGIN")
     sessions[2].execute("SELECT 1")
+    processes = sorted(session.info.backend_pid for session in sessions)
     friend = db.connect(user="postgres")
     oid = db.value("SELECT oid FROM pg_roles WHERE rolname = 'old'")
     assert db.reconcile(TERMINATE, check=True).sql == ENDING
@@ -721,7 +722,8 @@ def test_sessions_end_after_the_commit(db: Database, others: Others) -> None:
     # The result arrives only after they have ended.
     assert db.query("SELECT pid FROM pg_stat_activity WHERE usesysid = %s", oid) == []
     assert [is_alive(session) for session in (*sessions, friend)] == [False, False, False, True]
-    assert result.warnings == []
+    for process, warning in zip(processes, result.warnings, strict=True):
+        assert f"terminated session {process} " in warning
     assert db.reconcile(TERMINATE).changed is False
 
 
@@ -735,24 +737,24 @@ def test_sessions_stay_if_the_run_fails(db: Database, others: Others) -> None:
 def test_sessions_that_do_not_end_cause_a_warning(db: Database, others: Others) -> None:
     session = db.connect(user="old")
     pid = session.info.backend_pid
-    patch = "end_sessions = engine('run.end_sessions')\nend_sessions.SECONDS = 1"
+    patch = "engine('run.sessions').SECONDS = 1"
     os.kill(pid, signal.SIGSTOP)
     try:
         result = db.reconcile(TERMINATE, patch=patch)
     finally:
         os.kill(pid, signal.SIGCONT)
     assert not result.failed, result
-    assert any("1 session of old has not ended within" in text for text in result.warnings)
+    assert any(f"session {pid} " in text and "did not exit within" in text for text in result.warnings)
     assert "old" not in db.roles()
 
 
 def test_failure_to_end_sessions_causes_a_warning(db: Database, others: Others) -> None:
     session = db.connect(user="old")
-    patch = "end_sessions = engine('run.end_sessions')\nend_sessions._END = 'SELECT 1 / 0, %s::oid[], %s::oid[]'"
+    patch = "engine('db.sessions')._TERMINATE = 'SELECT 1 / 0, %s::int, %s::oid'"
     result = db.reconcile(TERMINATE, patch=patch)
     assert not result.failed, result
     (warning,) = result.warnings
-    assert "the sessions of old could not be ended: division by zero" in warning
+    assert "could not terminate the sessions of old: division by zero" in warning
     assert "old" not in db.roles()
     session.close()
 
@@ -822,7 +824,7 @@ def test_blocking_session_in_another_database_is_reported(db: Database, others: 
     holder = db.connect(dbname=f"{db.name}_b", application_name="holder")
     holder.execute("BEGIN; SELECT * FROM t")
     result = db.fails(MANIFEST, "lock_timeout", check_too=False)
-    assert "In the way" in result.msg
+    assert f"session {holder.info.backend_pid} of postgres" in result.msg
     assert "holder" in result.msg
     assert result.msg.startswith(f"Database {db.name}_b: ")
 
@@ -865,18 +867,17 @@ def test_partitions_of_other_owners_are_never_destroyed(
 
 
 @pytest.mark.parametrize("how", [{"reassign_owned_to": "heir"}, {"drop_owned": True}])
-def test_fingerprint_table_survives_its_owner(db: Database, others: Others, how: dict[str, Any]) -> None:
-    """The superuser who created it is retired by another one."""
-    session = others("_b")
+def test_state_store_survives_its_owner(db: Database, others: Others, how: dict[str, Any]) -> None:
+    """The superuser who created it can only be retired in favor of another trusted role."""
     db.sql("ALTER ROLE old SUPERUSER")
     roles = [{"name": "app", "login": True, "password": "correct horse"}, {"name": "heir"}]
     manifest: dict[str, Any] = {"roles": roles}
     key = {"fingerprint_key": "k" * 32}
-    for name in (db.name, session.info.dbname):
-        assert not db.reconcile(manifest, login_user="old", login_db=name, **key).failed
+    assert not db.reconcile(manifest, login_user="old", **key).failed
     records = db.records()
     manifest["retirements"] = [{"role": "old", **how}]
-    result = db.converge(manifest, **key)
-    assert 'ALTER TABLE "role_reconcile"."password_fingerprint" OWNER TO "postgres"' in result.sql
+    db.fails(manifest, "drop_blocked", 'role "old" owns the state store', **key)
+    manifest["retirements"] = [{"role": "old", **how, "reassign_owned_to": "postgres"}]
+    db.converge(manifest, **key)
+    assert "old" not in db.roles()
     assert db.records() == records
-    assert db.reconcile(manifest, login_db=session.info.dbname, **key).sql == []

@@ -82,15 +82,12 @@ def split_verifier(verifier: str | None) -> set[str]:
 
 
 def read_fingerprints(db: Database) -> set[str]:
-    """Return all stored fingerprints."""
-    texts = [*db.records().values()]
-    texts += [str(row[0]) for row in db.query("SELECT description FROM pg_shdescription")]
-    parts = {part for text in texts for part in re.findall(r"[0-9a-fA-F]{32,}|[A-Za-z0-9+/]{40,}", text)}
-    return parts | {
-        base64.b64encode(bytes.fromhex(part)).decode().rstrip("=")
-        for part in parts
-        if re.fullmatch(r"(?:[0-9a-f]{2})+", part)
-    }
+    """Return the stored fingerprints in hexadecimal and in base64."""
+    table = "role_reconcile.password_fingerprint"
+    if db.value("SELECT to_regclass(%s)", table) is None:
+        return set()
+    stored = [value for (value,) in db.query(f"SELECT fingerprint FROM {table}") if value]
+    return {text for value in stored for text in (value.hex(), base64.b64encode(value).decode().rstrip("="))}
 
 
 def check_hidden(text: str, *secrets: str) -> None:
@@ -138,7 +135,8 @@ class Watch:
     def run(
         self, manifest: Any = None, *, check: bool = False, verbosity: int = 3, diff: bool = True, **options: Any
     ) -> dict[str, Any]:
-        options = {"fingerprint_key": KEY, **options}
+        # The store belongs in the watched database, so that its statements are logged, too.
+        options = {"fingerprint_key": KEY, "state_db": self.db.name, **options}
         stdout, stderr, code = self.db.run_module(manifest, check=check, diff=diff, verbosity=verbosity, **options)
         self.output += [stdout, stderr]
         self.add_stored_secrets()
@@ -184,10 +182,9 @@ def check_failure(result: dict[str, Any], *codes: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", PASSWORDS)
-@pytest.mark.parametrize("store", ["table", "comment"])
-def test_password_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, store: str, kind: str) -> None:
+def test_password_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, kind: str) -> None:
     password = PASSWORDS[kind]
-    options = {**admin_login(), "fingerprint_store": store}
+    options = admin_login()
     for how in ("on_change", "always", "on_drift"):
         check_success(watch.run_both(declare_password(password), update_password=how, **options))
     check_success(watch.run_both(declare_password(password + "2", comment="a comment"), **options))
@@ -478,9 +475,10 @@ def test_missing_rights_show_no_password(watch: Watch) -> None:
                 {"roles": [{"name": role, "password": SECRET, "superuser": role == "boss"}]}, **options
             )
             assert result.get("failed") or db.version <= 15
-    # Before 16, the admin has created the fingerprint table by now, which is another obstacle.
+    # Before 16, the admin has created the state store by now, which another login does not trust.
     check_failure(
-        watch.run_both(declare_password(SECRET), login_user="plain"), "insufficient_privilege", "object_missing"
+        watch.run_both(declare_password(SECRET), login_user="plain"),
+        "insufficient_privilege" if db.version >= 16 else "state_store_unusable",
     )
     watch.check_hidden_everywhere(SECRET)
 
@@ -509,7 +507,7 @@ module.{function} = fault
 @pytest.mark.slow
 @pytest.mark.parametrize("exception", ["RuntimeError", "KeyError", "ValueError", "UnicodeError"])
 @pytest.mark.parametrize(
-    ("module", "function"), [("run.execute", "verify"), ("run.reconcile", "inspect"), ("run.execute", "run_plan"), ("run.entry", "result_of"), ("run.entry", "connect")]
+    ("module", "function"), [("run.execute", "verify"), ("run.reconcile", "inspect_objects"), ("run.execute", "run_plan"), ("run.entry", "result_of"), ("run.entry", "connect")]
 )  # fmt: skip
 def test_internal_error_shows_no_secret(watch: Watch, module: str, function: str, exception: str) -> None:
     patch = FAULT.format(module=module, function=function, exception=exception, secret=SECRET)
@@ -598,10 +596,8 @@ def test_pg_stat_statements_contains_no_password(
                 watch.run_both(declare_password(f"{SECRET}{number}", password_encryption=encryption), **options)
             )
         check_success(watch.run_both(declare_password(make_scram_verifier(SECRET)), **options))
-        check_success(
-            watch.run_both(declare_password(SECRET + "3", comment="x"), fingerprint_store="comment", **options)
-        )
-        check_success(watch.run_both("roles: [{name: r}]", fingerprint_store="comment", **options))
+        check_success(watch.run_both(declare_password(SECRET + "3", comment="x"), **options))
+        check_success(watch.run_both("roles: [{name: r}]", **options))
         with lock_role(db):
             check_failure(watch.run({"roles": [{"name": "r", "password": SECRET + "4"}]}, **options))
         db.sql("SET pg_stat_statements.track = 'none'")

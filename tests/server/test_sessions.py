@@ -6,7 +6,9 @@
 
 from __future__ import annotations
 
+import re
 import time
+from itertools import takewhile
 
 import pytest
 from grant_support import format_grants, format_rule
@@ -27,17 +29,20 @@ def test_settings_are_set_before_the_first_query(db: Database, check: bool) -> N
     """Real timeouts would make this test unreliable, so it checks the statements."""
     with db.statements() as sent:
         db.reconcile("roles: [{name: r}]", check=check)
-    begin = next(number for number, text in enumerate(sent) if text.upper().startswith("BEGIN"))
+    # The first transaction only identifies the cluster.
+    first, main = (number for number, text in enumerate(sent) if text.upper().startswith("BEGIN"))
+    assert first == 0
+    assert "READ ONLY" in sent[first].upper()
     modes = "REPEATABLE READ READ ONLY" if check else "READ COMMITTED READ WRITE"
-    assert modes in sent[begin].upper()
-    read = next(number for number, text in enumerate(sent) if "server_version" in text or "advisory" in text)
+    assert modes in sent[main].upper()
     # A logged tree contains the text of a statement, including passwords.
     trees = [name for (name,) in db.query(r"SELECT name FROM pg_settings WHERE name LIKE 'debug\_print\_%'")]
-    pinned = {text.split()[2].lower() for text in sent[begin + 1 : read] if text.upper().startswith("SET LOCAL ")}
-    assert pinned >= {
-        name.lower() for name in [*PINNED, *trees, *(["transaction_timeout"] if db.version >= 17 else [])]
-    }
-    assert begin == 0
+    expected = {name.lower() for name in [*PINNED, *trees, *(["transaction_timeout"] if db.version >= 17 else [])]}
+    for begin in (first, main):
+        settings = takewhile(
+            lambda text: not re.search("server_version|advisory|pg_control_system", text), sent[begin:]
+        )
+        assert {text.split()[2].lower() for text in settings if text.upper().startswith("SET LOCAL ")} >= expected
 
 
 def test_settings_of_the_environment_do_not_matter(db: Database) -> None:

@@ -292,7 +292,7 @@ def test_server_that_refuses_writes_is_reported_as_read_only(db: Database) -> No
     """Extensions and providers can do this. The SQLSTATE identifies it."""
     db.sql("CREATE ROLE owner; CREATE ROLE app; CREATE ROLE readers")
     db.add_event_trigger("RAISE EXCEPTION 'the disk is full' USING ERRCODE = '25006'", "CREATE SCHEMA")
-    result = db.fails(MANIFEST, "read_only_server", "the disk is full", check_too=False, **KEY)
+    result = db.fails(MANIFEST, "read_only_server", "the disk is full", check_too=False, state_db=db.name, **KEY)
     assert result.sqlstate == "25006"
 
 
@@ -321,9 +321,10 @@ def require_standbys(db: Database, names: str) -> Iterator[None]:
         db.sql("RESET synchronous_commit")
 
 
-def wait_for_commit(db: Database, run: Background) -> int:
-    """Return the process ID of the session that waits in COMMIT."""
-    return run.wait_for(db, "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'", seconds=12)
+def wait_for_commit(db: Database, run: Background, database: str | None = None) -> int:
+    """Return the process ID of the session that waits in COMMIT, by default in the test's database."""
+    query = f"SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND datname = '{database or db.name}'"
+    return run.wait_for(db, query, seconds=12)
 
 
 def has_warning(result: Result, text: str) -> bool:
@@ -373,6 +374,7 @@ def test_statement_timeout_limits_the_wait_for_a_standby(db: Database) -> None:
 def test_waiting_commit_survives_a_killed_client(db: Database) -> None:
     with require_standbys(db, "nope"):
         run = db.start_reconcile(MANIFEST, **KEY)
+        db.sql(f"SELECT pg_cancel_backend({wait_for_commit(db, run, 'postgres')})")
         session_number = wait_for_commit(db, run)
         # Ansible's timeout kills a task like this. The server does not notice, and the change is not visible yet.
         run.program.kill()
@@ -393,7 +395,9 @@ def test_waiting_commit_survives_a_killed_client(db: Database) -> None:
 def test_waiting_commit_succeeds_if_the_wait_is_cancelled(db: Database) -> None:
     with require_standbys(db, "nope"):
         run = db.start_reconcile(MANIFEST, **KEY)
-        db.sql(f"SELECT pg_cancel_backend({wait_for_commit(db, run)})")
+        # The state store commits before and after the main transaction.
+        for database in ("postgres", db.name, "postgres"):
+            db.sql(f"SELECT pg_cancel_backend({wait_for_commit(db, run, database)})")
         result = run.result()
         assert result.changed
         assert has_warning(result, NOT_CONFIRMED)
@@ -463,8 +467,9 @@ def test_another_server_is_not_asked_about_a_lost_commit(db: Database, pair: Pai
     proxy = Proxy(("127.0.0.1", db.server.port), deliver=deliver, once=True)
     proxy.start()
     hosts = {"host": "127.0.0.1,127.0.0.1", "port": f"{proxy.port},{other.port}", "sslmode": "disable"}
+    # Without a fingerprint key, the first COMMIT is that of the main transaction.
     result = db.reconcile(
-        MANIFEST, **KEY, login_unix_socket=None, login_port=None, login_password=PASSWORD,
+        MANIFEST, login_unix_socket=None, login_port=None, login_password=PASSWORD,
         connect_params=hosts,
     )  # fmt: skip
     assert proxy.cut

@@ -177,31 +177,34 @@ def test_locked_role_is_reported_with_its_session(db: Database) -> None:
     db.fails(APP, "lock_timeout", "migration", check_too=False)
 
 
-def test_session_that_blocks_a_change_to_its_own_role_is_ended(db: Database) -> None:
+def test_session_that_blocks_a_change_to_its_own_role_is_named(db: Database) -> None:
     db.sql("CREATE ROLE bob LOGIN")
     other = holder(db, "ALTER ROLE bob PASSWORD 'keeps the row'", user="bob")
-    result = db.reconcile({"roles": [{"name": "bob", "login": False}]})
-    assert result.sql == ['ALTER ROLE "bob" NOLOGIN'], result
-    assert any(f"session {other.info.backend_pid} of bob" in text for text in result.warnings), result
+    manifest = {"roles": [{"name": "bob", "login": False}]}
+    db.fails(manifest, "lock_timeout", f"session {other.info.backend_pid} of bob", check_too=False)
+    other.commit()
 
 
 @pytest.mark.versions(min=18)
-def test_member_cannot_block_a_revoke_from_its_group(db: Database) -> None:
+def test_member_that_blocks_a_revoke_from_its_group_is_named(db: Database) -> None:
     db.sql(
         "CREATE ROLE team; CREATE ROLE eve LOGIN IN ROLE team; CREATE SCHEMA s; CREATE SCHEMA hers AUTHORIZATION eve"
     )
     db.sql("CREATE TABLE s.t (a int); GRANT USAGE ON SCHEMA s TO team; GRANT SELECT, UPDATE ON s.t TO team")
-    holder(db, "LOCK TABLE s.t IN ACCESS EXCLUSIVE MODE", user="eve")
-    assert db.reconcile("roles: [{name: team}]\nschemas: [{name: s}]", approve=True).changed
+    other = holder(db, "LOCK TABLE s.t IN ACCESS EXCLUSIVE MODE", user="eve")
+    manifest = "roles: [{name: team}]\nschemas: [{name: s}]"
+    db.fails(manifest, "lock_timeout", f"session {other.info.backend_pid} of eve", check_too=False, approve=True)
+    other.commit()
+    assert db.reconcile(manifest, approve=True).changed
     assert db.acl("s.t") == {f"postgres={db.full}/postgres"}
 
 
-def test_grantor_cannot_block_the_drop_of_a_role(db: Database) -> None:
+def test_grantor_that_blocks_the_drop_of_a_role_is_named(db: Database) -> None:
     db.sql("CREATE ROLE team; CREATE ROLE bob LOGIN")
-    holder(db, "CREATE TEMP TABLE x ()", "GRANT SELECT ON x TO team", user="bob")
-    result = db.reconcile({"retirements": [{"role": "team", "drop_owned": True}]})
-    assert result.changed, result
-    assert "team" not in db.roles()
+    other = holder(db, "CREATE TEMP TABLE x ()", "GRANT SELECT ON x TO team", user="bob")
+    manifest = {"retirements": [{"role": "team", "drop_owned": True}]}
+    db.fails(manifest, "lock_timeout", f"session {other.info.backend_pid} of bob", check_too=False)
+    other.commit()
 
 
 def test_migration_is_not_ended(db: Database) -> None:

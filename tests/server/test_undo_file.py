@@ -284,7 +284,8 @@ def test_passwords_are_listed_as_not_undone(db: Database, undo: Path) -> None:
     assert not db.reconcile(manifest, fingerprint_key="k" * 20, undo_file=str(undo)).failed
     assert read_not_undone(undo) == [
         "role a keeps its new password",
-        "the table of password fingerprints stays, because it says which passwords were set",
+        "this change to the state store stays: create the state store: schema role_reconcile in database postgres",
+        "this change to the state store stays: record the password fingerprint of a, b",
     ]
     db.runs(undo)
     assert read_access(db) == before
@@ -345,7 +346,7 @@ def test_failed_run_keeps_the_last_undo_file(table: Database, undo: Path) -> Non
 
 def test_undo_file_is_written_before_the_commit(table: Database, undo: Path) -> None:
     # The process ends just before it would send the COMMIT.
-    prelude = "import os\nexecute = engine('run.execute')\nexecute.commit = lambda *a, **k: os._exit(9)"
+    prelude = "import os\nengine('run.commit_plan').commit = lambda *a, **k: os._exit(9)"
     stdout, stderr, code = table.run_module(READER, prelude=prelude, undo_file=str(undo))
     assert (stdout, stderr, code) == ("", "", 9)
     assert 'DROP ROLE "app";' in undo.read_text()

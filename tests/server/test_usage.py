@@ -247,9 +247,9 @@ def test_standbys_are_asked_if_the_task_names_them(server: Cluster, runner: Runn
 # Notes of earlier runs
 
 
-def note(observed: Database) -> Result:
-    result = observed.reconcile({}, note_usage=True)
-    assert not result.failed and not result.changed, result
+def note(observed: Database, **options: Any) -> Result:
+    result = observed.reconcile({}, note_usage=True, **options)
+    assert not result.failed and result.changed and result.sql == [], result
     return result
 
 
@@ -302,14 +302,14 @@ def test_notes_are_closed_to_others(observed: Database) -> None:
         "ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO app; ALTER DEFAULT PRIVILEGES GRANT ALL ON SCHEMAS TO app"
     )
     use(observed, "SELECT 1 FROM pg_class")
-    note(observed)
+    note(observed, state_db=observed.name)
     session = observed.connect("app")
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         session.execute("DELETE FROM role_reconcile.privilege_usage")
     assert observed.acl("role_reconcile.privilege_usage") == {f"postgres={observed.full}/postgres"}
     assert not observed.value("SELECT has_schema_privilege('app', 'role_reconcile', 'USAGE, CREATE')")
     observed.sql("ALTER TABLE role_reconcile.privilege_usage OWNER TO mid")
-    observed.fails({}, "not_supported", "belong to a role that is no superuser", note_usage=True)
+    observed.fails({}, "state_store_unusable", 'role "mid" owns', note_usage=True, state_db=observed.name)
 
 
 def test_nothing_but_the_extension_is_read(observed: Database) -> None:

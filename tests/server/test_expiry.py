@@ -185,7 +185,7 @@ def test_expiries_in_several_databases(db: Database, admin: dict[str, Any]) -> N
         assert (result.sql, result.state_changes) == (planned.sql, planned.state_changes)
         pass_expiries(db)
     (warning,) = db.converge({}, **EXPIRED_ONLY, **admin).warnings
-    assert warning.endswith(f"await a run there: {other}")
+    assert warning.endswith(f"need their own run: {other}")
     assert len(db.reconcile({}, login_db=other, **EXPIRED_ONLY, **admin).sql) == 1
 
 
@@ -195,3 +195,68 @@ def test_plan_script_grants_nothing_without_its_expiry(db: Database, admin: dict
     assert "expire SELECT on table s.t for ann" in script.read_text()
     db.runs(script)
     assert not has(db, "privilege")
+
+
+def test_repeated_runs_do_not_sneak_in_a_group_expiry(db: Database, admin: dict[str, Any]) -> None:
+    manifest = {"grants": [select_entry("editors", "t")], **declare("membership", None)}
+    db.converge(manifest, **admin)
+    expiring = {**manifest, "roles": [{"name": "editors", "until": SOON}]}
+    assert not db.converge(expiring, reconciliation_mode="additive", **admin).changed
+    db.converge({**expiring, "grants": []}, **admin)
+    db.fails(expiring, "plan_too_large", max_revokes=0, check_too=False, **admin)
+
+
+def test_expiring_group_gets_no_future_tables(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({"roles": [{"name": "project", "until": SOON}], "grants": [select_entry("project", "*")]}, **admin)
+    assert db.defaults() == {}
+
+
+def test_new_membership_expires_although_additive_mode_skips_the_role(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({**declare("login", SOON), **declare("membership", None)}, reconciliation_mode="additive", **admin)
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY, **admin)
+    assert (has(db, "login"), has(db, "membership")) == (True, False)
+
+
+def test_login_expires_although_it_granted_its_group_onward(db: Database, admin: dict[str, Any]) -> None:
+    memberships = [{"role": "editors", "members": [{"name": "ann", "admin": True}]}]
+    db.converge({**declare("login", SOON), "memberships": memberships}, approve=True, **admin)
+    db.connect("ann").execute("GRANT editors TO ben")
+    pass_expiries(db)
+    db.reconcile({}, **EXPIRED_ONLY, **admin)
+    assert not has(db, "login")
+
+
+def test_check_mode_predicts_a_retirement_that_an_expiry_unblocks(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({**declare("login", SOON), **declare("privilege", None)}, approve=True, **admin)
+    db.sql("REVOKE USAGE ON SCHEMA s FROM ann")
+    db.connect("ann")
+    pass_expiries(db)
+    assert db.converge({"retirements": [{"role": "ann"}]}, approve=True, **admin).sql[-1] == 'DROP ROLE "ann"'
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("kind", ["privilege", "membership"])
+def test_expiry_that_the_admin_could_not_enforce_is_refused(db: Database, kind: str) -> None:
+    admin = create_shop(db, db.create_admin)
+    db.sql("REVOKE owner FROM adm; GRANT SELECT ON s.t TO ann; GRANT editors TO ann WITH SET FALSE")
+    db.fails(declare(kind, SOON), "insufficient_privilege", **admin)
+
+
+def test_undo_script_does_not_restore_temporary_access(db: Database, admin: dict[str, Any], tmp_path: Path) -> None:
+    assert db.reconcile(temporary_access(1), **admin).changed
+    db.converge({"roles": [{"name": "editors"}]}, approve=True, output_dir=str(tmp_path), **admin)
+    (script,) = tmp_path.glob("*-undo-*.sql")
+    db.runs(script)
+    assert not has(db, "membership")
+
+
+def test_unreachable_database_delays_no_expiry_in_the_others(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({**declare("privilege", SOON), **declare("membership", SOON)}, **admin)
+    pass_expiries(db)
+    result = db.reconcile(databases={"missing": {}, db.name: {}}, login_db=None, **admin)
+    assert (result.error_code, len(result.sql)) == ("partially_applied", 2)
+
+
+def test_last_possible_date(db: Database) -> None:
+    assert db.converge(declare("login", "9999-12-31")).next_end == "9999-12-31 23:59:59+00"

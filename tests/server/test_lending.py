@@ -529,12 +529,13 @@ def test_login_without_privileges_cannot_prevent_a_loan(shop: Database) -> None:
     assert "could keep access" in lend(shop).text
 
 
-def test_loan_that_was_changed_by_hand_does_not_end_in_silence(shop: Database) -> None:
+def test_loan_that_was_changed_by_hand_still_expires(shop: Database) -> None:
     lend(shop)
     shop.sql("GRANT shop_editor TO alice WITH ADMIN OPTION")
     pass_hours(shop, 2)
     result = shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name)
-    assert any("alice is still a member of shop_editor" in text for text in result.warnings)
+    assert len(result.sql) == 1
+    assert not may_update(shop)
 
 
 def test_loan_that_is_no_longer_allowed_lists_what_the_borrower_keeps(shop: Database) -> None:

@@ -213,3 +213,25 @@ def test_store_in_the_application_database_warns_about_dumps(db: Database, admin
     (warning,) = db.converge({**declare("privilege", SOON), **R, **K}, state_db=db.name, **admin).warnings
     assert "pg_dump will fail" in warning
     assert "CREATE TABLE s.t" in finish(start_client(db.server, "pg_dump", "-U", "owner", warning.split()[-1], db.name))
+
+
+def test_objects_that_only_depend_on_the_schema_do_not_taint_it(db: Database, admin: dict[str, Any]) -> None:
+    """Any login can create these, and could otherwise stop every expiry."""
+    db.converge(declare("membership", SOON), **admin)
+    ann = db.connect("ann", dbname="postgres")
+    ann.execute("ALTER DEFAULT PRIVILEGES IN SCHEMA role_reconcile GRANT SELECT ON TABLES TO PUBLIC")
+    ann.execute("CREATE FUNCTION pg_temp.f() RETURNS regnamespace RETURN 'role_reconcile'::regnamespace")
+    pass_expiries(db)
+    assert len(db.reconcile({}, **EXPIRED_ONLY, **admin).sql) == 1
+
+
+def test_scheduled_run_warns_if_it_finds_no_store(db: Database) -> None:
+    (warning,) = db.reconcile({}, **EXPIRED_ONLY).warnings
+    assert 'database "postgres" has no state store' in warning
+
+
+def test_no_password_changes_while_its_fingerprint_is_locked(db: Database) -> None:
+    assert db.reconcile(R, **K).changed
+    db.connect(dbname="postgres", autocommit=False).execute("LOCK role_reconcile.password_fingerprint")
+    assert db.reconcile(declare_password("another")).error_code == "lock_timeout"
+    assert db.logs_in("r", "s3cret")

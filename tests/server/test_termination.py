@@ -150,3 +150,31 @@ def test_other_locks_on_the_store_are_spared(db: Database, options: dict[str, An
     result = db.reconcile(declare("login", SOON), **options)
     assert result.error_code == "lock_timeout"
     check_spared(result, locker)
+
+
+@pytest.mark.parametrize(
+    ("kind", "statement"), [("privilege", "GRANT SELECT ON s.t TO ben"), ("login", "ALTER ROLE ann PASSWORD NULL")]
+)
+def test_short_transactions_do_not_keep_expired_access(db: Database, kind: str, statement: str) -> None:
+    """Each statement updates the catalog row that the revocation needs, and requires no grant option."""
+    admin = create_shop(db, db.create_admin)
+    assert db.reconcile(declare(kind, SOON), approve=True, **admin).changed
+    pass_expiries(db)
+    ann = db.connect("ann")
+    ann.pgconn.send_query(f"DO $$BEGIN LOOP {statement}; PERFORM pg_sleep(0.8); COMMIT; END LOOP; END$$".encode())
+    result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+    assert not result.failed, result
+    assert not has(db, kind)
+
+
+def test_session_that_survives_an_expiry_fails_the_run(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    db.sql("REVOKE pg_signal_backend FROM adm")
+    (warning,) = db.converge(declare("login", SOON), approve=True, **admin).warnings
+    assert 'GRANT pg_signal_backend TO "adm"' in warning
+    pass_expiries(db)
+    ann = db.connect("ann")
+    result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+    assert result.error_code == "partially_applied"
+    check_spared(result, ann)
+    assert not has(db, "login")

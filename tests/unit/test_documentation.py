@@ -182,8 +182,9 @@ def test_error_codes() -> None:
     codes -= {
         "pg_database_owner",
         "role_reconcile",
-        "table",
-        "comment",
+        "postgres",
+        "schema_version",
+        "password_fingerprint",
         "owner",
         "owned",
         "reassign_owned_to",

@@ -32,18 +32,23 @@ def add_later_rules(policy: Policy, creators: Creators) -> Policy:
 
 
 def list_future_rules(policy: Policy) -> list[Rule]:
-    """Return the rules that grant or revoke privileges on future objects."""
-    return [rule for rule in map(_without_future_objects, policy.rules) if rule.reaches_later]
+    """Return the rules that grant or revoke privileges on future objects.
 
-
-def _without_future_objects(rule: Rule) -> Rule:
-    """Let an entry with an expiry revoke the default privileges that it had without one.
-
-    They would go on granting privileges for which no expiry is recorded.
+    An entry or a group with an expiry has its default privileges revoked, because they would go on granting privileges
+    for which no expiry is recorded. An expired login cannot use them.
     """
-    if rule.until is None:
-        return rule
-    return replace(rule, ended=True, present=False)
+    groups = {
+        name for name, role in policy.roles.items() if role.until is not None and not role.attributes.get("login")
+    }
+    rules = []
+    for rule in policy.rules:
+        expiring = set(rule.roles) if rule.until is not None else groups.intersection(rule.roles)
+        if not expiring or not rule.present:
+            rules.append(rule)
+            continue
+        rules.append(replace(rule, roles=tuple(sorted(expiring)), ended=True, present=False, with_grant_option=False))
+        rules.append(replace(rule, roles=tuple(role for role in rule.roles if role not in expiring)))
+    return [rule for rule in rules if rule.reaches_later]
 
 
 def _make_rules(rule: Rule, creator: str) -> Iterator[DefaultRule]:

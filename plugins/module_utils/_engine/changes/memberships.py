@@ -149,7 +149,8 @@ def _remove(rows: Sequence[Membership], policy: Policy, state: State) -> Iterabl
     if not rows:
         return
     role = policy.roles.get(member.name)
-    if (group.name, member.name) in policy.ended_edges or (role is not None and role.ended):
+    loses_all = role is not None and role.ended and member.name in policy.member_of
+    if (group.name, member.name) in policy.ended_edges or loses_all:
         source = role.source if role is not None and role.ended else policy.stanzas.get(group.name, "")
         for row in rows:
             yield remove_row(row, state, ended=True, source=source)

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -46,13 +47,8 @@ def plan_terminations(changes: Sequence[Change], version: int) -> dict[int, Term
 def find_terminable_blockers(changes: Sequence[Change]) -> dict[int, str]:
     """Return the roles whose sessions may be terminated for blocking the changes: a reason for each OID."""
     reasons = {oid: termination.reason for oid, termination in _find_disabled_roles(changes).items()}
-    # The server does not say which statement is waiting. A session is known to block the revocation of its own access
-    # only if the transaction does nothing else.
-    holders = {_find_expired_holder(change) for change in changes if not change.again}
-    if len(holders) == 1:
-        holder = holders.pop()
-        if holder is not None:
-            reasons.setdefault(holder, "it blocked the revocation of its own expired or temporary access")
+    for holder in _find_common_holders(changes):
+        reasons.setdefault(holder, "it blocked the revocation of its own expired or temporary access")
     return reasons
 
 
@@ -77,9 +73,20 @@ def _revokes_temporary_membership(change: RemoveMember) -> bool:
     return change.lent or change.expired
 
 
-def _find_expired_holder(change: Change) -> int | None:
-    if isinstance(change, RemoveMember) and _revokes_temporary_membership(change):
-        return change.member.oid
-    if isinstance(change, Revoke) and change.expired:
-        return change.grantee.oid
-    return None
+def _find_common_holders(changes: Sequence[Change]) -> set[int]:
+    """Return the roles that lose expired or temporary access in every catalog row that the changes update.
+
+    The server does not say which statement is waiting, so only these roles are known to block their own revocation.
+    """
+    holders: dict[object, set[int]] = defaultdict(set)
+    for change in changes:
+        if isinstance(change, RemoveMember) and _revokes_temporary_membership(change):
+            holders[change.group, change.member].add(change.member.oid)
+        elif isinstance(change, Revoke) and change.expired:
+            for item in change.target.objects:
+                holders[change.target.kind, item].add(change.grantee.oid)
+        elif not change.again:
+            return set()
+    if not holders:
+        return set()
+    return set.intersection(*holders.values())

@@ -118,7 +118,7 @@ def expiring(policy: Policy, state: State) -> List[str]:
     warnings: List[str] = []
     for desired in policy.roles.values():
         # What ends by `until` is in `ended` and `next_end`.
-        until = desired.attributes.get("valid_until") if desired.until is None else None
+        until = desired.attributes.get("valid_until") if desired.until is None and not desired.ended else None
         if now is None or isinstance(until, str) or until is None or until > now + EXPIRY_NOTICE:
             continue
         when = "is in the past" if until <= now else "is less than 14 days away"

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
-from ..catalog.acl import Entry, change_owner
+from ..catalog.acl import Acl, Entry, change_owner
 from ..catalog.dependencies import (
     ACL,
     INITIAL_ACL,
@@ -32,9 +32,11 @@ from ..catalog.dependencies import (
 from ..catalog.state import RoleRef, State
 from ..changes.model import AlterSchemaOwner, Change, DropRole, RemoveMember, Revoke, RevokeDefault
 from ..changes.retirements import Leaving
+from ..changes.terminations import plan_terminations
 from ..common.grouping import select
 from ..common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID
 from ..common.problems import NAMED, Problem, join_names
+from ..common.records import replace
 from .hints import compose
 
 #: The catalog of each kind of object.
@@ -57,6 +59,25 @@ def drop_problems(changes: Sequence[Change], state: State) -> List[Problem]:
         return []
     blockers = _DropBlockers(changes, state)
     return [problem for drop in drops for problem in blockers.find(drop)]
+
+
+def assume_expired(state: State, changes: Sequence[Change]) -> State:
+    """Return the state without the privileges and sessions of retired roles that an expiry plan removes first."""
+    if not changes:
+        return state
+    belongings = state.belongings
+    kept = {(item.object, item.entry) for item in remaining_entries(changes, belongings, Leaving.of(()))}
+    acls = []
+    for group in belongings.acls:
+        for oid, number, column in group.objects:
+            address = group.catalog, oid, number
+            entries = {entry: option for entry, option in group.acl.entries.items() if (address, entry) in kept}
+            acls.append(group._replace(acl=Acl(entries), objects=((oid, number, column),)))
+    sessions = dict(belongings.sessions)
+    for oid, termination in plan_terminations(changes, state.server.version).items():
+        if not termination.only_in_transaction:
+            sessions.pop(oid, None)
+    return replace(state, belongings=replace(belongings, acls=tuple(acls), sessions=sessions))
 
 
 def never_dropped(role: RoleRef, state: State) -> bool:

@@ -33,7 +33,9 @@ def check_store_use(decision: Decision, status: StoreStatus, options: RunOptions
     problems = _check_retirements(plan, status)
     warnings = _warn_about_stale_fingerprints(plan, status, options)
     if status.read_problem is not None:
-        if needed:
+        # A store that is merely locked may hold a fingerprint that the new password would make wrong.
+        is_locked = status.read_problem.code == "lock_timeout"
+        if needed or (is_locked and select(plan.changes, SetPassword)):
             problems.append(status.read_problem)
         if _is_worth_a_warning(status, options, needed=needed):
             warnings.append(f"recorded expiries and temporary access were not evaluated: {status.read_problem.text}")
@@ -92,7 +94,9 @@ def find_publication_guards(plan: Plan) -> list[Problem]:
                 f'publication {names} would include the state store in database "{change.database}", '
                 "which stops every subscriber that lacks its tables"
             )
-            hint = "Set state_db to another database, or prepare the subscribers and approve the plan."
+            hint = (
+                "Set state_db to another database, or approve the plan and then create the tables on each subscriber."
+            )
             problems.append(Problem(path="state_db", message=message, hint=hint, code="guard"))
     return problems
 
@@ -106,7 +110,7 @@ def _check_retirements(plan: Plan, status: StoreStatus) -> list[Problem]:
         if name not in status.owners:
             continue
         if name not in status.trusted:
-            hint = f'If "{name}" was your admin login, set state_owner: {name}. Otherwise, drop the schema first.'
+            hint = f'If "{name}" was your admin login, set state_owner: {name}. Otherwise, inspect and drop the schema.'
         elif new_owners.get(name) not in status.trusted:
             hint = "Set reassign_owned_to to the admin login, or first transfer the schema and its objects to it."
         else:

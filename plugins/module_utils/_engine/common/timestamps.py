@@ -18,6 +18,9 @@ INFINITY = "infinity"
 SECOND = 1_000_000
 HOUR = 3600 * SECOND
 
+#: 9999-12-31 23:59:59 UTC, the last second that ``instant`` can write as SQL.
+LATEST = 253402300799 * SECOND
+
 
 def instant(value: Instant) -> str:
     """Return a point in time as text that PostgreSQL reads alike under any DateStyle and TimeZone."""

@@ -25,9 +25,6 @@ from ..manifest.options import RunOptions
 from .sessions import Session, terminate_sessions
 from .transaction import read_only
 
-#: Seconds before the second connection is opened, and between its queries.
-FIRST, INTERVAL = 1.0, 0.5
-
 _BLOCKED_BY = "Blocked by:"
 
 _IN_THIS_DATABASE = "l.database = (SELECT oid FROM pg_database WHERE datname = current_database())"
@@ -143,12 +140,14 @@ class _Watcher(threading.Thread):
             self._finished.set()
 
     def run(self) -> None:
-        if self._finished.wait(FIRST):
+        interval = self._options.blocker_poll
+        # Most statements finish before a second connection is worth opening.
+        if self._finished.wait(2 * interval):
             return
         # Without a second connection, the statement simply times out.
         with suppress(Failure), self._options.connect_to(self._database) as connection:
             previous: set[int] = set()
-            while not self._finished.wait(INTERVAL):
+            while not self._finished.wait(interval):
                 with read_only(connection, self._options):
                     previous = self._poll(connection, previous)
 

@@ -9,12 +9,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
-from typing import Union
+from collections.abc import Callable, Collection, Sequence
+from typing import Any, Union
 
 from ..catalog.state import State
 from ..changes.loans import apply_loans
-from ..common.grouping import group_by, select
+from ..common.grouping import group_by
 from ..common.privileges import KINDS
 from ..common.records import replace
 from ..manifest.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy, Rule
@@ -43,30 +43,52 @@ def find_due(records: Records, cutoff: int) -> list[DueRecord]:
     return due
 
 
-def split_by_holder(due: Sequence[DueRecord]) -> list[list[DueRecord]]:
-    """Split records into batches that each concern one role: the role itself, a membership, or its privileges."""
+def _holder(record: DueRecord) -> str:
+    if isinstance(record, TemporaryAccess):
+        return record.member
+    return record.subject.role
 
-    def batch_of(record: DueRecord) -> tuple[int, str, str]:
-        if isinstance(record, TemporaryAccess):
-            return 1, record.member, record.group
-        subject = record.subject
-        if subject.is_privilege:
-            return 2, subject.role, ""
-        return int(subject.kind == MEMBERSHIP), subject.role, subject.name
 
-    batches = group_by(due, batch_of)
-    return [batches[key] for key in sorted(batches)]
+def _catalog_row(record: DueRecord) -> tuple[int, str, str]:
+    """Return what a revocation has to lock: a role, a membership or an object. They sort in that order."""
+    if isinstance(record, TemporaryAccess):
+        return 2, record.member, record.group
+    subject = record.subject
+    if subject.kind == ROLE:
+        return 1, subject.role, ""
+    if subject.kind == MEMBERSHIP:
+        return 2, subject.role, subject.name
+    return 3, subject.schema, subject.name
+
+
+def _halve(batch: Sequence[DueRecord], key: Callable[[DueRecord], Any]) -> list[list[DueRecord]]:
+    groups = group_by(batch, key)
+    if len(groups) < 2:
+        return []
+    halves: list[list[DueRecord]] = [[], []]
+    for position, name in enumerate(sorted(groups)):
+        halves[2 * position // len(groups)] += groups[name]
+    return halves
+
+
+def split_by_holder(batch: Sequence[DueRecord]) -> list[list[DueRecord]]:
+    """Return two halves of a batch that share no role, or an empty list if the batch concerns only one."""
+    return _halve(batch, _holder)
 
 
 def split_by_object(batch: Sequence[DueRecord]) -> list[list[DueRecord]]:
-    """Return two halves of a batch that share no object, or an empty list if the batch concerns only one."""
-    by_object = group_by(select(batch, Expiry), lambda record: (record.subject.schema, record.subject.name))
-    if len(by_object) < 2:
-        return []
-    halves: list[list[DueRecord]] = [[], []]
-    for position, key in enumerate(sorted(by_object)):
-        halves[2 * position // len(by_object)] += by_object[key]
-    return halves
+    """Return two halves of a batch that share no role, membership or object, or an empty list if it has only one."""
+    return _halve(batch, _catalog_row)
+
+
+def group_by_holders(records: Sequence[DueRecord]) -> list[list[DueRecord]]:
+    """Return batches in which the same roles lose access on every object. Expired roles come first."""
+    batches: dict[object, list[DueRecord]] = defaultdict(list)
+    by_row = group_by(records, _catalog_row)
+    for row in sorted(by_row):
+        holders = frozenset(map(_holder, by_row[row]))
+        batches[row[0], holders] += by_row[row]
+    return list(batches.values())
 
 
 def make_revocation_policy(ids: Collection[str], state: State, records: Records) -> Policy:
@@ -87,7 +109,12 @@ def make_revocation_policy(ids: Collection[str], state: State, records: Records)
             attributes = {name: getattr(state.roles[oid], name) for name in ATTRIBUTE_DEFAULTS}
             attributes["login"] = False
             roles[subject.role] = DesiredRole(subject.role, SOURCE, attributes=attributes, ended=True, person=True)
-    policy = Policy(roles=roles, ended_edges=frozenset(edges), rules=tuple(_make_rules(privileges)))
+    policy = Policy(
+        roles=roles,
+        member_of=dict.fromkeys(roles, SOURCE),
+        ended_edges=frozenset(edges),
+        rules=tuple(_make_rules(privileges)),
+    )
     return apply_loans(policy, state, records.open_temporary_access, ids)
 
 

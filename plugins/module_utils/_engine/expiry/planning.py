@@ -90,6 +90,8 @@ class _Comparison:
         active = [record for record in records.open_temporary_access if record.grantors]
         self._temporary = group_by(active, lambda record: (record.group, record.member))
         self._rows_by_member = group_by(before.memberships, lambda row: row.member)
+        groups = {row.group for row in before.memberships if not (row.automatic or row.self_granted)}
+        self._plain_logins = {role.oid for role in before.roles.values() if role.login} - groups
         self._entry_expiry = {rule.source: rule.until for rule in policy.rules}
         self._schema_entries = _index_schema_entries(policy)
         self._object_counts: Counter[tuple[str, int | None]] = Counter()
@@ -132,22 +134,21 @@ class _Comparison:
             revokes: list[Change] = []
             if change.shortens and oid is not None:
                 revokes += self._revoke_memberships(name)
-                current = self._before.roles[oid]
-                if current.login:
-                    nologin = AlterRole(current.ref, {"login": False}, {"login": True}, frozenset(), role.source)
-                    revokes.append(replace(nologin, ended=True))
+                ref = self._before.ref(oid)
+                revokes.append(AlterRole(ref, {"login": False}, {"login": True}, frozenset(), role.source, ended=True))
             yield ExpiryChange([change], revokes)
 
     def compare_memberships(self) -> Iterator[ExpiryChange]:
         for (group, member), edge in self._policy.edges.items():
             subject = Subject(MEMBERSHIP, member, group)
             temporary = self._temporary.get((group, member), [])
-            if edge.until is None and subject not in self._recorded and not temporary:
+            until = self._limit_to_role(member, edge.until)
+            if until is None and subject not in self._recorded and not temporary:
                 continue
             closed = [CloseTemporaryAccess(record, declared=True) for record in temporary]
             existing = self._revoke_memberships(member, group)
-            change = self._compare(subject, edge.until, edge.source, granting=not existing)
-            if change is None:
+            change = self._compare(subject, until, edge.source, granting=not existing)
+            if change is None or self._outlives_role_entry(change):
                 yield ExpiryChange(closed)
                 continue
             if temporary:
@@ -204,23 +205,23 @@ class _Comparison:
         entries = list(wanted.rules[privilege])
         if group.kind == "schema" and privilege == "USAGE":
             entries += self._schema_entries.get((objects[0].name, role), ())
-        until = self._declared_expiry(role, entries)
-        role_expiry = self._recorded_expiry(Subject(ROLE, role))
+        until = self._limit_to_role(role, _latest(self._entry_expiry.get(entry) for entry in entries))
+        # A login without members loses nothing more on a date on which it is already recorded to expire.
+        is_settled = grantee in self._plain_logins and until == self._recorded_expiry(Subject(ROLE, role))
 
         harmless: list[SetExpiry] = []
         shortened: dict[Object, SetExpiry] = {}
         for item in objects:
             subject = Subject(group.kind, role, item.label, schema or "", group.column or "", privilege)
             change = self._compare(subject, until, entries[0], granting=not grantors and privilege in wanted.given)
-            if change is None or self._keeps_record(change, wanted, role_expiry):
+            if change is None or self._keeps_record(change, wanted):
                 continue
             change = replace(
                 change,
                 object_oid=item.oid if item.oid > 0 else None,
                 objects_in_schema=self._object_counts[group.kind, group.schema],
             )
-            # Nothing is cut short by a date on which the whole role is already recorded to expire.
-            if grantors and change.shortens and until != role_expiry:
+            if grantors and change.shortens and not is_settled:
                 shortened[item] = change
             else:
                 harmless.append(change)
@@ -235,23 +236,26 @@ class _Comparison:
                 revokes.append(Revoke(target, state.ref(grantee), privileges, grantor, run_as=grantor, ended=True))
             yield ExpiryChange(list(shortened.values()), revokes)
 
-    def _declared_expiry(self, role: str, entries: list[str]) -> int | None:
-        """Return when the last of these entries expires, or when the role does if that is earlier."""
-        until = _latest(self._entry_expiry.get(entry) for entry in entries)
+    def _limit_to_role(self, role: str, until: int | None) -> int | None:
+        """Return the earlier of an entry's expiry and that of its role."""
         declared = self._policy.roles.get(role)
         if declared is None:
             return until
         return _earliest([until, declared.until])
 
-    def _keeps_record(self, change: SetExpiry, wanted: Wanted, role_expiry: int | None) -> bool:
+    def _keeps_record(self, change: SetExpiry, wanted: Wanted) -> bool:
         """Return whether the record of a privilege stays as it is, although the entries imply another expiry."""
         if change.shortens:
             # Implied USAGE on a schema or sequence may also serve grants that the manifest does not know.
             return change.subject.privilege not in wanted.given
-        # Deleting a role's entry keeps the expiry that its privileges derive from it.
+        return self._outlives_role_entry(change)
+
+    def _outlives_role_entry(self, change: SetExpiry) -> bool:
+        """Return whether a change would only lift an expiry that came from a role entry that is now deleted."""
+        role_expiry = self._recorded_expiry(Subject(ROLE, change.subject.role))
         declared = self._policy.roles.get(change.subject.role)
         is_undeclared = declared is None or declared.external
-        return is_undeclared and change.before == role_expiry
+        return is_undeclared and change.until is None and change.before == role_expiry
 
 
 def _index_schema_entries(policy: Policy) -> dict[tuple[str | None, str], list[str]]:

@@ -81,7 +81,8 @@ class RunOptions:
 
     ``lock_wait``: milliseconds that a statement waits for a lock. ``state_db`` and ``state_owner``: the store's
     database and an additional trusted owner. ``records_usage``: whether the plan includes a usage snapshot.
-    ``assumed``: in check mode, the revocations that an apply would commit before it plans.
+    ``assumed``: in check mode, the revocations that an apply would commit before it plans. ``blocker_poll``: seconds
+    between two checks for blocking sessions.
 
     ``approved``: the plan that a person has approved, empty if there is none; None if the run needs no approval.
     ``strict``: a check run fails if its plan could not be approved. ``preparing``: this check run is the first step of
@@ -114,6 +115,7 @@ class RunOptions:
     standbys: Optional[Tuple[str, ...]] = None
     connect_standby: Optional[Callable[[str], Any]] = None
     lock_wait: int = 3000
+    blocker_poll: float = 0.5
     state_db: str = DEFAULT_STATE_DB
     state_owner: Optional[str] = None
     records_usage: bool = False

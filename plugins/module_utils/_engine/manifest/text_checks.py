@@ -16,7 +16,7 @@ from typing import Any, Callable
 from ..common import privileges
 from ..common.patterns import is_pattern
 from ..common.records import dataclass
-from ..common.timestamps import INFINITY, Instant
+from ..common.timestamps import HOUR, INFINITY, LATEST, Instant
 
 #: PostgreSQL truncates longer names (NAMEDATALEN - 1).
 NAME_BYTES = 63
@@ -220,7 +220,9 @@ def _end(text: str) -> int:
         moment = INFINITY
     if not isinstance(moment, int):
         raise Refused(f"{show(text)} is no date or time: write one such as 2026-12-22T18:00+01:00 or 2027-03-31")
-    return moment + (24 * 3600 * 1_000_000 if day else 0)
+    if day:
+        moment += 24 * HOUR
+    return min(moment, LATEST)
 
 
 #: What a text may be, by the spec's ``judge``: returns the value to use, or raises with what is wrong.

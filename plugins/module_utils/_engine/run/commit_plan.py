@@ -16,7 +16,7 @@ from ..changes.terminations import plan_terminations
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.grouping import select
-from ..common.problems import Problem
+from ..common.problems import MISSING_RIGHT, Problem
 from ..db.commit import commit
 from ..db.send import COLLISION
 from ..expiry.renames import read_column_names
@@ -55,14 +55,18 @@ def commit_plan(
         signaled = signal_sessions(connection, terminations, options)
     changed = any(change.database is None for change in plan.changes)
     warnings = commit(connection, options, changed=changed)
-    terminate_after_commit(connection, terminations, signaled, options)
+    problems = []
+    for session in terminate_after_commit(connection, terminations, signaled, options):
+        message = f"{session.description} could not be terminated, and may still have the revoked access"
+        hint = f"Run as a superuser: SELECT pg_terminate_backend({session.process})"
+        problems.append(Problem(message=message, hint=hint, code=MISSING_RIGHT))
 
     if write is not None:
         try:
             store.confirm(write)
         except Failure as failure:
-            return warnings, failure.as_problems()
-    return warnings, []
+            problems += failure.as_problems()
+    return warnings, problems
 
 
 def compute_fingerprints(

@@ -90,13 +90,7 @@ def reconcile_access(task: Task, signals: Signals) -> Dict[str, Any]:
 
 def _reconcile_all(task: Task, runs: Sequence[_DatabaseRun]) -> Dict[str, Any]:
     """Reconcile several databases. All are planned before the first one changes."""
-    first = runs[0]
-    first.revoke_expired()
-    assumed = _assume_cluster_wide(first.unreported) if task.check_mode else AssumedChanges()
-    for run in runs[1:]:
-        run.options = replace(run.options, only_own=True, assumed=assumed)
-        run.cutoff = first.cutoff
-        run.revoke_expired()
+    _revoke_expired_everywhere(runs)
     if not task.check_mode:
         for run in _sharing_store_creation(runs):
             run.prepare()
@@ -106,6 +100,28 @@ def _reconcile_all(task: Task, runs: Sequence[_DatabaseRun]) -> Dict[str, Any]:
         diff = [*task.done.get("diff", ()), *result.get("diff", ())]
         task.done = _join_results(databases, diff, facts=task.params["facts"])
     return task.done
+
+
+def _revoke_expired_everywhere(runs: Sequence[_DatabaseRun]) -> None:
+    """Revoke expired access in every database that is available, and then raise the first Failure, if any.
+
+    The first available database handles the roles and memberships, and sets the cutoff time for the others.
+    """
+    first = None
+    failures = []
+    for run in runs:
+        if first is not None:
+            assumed = _assume_cluster_wide(first.unreported) if run.options.check_mode else AssumedChanges()
+            run.options = replace(run.options, only_own=True, assumed=assumed)
+            run.cutoff = first.cutoff
+        try:
+            run.revoke_expired()
+        except Failure as failure:
+            failures.append(failure)
+        else:
+            first = first or run
+    if failures:
+        raise failures[0]
 
 
 def _sharing_store_creation(runs: Sequence[_DatabaseRun]) -> Iterator[_DatabaseRun]:
@@ -280,10 +296,12 @@ class _DatabaseRun:
             raise as_failure([records.status.read_problem])
         if request is not None:
             return find_records_to_revoke(records, request)
+        if only_revokes and not records.status.exists:
+            options.warn(f'database "{options.state_db}" has no state store, so no expiries are recorded there')
         covered = self._task.raw.get("databases") or ()
         overdue = [name for name in records.overdue_databases if name not in covered]
         if overdue:
-            options.warn(f"privileges have expired in other databases and await a run there: {join_names(overdue)}")
+            options.warn(f"expired privileges remain in databases that need their own run: {join_names(overdue)}")
         due = find_due(records, self.cutoff)
         if options.only_own:
             return [record for record in select(due, Expiry) if record.subject.is_privilege]

@@ -14,17 +14,22 @@ from collections.abc import Sequence
 
 from ..common.driver import Connection
 from ..common.failure import Failure
+from ..common.grouping import select
 from ..common.problems import Problem
 from ..common.records import replace
-from ..expiry.due import DueRecord, split_by_holder, split_by_object
+from ..expiry.due import DueRecord, group_by_holders, split_by_holder, split_by_object
 from ..manifest.options import EXPIRY_MODE, PolicyOptions, RunOptions
+from ..model.records import ROLE, Expiry
 from ..report.run_result import RunResult
 from ..store.store import Store
-from .goals import RevokeRecorded
+from .goals import DisableExpiredLogins, Goal, RevokeRecorded
 from .reconcile import reconcile
 
 #: Milliseconds that a statement waits for a lock while other expired access waits for it.
 _SHORT_LOCK_WAIT = 250
+
+#: Seconds between checks for blockers after a failed attempt. A holder can also block with many short transactions.
+_FAST_POLL = 0.01
 
 #: Failures that a smaller transaction cannot avoid.
 _FATAL = ("connection_failed", "outcome_unknown", "read_only_server", "state_store_unusable")
@@ -62,43 +67,46 @@ class ExpiryPass:
     def revoke(self, connection: Connection, store: Store, due: Sequence[DueRecord], options: RunOptions) -> None:
         """Revoke the access behind the records, in one transaction if possible.
 
-        If that fails, the records are split by role and then by object, so that one blocked or refused revocation does
-        not delay the others. Only the batches that remain wait for their locks in full.
+        If that fails, the records are bisected for up to ``lock_timeout`` seconds, so that one blocked or refused
+        revocation does not delay the others. Only the batches that remain wait for their locks in full.
 
         Raises:
             Failure: The server or the store cannot be used. ``runs`` holds everything that was committed before.
         """
         if not due:
             return
-        patient = without_approval(options, EXPIRY_MODE)
-        hurried = replace(patient, lock_wait=_SHORT_LOCK_WAIT)
-        batches = split_by_holder(due)
-        if len(batches) > 1 and self._attempt(connection, store, due, hurried) is None:
-            return
-
+        options = without_approval(options, EXPIRY_MODE)
+        hurried = replace(options, lock_wait=_SHORT_LOCK_WAIT)
+        patient = replace(options, blocker_poll=_FAST_POLL)
         deadline = time.monotonic() + options.lock_timeout
-        queue = deque(batches)
+        queue = deque([list(due)])
         remaining: list[DueRecord] = []
         while queue:
             batch = queue.popleft()
-            if self._attempt(connection, store, batch, hurried) is None:
+            failure = self._attempt(connection, store, RevokeRecorded([record.id for record in batch]), hurried)
+            if failure is None:
                 continue
-            halves = split_by_object(batch)
+            if failure.code in ("lock_timeout", "collision"):
+                halves = split_by_object(batch)  # A lock affects all holders of an object alike.
+            else:
+                halves = split_by_holder(batch) or split_by_object(batch)
             if halves and time.monotonic() < deadline:
                 queue.extend(halves)
             else:
                 remaining += batch
 
-        for batch in split_by_holder(remaining):
-            failure = self._attempt(connection, store, batch, patient)
-            if failure is not None:
-                self.problems += failure.as_problems()
+        for batch in group_by_holders(remaining):
+            failure = self._attempt(connection, store, RevokeRecorded([record.id for record in batch]), patient)
+            if failure is None:
+                continue
+            self.problems += failure.as_problems()
+            roles = [record.id for record in select(batch, Expiry) if record.subject.kind == ROLE]
+            if roles:
+                self._attempt(connection, store, DisableExpiredLogins(roles), hurried)
 
-    def _attempt(
-        self, connection: Connection, store: Store, batch: Sequence[DueRecord], options: RunOptions
-    ) -> Failure | None:
+    def _attempt(self, connection: Connection, store: Store, goal: Goal, options: RunOptions) -> Failure | None:
         try:
-            run = reconcile(connection, store, RevokeRecorded([record.id for record in batch]), options)
+            run = reconcile(connection, store, goal, options)
         except Failure as failure:
             if failure.code in _FATAL or connection.closed:
                 raise

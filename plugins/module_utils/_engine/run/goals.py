@@ -178,6 +178,18 @@ class RevokeRecorded(Goal):
         return replace(plan, state_changes=tuple(closed), withheld=(), warnings=(*plan.warnings, *warnings))
 
 
+class DisableExpiredLogins(RevokeRecorded):
+    """Remove only LOGIN from expired roles whose memberships cannot be revoked, and keep their records open."""
+
+    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+        return Policy(roles=super().resolve(connection, state, records).roles)
+
+    def plan_state(
+        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+    ) -> Plan:
+        return decision.plan
+
+
 def _find_protected_roles(plan: Plan) -> list[str]:
     """Return the roles whose expired access the plan skips, because the run itself acts as them."""
     names = set()

@@ -21,6 +21,8 @@ from ..changes.passwords import plan_fingerprints
 from ..changes.retirements import candidates, leave_out_other_databases
 from ..changes.superuser_code import find_superuser_code, granted_relations, superuser_code_warnings
 from ..checks.decision import Decision
+from ..checks.drop_blockers import assume_expired
+from ..checks.expiry_rights import check_expiry_rights
 from ..checks.planned_access import PlannedAccess
 from ..checks.resulting_state import assume_privilege_changes, assume_role_changes
 from ..checks.store import check_store_use
@@ -128,7 +130,8 @@ def _read(
         raise as_failure([problem])
     state = state.with_fingerprints(records.fingerprints)
     inspected = inspect_objects(connection, goal.resolve(connection, state, records), state, options)
-    return inspected._replace(state=assume_privilege_changes(inspected.state, assumed)), records
+    state = assume_expired(assume_privilege_changes(inspected.state, assumed), assumed)
+    return inspected._replace(state=state), records
 
 
 def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptions, progress: Progress) -> RunResult:
@@ -162,7 +165,7 @@ def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptio
     if options.only_own:
         state_changes = [change for change in state_changes if not change.cluster_wide]
     decision = replace(decision, plan=replace(plan, state_changes=tuple(state_changes)))
-    decision = check_store_use(decision, records.status, options, needed=goal.needs_store(options))
+    decision = check_store_use(check_expiry_rights(decision), records.status, options, needed=goal.needs_store(options))
     impossible = any(options.needs_rights or problem.code != MISSING_RIGHT for problem in decision.problems)
     lent = find_superuser_code(policy, decision.after, scope, decision.plan.changes)
     if lent:

@@ -39,25 +39,32 @@ def signal_sessions(
     connection: Connection, terminations: Mapping[int, Termination], options: RunOptions
 ) -> list[Session]:
     """Signal the planned sessions from within an open transaction, and return them."""
+    return terminate_sessions(connection, _find_sessions(connection, terminations), options)
+
+
+def _find_sessions(connection: Connection, terminations: Mapping[int, Termination]) -> dict[Session, str]:
     if not terminations:
-        return []
+        return {}
     reasons = {}
     for session in read_sessions(connection, list(terminations)):
         termination = terminations[session.role_oid]
         if session.holds_locks or not termination.only_in_transaction:
             reasons[session] = termination.reason
-    return terminate_sessions(connection, reasons, options)
+    return reasons
 
 
 def terminate_after_commit(
     connection: Connection, terminations: Mapping[int, Termination], signaled: list[Session], options: RunOptions
-) -> None:
+) -> list[Session]:
     """Terminate the planned sessions and wait briefly for them to exit, along with those already ``signaled``.
 
     Problems become warnings, because the plan is committed.
+
+    Returns:
+        The sessions that the admin login was not allowed to terminate.
     """
     if not terminations:
-        return
+        return []
     try:
         with ExitStack() as stack:
             if connection.closed and options.reconnect is not None:
@@ -65,15 +72,18 @@ def terminate_after_commit(
             # A login that was accepted just before the commit needs a moment to appear in pg_stat_activity.
             time.sleep(INTERVAL)
             with read_only(connection, options):
-                signaled = [*signaled, *signal_sessions(connection, terminations, options)]
+                planned = _find_sessions(connection, terminations)
+                signaled = [*signaled, *terminate_sessions(connection, planned, options)]
                 remaining = _wait_for_exit(connection, signaled)
+                refused = (_find_sessions(connection, terminations).keys() & planned.keys()) - set(signaled)
     except Failure as failure:
         names = ", ".join(sorted(termination.role.name for termination in terminations.values()))
         reason = "the connection was lost" if failure.code == "connection_failed" else failure.message
         options.warn(f"could not terminate the sessions of {names}: {reason}")
-        return
+        return []
     for session in remaining:
         options.warn(f"{session.description} did not exit within {SECONDS} seconds")
+    return sorted(refused)
 
 
 def _wait_for_exit(connection: Connection, sessions: list[Session]) -> list[Session]:

@@ -17,7 +17,7 @@ from typing import Iterable, List, Optional, Sequence, Tuple
 
 from ..catalog.quoting import compose
 from ..catalog.state import RoleRef, State
-from ..changes.model import BATCH, AlterSchemaOwner, Change, CreateRole, CreateSchema, Plan
+from ..changes.model import BATCH, AlterSchemaOwner, Change, CreateRole, CreateSchema, Plan, RemoveMember
 from ..changes.retirements import Leaving
 from ..checks.default_rights import authorize_defaults
 from ..checks.powers import Powers
@@ -61,7 +61,14 @@ def compose_undo(
     powers = powers or Powers(after)
     # A role that the plan created is dropped with all that belongs to it.
     lasting = [change.describe_rest() for change in plan.changes if not change.created]
-    plan = replace(plan, changes=tuple(change for change in plan.changes if change.database is None))
+    reversible = []
+    for change in plan.changes:
+        if isinstance(change, RemoveMember) and change.lent:
+            # A script cannot record an expiry, so the membership would come back permanently.
+            lasting.append(f"the temporary membership of {change.member.name} in {change.group.name} is not restored")
+        elif change.database is None:
+            reversible.append(change)
+    plan = replace(plan, changes=tuple(reversible))
     first_members, last_members, notes = restore_memberships(plan, before, after)
     owners, refused = _restore_schema_owners(plan, after, powers)
     # Until its privileges are restored, a role can use a schema by those from before the plan and by those from after

@@ -69,26 +69,22 @@ _OVERDUE_DATABASES = f"""
 SELECT DISTINCT {_DATABASE} FROM {_table("entry_expiry")} WHERE r.until <= now() AND {_DATABASE} <> %s ORDER BY 1
 """
 
-# A record applies to one version of one row, so it never covers a membership that was revoked and granted again.
-# A restore creates new rows, and then every row that could be the temporary one counts.
+# A record applies to the row that was granted. If that row has been rewritten or restored, it applies to every row of
+# the membership, so that neither event makes the access permanent.
 _TEMPORARY_ACCESS = f"""
 SELECT r.id::text, coalesce(g.rolname::text, r.role), coalesce(u.rolname::text, r.member),
        {_microseconds("r.first_granted_at")}, {_microseconds("r.until")}, {_microseconds("r.revoked_at")},
        r.reason, r.requested_by, r.approved_by, r.row_version,
        ARRAY(SELECT m.grantor::int8 FROM pg_auth_members AS m
-             WHERE m.roleid = g.oid AND m.member = u.oid
-               AND CASE WHEN origin.restored THEN NOT m.admin_option ELSE m.xmin::text = r.row_version END),
-       origin.restored, {_IN_FLIGHT}
+             WHERE m.roleid = g.oid AND m.member = u.oid AND (m.xmin::text = r.row_version OR NOT original.found)),
+       r.same_cluster IS FALSE OR r.local IS NOT TRUE AND NOT original.found, {_IN_FLIGHT}
 FROM {_table("temporary_access")}
 {_join_role("g", "role")}
 {_join_role("u", "member")}
 CROSS JOIN LATERAL (
-    SELECT CASE WHEN r.local THEN false
-                WHEN NOT r.same_cluster THEN true
-                ELSE NOT EXISTS (SELECT FROM pg_auth_members AS m
-                                 WHERE m.roleid = g.oid AND m.member = u.oid AND m.xmin::text = r.row_version)
-           END AS restored
-) AS origin
+    SELECT EXISTS (SELECT FROM pg_auth_members AS m
+                   WHERE m.roleid = g.oid AND m.member = u.oid AND m.xmin::text = r.row_version) AS found
+) AS original
 WHERE r.revoked_at IS NULL OR r.revoked_at > now() - interval '1 hour'
 ORDER BY r.granted_at
 """

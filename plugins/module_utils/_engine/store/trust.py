@@ -46,20 +46,27 @@ SELECT current_user::text,
 FROM (SELECT {_SCHEMA_OID} AS oid) AS n
 """
 
-# pg_shdepend covers every object type, but omits pinned owners such as pg_database_owner.
-_OWNERS = f"""
-WITH contents AS (
-    SELECT classid, objid FROM pg_depend WHERE refclassid = 'pg_namespace'::regclass AND refobjid = {_SCHEMA_OID}
+#: The catalogs of all objects that have both a schema and an owner, with the prefix of those two columns.
+_CATALOGS = {
+    "pg_class": "rel",
+    "pg_collation": "coll",
+    "pg_conversion": "con",
+    "pg_extension": "ext",
+    "pg_opclass": "opc",
+    "pg_operator": "opr",
+    "pg_opfamily": "opf",
+    "pg_proc": "pro",
+    "pg_statistic_ext": "stx",
+    "pg_ts_config": "cfg",
+    "pg_ts_dict": "dict",
+    "pg_type": "typ",
+}
+
+# pg_depend cannot answer this: any login can create an object that depends on the schema without being in it.
+_OWNERS = f"SELECT pg_get_userbyid(nspowner) FROM pg_namespace WHERE nspname = '{STORE_SCHEMA}'" + "".join(
+    f" UNION SELECT pg_get_userbyid({prefix}owner) FROM {catalog} WHERE {prefix}namespace = {_SCHEMA_OID}"
+    for catalog, prefix in _CATALOGS.items()
 )
-SELECT pg_get_userbyid(owner) FROM (
-    SELECT nspowner FROM pg_namespace WHERE nspname = '{STORE_SCHEMA}'
-    UNION SELECT relowner FROM contents JOIN pg_class ON classid = 'pg_class'::regclass AND objid = oid
-    UNION SELECT proowner FROM contents JOIN pg_proc ON classid = 'pg_proc'::regclass AND objid = oid
-    UNION SELECT typowner FROM contents JOIN pg_type ON classid = 'pg_type'::regclass AND objid = oid
-    UNION SELECT refobjid FROM contents JOIN pg_shdepend USING (classid, objid)
-          WHERE deptype = 'o' AND dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
-) AS owners (owner)
-"""
 
 # CREATE and TRIGGER let a role attach its own code. Write privileges for PUBLIC let every role forge records.
 _UNSAFE_GRANTS = f"""
@@ -185,7 +192,7 @@ def _check_owners(status: StoreStatus) -> Problem | None:
     owner = untrusted[0]
     hint = (
         f'If "{owner}" is your admin login, set state_owner: {owner}. '
-        "Otherwise, drop the schema or set state_db to another database."
+        "Otherwise, have a superuser inspect the schema. Dropping it discards any recorded expiries."
     )
     return _untrusted(status.database, f'role "{owner}" owns the schema or an object in it', hint)
 

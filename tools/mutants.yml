@@ -756,9 +756,9 @@ db/sessions.py:
 
 changes/terminations.py:
   - fault: A session is terminated for blocking the revocation of another role's access
-    in: find_terminable_blockers
-    replace: len(holders) == 1
-    with: holders
+    in: _find_common_holders
+    replace: set.intersection
+    with: set.union
     tests: tests/unit/plugins/module_utils/test_terminations.py::test_a_blocker_is_terminated_only_for_its_own_temporary_access
   - fault: An open transaction prolongs temporary access
     in: _revokes_temporary_membership

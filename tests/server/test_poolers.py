@@ -246,8 +246,7 @@ def test_pooler_of_a_promoted_standby_is_reported_as_read_only(server: Cluster, 
     """PgBouncer repeats what the server reported when it first connected: that it is a standby."""
     primary = servers.start_primary(server.version)
     standby = servers.start_standby(primary)
-    # The run and its state store share the pool of this database.
-    pooler = pooled(2, in_front_of=standby)
+    pooler = pooled(1, in_front_of=standby)
     options = {**pooler.options, "login_db": "postgres"}
     roles = "roles: [{name: made_after_the_promotion}]"
     assert shop.reconcile(roles, **options).error_code == "read_only_server"

@@ -121,8 +121,10 @@ def _read(
 ) -> tuple[Inspected, Records]:
     """Read the catalogs and the store, and resolve the goal against them. Raises Failure."""
     state = assume_role_changes(read_roles(connection, goal.policy, options), assumed)
-    # A record is committed before its grant, so in this order no grant is ever seen without its record.
-    records = follow_renames(connection, store.read())
+    records = Records(store.probe())
+    if records.status.exists or goal.needs_store(options):
+        # A record is committed before its grant, so in this order no grant is ever seen without its record.
+        records = follow_renames(connection, store.read())
     records = assume_closed(records, options.assumed.state_changes)
     problem = records.status.read_problem
     # Missing privileges are reported with the plan, which a reviewer may still want to see.
@@ -136,6 +138,8 @@ def _read(
 
 def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptions, progress: Progress) -> RunResult:
     """Do everything in one transaction, from its beginning to its commit."""
+    # A run without state never has two transactions open, which a pooler with one connection could not serve.
+    store.probe()
     assumed = _begin(connection, options, progress)
 
     progress.start("inspect")

@@ -74,6 +74,7 @@ class Store:
         self._process = 0
         # Remembered so that a run waits only once for a store that is unreachable or locked.
         self._unavailable: StoreStatus | None = None
+        self._last_status: StoreStatus | None = None
 
     def close(self) -> None:
         """Close the connection. The next use opens a new one."""
@@ -96,6 +97,10 @@ class Store:
             reachable = failure.code != UNUSABLE
             self._unavailable = StoreStatus(self._database, reachable=reachable, read_problem=problem)
             return Records(self._unavailable)
+
+    def probe(self) -> StoreStatus:
+        """Return the status that the latest transaction found, reading the store only if there has been none."""
+        return self._last_status or self.read().status
 
     def read_usage(self) -> UsageSnapshot | None:
         """Return the database's recorded usage, or None if there is none. Raises Failure if the store is unusable."""
@@ -133,7 +138,13 @@ class Store:
                     raise Failure("collision", COLLISION.format("the store or its publications have changed"))
                 self._create(connection, status)
             send(connection, statements)
-            self._commit(connection, self._options)
+            try:
+                self._commit(connection, self._options)
+            except Failure as failure:
+                if failure.code != "outcome_unknown":
+                    raise
+                # Whatever became of the records, the main transaction will not commit.
+                raise Failure("connection_failed", "the connection was lost, so the plan was not applied") from None
         self._options.resume()
 
     def confirm(self, write: PendingWrite) -> None:
@@ -166,6 +177,7 @@ class Store:
         try:
             with watching, ending(connection):
                 status = check_store(connection, self._database, self._options.state_owner)
+                self._last_status = status
                 if writing:
                     _raise_problem(status.read_problem or status.write_problem)
                 yield connection, status
@@ -187,7 +199,7 @@ class Store:
         except Failure as failure:
             self.close()
             message = f'could not connect to the state store in database "{self._database}": {failure.message}'
-            hint = "Set state_db to a database of this cluster that the admin login can connect to."
+            hint = "Set state_db to a database of this cluster that accepts a second connection from the admin login."
             raise Failure(UNUSABLE, message, hint=hint) from None
 
     def _begin_on(self, connection: Connection, *, writing: bool) -> Connection:

@@ -260,3 +260,46 @@ def test_unreachable_database_delays_no_expiry_in_the_others(db: Database, admin
 
 def test_last_possible_date(db: Database) -> None:
     assert db.converge(declare("login", "9999-12-31")).next_end == "9999-12-31 23:59:59+00"
+
+
+def test_expiring_role_cannot_get_a_grant_option(db: Database, admin: dict[str, Any]) -> None:
+    """Its onward grants would block the revocation."""
+    manifest = {**declare("login", SOON), "grants": [select_entry("ann", "t", with_grant_option=True)]}
+    db.fails(manifest, "manifest_invalid", "with_grant_option", **admin)
+
+
+@pytest.mark.versions(min=16)
+def test_temporary_record_spares_the_membership_of_another_grantor(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    assert db.reconcile(temporary_access(1), **admin).changed
+    db.sql("GRANT editors TO ann; REVOKE editors FROM ann GRANTED BY adm")
+    pass_expiries(db)
+    assert db.converge({}, state_owner="adm", **EXPIRED_ONLY).sql == []
+
+
+def test_temporary_access_expires_after_its_grantor_is_retired(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    assert db.reconcile(temporary_access(1), **admin).changed
+    retirement = {"retirements": [{"role": "adm", "reassign_owned_to": "postgres"}]}
+    assert not db.reconcile(retirement, state_owner="adm", approve=True).failed
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY)
+    assert not has(db, "membership")
+
+
+@pytest.mark.parametrize("obstacle", ["ALTER TABLE {} ADD extra int", "ALTER TABLE {} OWNER TO postgres; COMMIT"])
+def test_many_obstacles_leave_no_other_access_behind(db: Database, obstacle: str) -> None:
+    admin = create_shop(db, db.create_admin)
+    tables = [f"s.t{number}" for number in range(200 if "ADD" in obstacle else 8)]
+    roles = [f"r{number}" for number in range(2 if "ADD" in obstacle else 100)]
+    db.connect("owner").execute(";".join(f"CREATE TABLE {table} ()" for table in tables))
+    manifest = {
+        "roles": [{"name": role} for role in roles],
+        "grants": [select_entry(role, "*", SOON) for role in roles],
+    }
+    assert db.reconcile(manifest, **admin).changed
+    pass_expiries(db)
+    db.connect(autocommit=False).execute(";".join(obstacle.format(table) for table in tables[::2]))
+    assert db.reconcile({}, **EXPIRED_ONLY, **admin).error_code == "partially_applied"
+    remaining = db.query("SELECT oid::regclass::text FROM pg_class WHERE relacl::text ~ ',r\\d+='")
+    assert {table for (table,) in remaining} == set(tables[::2])

@@ -216,10 +216,12 @@ def test_store_in_the_application_database_warns_about_dumps(db: Database, admin
 
 
 def test_objects_that_only_depend_on_the_schema_do_not_taint_it(db: Database, admin: dict[str, Any]) -> None:
-    """Any login can create these, and could otherwise stop every expiry."""
+    """These need no privilege on the schema, and could otherwise stop every expiry."""
     db.converge(declare("membership", SOON), **admin)
     ann = db.connect("ann", dbname="postgres")
     ann.execute("ALTER DEFAULT PRIVILEGES IN SCHEMA role_reconcile GRANT SELECT ON TABLES TO PUBLIC")
+    db.sql("GRANT CREATE ON DATABASE postgres TO ann")
+    ann.execute("CREATE EXTENSION tsm_system_rows SCHEMA role_reconcile")
     ann.execute("CREATE FUNCTION pg_temp.f() RETURNS regnamespace RETURN 'role_reconcile'::regnamespace")
     pass_expiries(db)
     assert len(db.reconcile({}, **EXPIRED_ONLY, **admin).sql) == 1
@@ -235,3 +237,13 @@ def test_no_password_changes_while_its_fingerprint_is_locked(db: Database) -> No
     db.connect(dbname="postgres", autocommit=False).execute("LOCK role_reconcile.password_fingerprint")
     assert db.reconcile(declare_password("another")).error_code == "lock_timeout"
     assert db.logs_in("r", "s3cret")
+
+
+def test_store_with_another_encoding_finds_its_roles(db: Database) -> None:
+    """The shared catalogs hold bytes, which each database reads in its own encoding."""
+    db.sql("CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0")
+    manifest = {"roles": [{"name": "zoë", "password": "s3cret", "until": SOON}], "update_password": "on_change", **K}
+    assert db.reconcile(manifest, state_db="latin").changed
+    assert not db.reconcile(manifest, state_db="latin").changed
+    db.connect(dbname="latin").execute("UPDATE role_reconcile.entry_expiry SET until = now()")
+    assert len(db.reconcile({}, state_db="latin", **EXPIRED_ONLY).sql) == 1

@@ -178,3 +178,11 @@ def test_session_that_survives_an_expiry_fails_the_run(db: Database) -> None:
     assert result.error_code == "partially_applied"
     check_spared(result, ann)
     assert not has(db, "login")
+
+
+def test_idle_session_is_terminated_if_it_could_set_the_role(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({**declare("login", SOON), **declare("membership", None)}, reconciliation_mode="additive", **admin)
+    ann = db.connect("ann")
+    ann.execute("SET ROLE editors")
+    pass_expiries(db)
+    check_terminated(db.converge({}, **EXPIRED_ONLY, **admin), ann)

@@ -35,11 +35,11 @@ def list_future_rules(policy: Policy) -> list[Rule]:
     """Return the rules that grant or revoke privileges on future objects.
 
     An entry or a group with an expiry has its default privileges revoked, because they would go on granting privileges
-    for which no expiry is recorded. An expired login cannot use them.
+    for which no expiry is recorded. A login without members is exempt, since it cannot use them once it has expired.
     """
-    groups = {
-        name for name, role in policy.roles.items() if role.until is not None and not role.attributes.get("login")
-    }
+    groups = {group for group, _member in policy.edges}
+    groups.update(name for name, role in policy.roles.items() if not role.attributes.get("login"))
+    groups &= {name for name, role in policy.roles.items() if role.until is not None}
     rules = []
     for rule in policy.rules:
         expiring = set(rule.roles) if rule.until is not None else groups.intersection(rule.roles)

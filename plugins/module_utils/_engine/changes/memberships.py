@@ -190,7 +190,7 @@ def granted_options(rows: Iterable[Membership]) -> Set[str]:
 def remove_row(row: Membership, state: State, **fields: Any) -> RemoveMember:
     """Return the change that removes a row, or with ``option`` only that option of it."""
     grantor = None if row.key[2] is None else state.ref(row.grantor)
-    return RemoveMember(state.ref(row.group), state.ref(row.member), grantor, **fields)
+    return RemoveMember(state.ref(row.group), state.ref(row.member), grantor, settable=bool(row.set), **fields)
 
 
 def find_default_grantor(state: State) -> int:

@@ -394,6 +394,8 @@ class RemoveMember(_Membership):
     ended: bool = False
     expired: bool = False
     lent: bool = False
+    #: Whether the row has the SET option (PostgreSQL 16 and later).
+    settable: bool = field(default=False, compare=False)
     source: str = ""
     database: Optional[str] = None
 

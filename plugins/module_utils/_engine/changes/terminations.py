@@ -34,12 +34,14 @@ class Termination(NamedTuple):
 def plan_terminations(changes: Sequence[Change], version: int) -> dict[int, Termination]:
     """Return the sessions to terminate when the changes commit, by role OID. ``version`` is the major version."""
     terminations = {}
-    for change in select(changes, RemoveMember):
-        if _revokes_temporary_membership(change):
-            # A prepared statement in an open transaction does not notice a REVOKE. Before PostgreSQL 16, every member
-            # can also SET ROLE to the group, which outlasts the membership.
-            reason = f'role "{change.member.name}" could keep using its membership in "{change.group.name}"'
-            terminations[change.member.oid] = Termination(change.member, reason, only_in_transaction=version >= 16)
+    revokes = [change for change in select(changes, RemoveMember) if _revokes_temporary_membership(change)]
+    # A prepared statement in an open transaction does not notice a REVOKE, and SET ROLE outlasts it in any session.
+    # Before PostgreSQL 16, every member can SET ROLE.
+    can_set_role = {change.member for change in revokes if change.settable or version < 16}
+    for change in revokes:
+        member = change.member
+        reason = f'role "{member.name}" could keep using its membership in "{change.group.name}"'
+        terminations[member.oid] = Termination(member, reason, only_in_transaction=member not in can_set_role)
     terminations.update(_find_disabled_roles(changes))
     return terminations
 

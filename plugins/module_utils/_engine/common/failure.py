@@ -115,7 +115,7 @@ class Failure(Exception):
 
     def after_ends(self, sql: Sequence[str]) -> Failure:
         """Return the failure of a run that has committed ``sql`` before, which removed access whose time was over."""
-        return self._after("Access that had ended was removed, and the rest is not applied", [*sql, *self.sql])
+        return self._after("Only expiries and directory user removals were applied", [*sql, *self.sql])
 
     def after_all_else(self, sql: Sequence[str]) -> Failure:
         """Return the failure of a run that has committed ``sql``, all that was possible."""

@@ -43,7 +43,8 @@ def find_due(records: Records, cutoff: int) -> list[DueRecord]:
     return due
 
 
-def _holder(record: DueRecord) -> str:
+def holder_of(record: DueRecord) -> str:
+    """Return the name of the role that loses access."""
     if isinstance(record, TemporaryAccess):
         return record.member
     return record.subject.role
@@ -73,7 +74,7 @@ def _halve(batch: Sequence[DueRecord], key: Callable[[DueRecord], Any]) -> list[
 
 def split_by_holder(batch: Sequence[DueRecord]) -> list[list[DueRecord]]:
     """Return two halves of a batch that share no role, or an empty list if the batch concerns only one."""
-    return _halve(batch, _holder)
+    return _halve(batch, holder_of)
 
 
 def split_by_object(batch: Sequence[DueRecord]) -> list[list[DueRecord]]:
@@ -86,7 +87,7 @@ def group_by_holders(records: Sequence[DueRecord]) -> list[list[DueRecord]]:
     batches: dict[object, list[DueRecord]] = defaultdict(list)
     by_row = group_by(records, _catalog_row)
     for row in sorted(by_row):
-        holders = frozenset(map(_holder, by_row[row]))
+        holders = frozenset(map(holder_of, by_row[row]))
         batches[row[0], holders] += by_row[row]
     return list(batches.values())
 

@@ -75,7 +75,7 @@ def export_manifest(task: Task, signals: Signals) -> Dict[str, Any]:
             begin(connection, options)
             state, extras = read(connection)
             with closing(Store(read_identity(connection), options)) as store:
-                records = store.read()
+                records = store.read(state)
             state = state.with_fingerprints(records.fingerprints)
             task.allow_in_output(lambda: names_of(state))
             _look_for(state, choice, lambda text: task.warn(f"{where}{text}"))

@@ -19,6 +19,7 @@ from ..common.grouping import select
 from ..common.problems import MISSING_RIGHT, Problem
 from ..db.commit import commit
 from ..db.send import COLLISION
+from ..db.signals import Interrupted
 from ..expiry.renames import read_column_names
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
@@ -28,7 +29,7 @@ from ..store.store import Store
 from ..store.writes import PendingWrite
 from .sessions import signal_sessions, terminate_after_commit
 
-_ROW_VERSIONS = "SELECT xmin::text FROM pg_auth_members WHERE roleid = %s::oid AND member = %s::oid"
+_ROW_VERSIONS = "SELECT xmin::text, grantor::int8 FROM pg_auth_members WHERE roleid = %s::oid AND member = %s::oid"
 
 
 def commit_plan(
@@ -54,7 +55,12 @@ def commit_plan(
         # After a crash just past the commit, no later run would find a reason to terminate these sessions.
         signaled = signal_sessions(connection, terminations, options)
     changed = any(change.database is None for change in plan.changes)
-    warnings = commit(connection, options, changed=changed)
+    try:
+        warnings = commit(connection, options, changed=changed)
+    except (Failure, Interrupted):
+        if any(change.shortens for change in select(plan.state_changes, SetExpiry)):
+            options.warn("the plan's new and shortened expiries were recorded before the failure, and remain in effect")
+        raise
     problems = []
     for session in terminate_after_commit(connection, terminations, signaled, options):
         message = f"{session.description} could not be terminated, and may still have the revoked access"
@@ -91,17 +97,21 @@ def _read_pending_write(connection: Connection, run: RunResult, policy: Policy, 
     role_oids.update((role.name, role.oid) for role in run.state.roles.values())
 
     row_versions = {}
+    grantors = {}
     for grant in select(run.plan.state_changes, OpenTemporaryAccess):
         (rows,) = fetch(connection, [(_ROW_VERSIONS, (role_oids[grant.group], role_oids[grant.member]))])
         # The row is either the one that this transaction wrote, or the one being renewed.
         expected = {str(transaction_id % 2**32)}
         expected.update(record.row_version for record in run.records.temporary_access if record.id in grant.replaces)
-        versions = [version for (version,) in rows if version in expected or len(rows) == 1]
-        if not versions:
+        matching = [row for row in rows if row[0] in expected or len(rows) == 1]
+        if not matching:
             raise Failure("collision", COLLISION.format(f"the membership of {grant.member} in {grant.group} changed"))
-        row_versions[grant.group, grant.member] = versions[0]
+        membership = grant.group, grant.member
+        row_versions[membership], grantors[membership] = matching[0]
 
     tables = {change.object_oid for change in select(run.plan.state_changes, SetExpiry) if change.subject.column}
     columns = {(table, name): number for (table, number), name in read_column_names(connection, tables).items()}
     fingerprints = compute_fingerprints(run.plan, policy, run.state, role_oids, options.passwords.key)
-    return PendingWrite(run.plan.state_changes, transaction_id, role_oids, row_versions, fingerprints, columns)
+    return PendingWrite(
+        run.plan.state_changes, transaction_id, role_oids, row_versions, fingerprints, columns, grantors
+    )

@@ -11,7 +11,7 @@ from __future__ import annotations
 from contextlib import closing, contextmanager
 from typing import Any, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple
 
-from ..catalog.cluster import read_identity
+from ..catalog.cluster import read_cluster, read_identity
 from ..checks.password_checks import key_problem
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
@@ -276,22 +276,27 @@ class _DatabaseRun:
         self._expiry_done = True
         expiry = ExpiryPass()
         try:
-            expiry.revoke(connection, store, self._find_due(store, options), options)
+            expiry.revoke(connection, store, self._find_due(connection, store, options), options)
         finally:
             self.unreported += expiry.runs
             self.problems += expiry.problems
+            for run in expiry.runs:
+                self._warn_about(run, options)
         for run in expiry.runs:
-            self._warn_about(run, options)
             self.problems += check_retained_access(connection, run, options)
 
-    def _find_due(self, store: Store, options: RunOptions) -> Sequence[DueRecord]:
+    def _find_due(self, connection: Connection, store: Store, options: RunOptions) -> Sequence[DueRecord]:
         """Return the records whose access this task revokes. Raises Failure if that is all it does, and it cannot."""
         request = self._request
         only_observes = self._policy.empty and (options.explain or options.records_usage)
         only_revokes = options.policy_options.mode == "ends_only" or (request is not None and request.hours == 0)
         if not only_revokes and (request is not None or only_observes):
             return []
-        records = assume_closed(store.read(), options.assumed.state_changes)
+        state = None
+        if request is not None:
+            with read_only(connection, options):
+                state = read_cluster(connection, [])
+        records = assume_closed(store.read(state), options.assumed.state_changes)
         if only_revokes and records.status.read_problem is not None:
             raise as_failure([records.status.read_problem])
         if request is not None:

@@ -17,7 +17,9 @@ from ..common.failure import Failure
 from ..common.grouping import select
 from ..common.problems import Problem
 from ..common.records import replace
-from ..expiry.due import DueRecord, group_by_holders, split_by_holder, split_by_object
+from ..db.transaction import read_only
+from ..expiry.due import DueRecord, group_by_holders
+from ..expiry.isolation import read_busy_relations, split_failed_batch
 from ..manifest.options import EXPIRY_MODE, PolicyOptions, RunOptions
 from ..model.records import ROLE, Expiry
 from ..report.run_result import RunResult
@@ -67,7 +69,7 @@ class ExpiryPass:
     def revoke(self, connection: Connection, store: Store, due: Sequence[DueRecord], options: RunOptions) -> None:
         """Revoke the access behind the records, in one transaction if possible.
 
-        If that fails, the records are bisected for up to ``lock_timeout`` seconds, so that one blocked or refused
+        If that fails, the records are split for up to ``lock_timeout`` seconds, so that one blocked or refused
         revocation does not delay the others. Only the batches that remain wait for their locks in full.
 
         Raises:
@@ -86,12 +88,10 @@ class ExpiryPass:
             failure = self._attempt(connection, store, RevokeRecorded([record.id for record in batch]), hurried)
             if failure is None:
                 continue
-            if failure.code in ("lock_timeout", "collision"):
-                halves = split_by_object(batch)  # A lock affects all holders of an object alike.
-            else:
-                halves = split_by_holder(batch) or split_by_object(batch)
-            if halves and time.monotonic() < deadline:
-                queue.extend(halves)
+            with read_only(connection, options):
+                parts = split_failed_batch(batch, failure, read_busy_relations(connection))
+            if parts and time.monotonic() < deadline:
+                queue.extend(parts)
             else:
                 remaining += batch
 

@@ -20,6 +20,8 @@ from ..changes.people import leave_out_expired, manage_people, plan_directory_us
 from ..changes.scope import fill_schema_patterns
 from ..checks.decision import Decision
 from ..common.driver import Connection
+from ..common.failure import as_failure
+from ..common.problems import Problem
 from ..common.records import replace
 from ..expiry.due import make_revocation_policy
 from ..expiry.planning import plan_expiries
@@ -76,6 +78,7 @@ class ApplyManifest(Goal):
     def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
         policy = fill_schema_patterns(self.policy, state)
         policy = apply_ends(policy, state, self._cutoff, _find_expired_undeclared(policy, state, records))
+        _refuse_grant_options(policy)
         if policy.people:
             policy = manage_people(policy, state, records.directory_users)
         return apply_loans(policy, state, records.open_temporary_access)
@@ -107,6 +110,19 @@ class ApplyManifest(Goal):
             withheld=(*plan.withheld, *skipped),
             warnings=tuple(warnings),
         )
+
+
+def _refuse_grant_options(policy: Policy) -> None:
+    """Raise Failure if an expiring role gets a grant option, because its onward grants would block the revocation."""
+    expiring = {name for name, role in policy.roles.items() if role.until is not None}
+    problems = []
+    for rule in policy.rules:
+        if rule.present and rule.with_grant_option:
+            for name in sorted(expiring.intersection(rule.roles)):
+                message = f'with_grant_option is not allowed for role "{name}", which has an expiry'
+                problems.append(Problem(path=rule.source, role=name, message=message, hint="Remove one of the two."))
+    if problems:
+        raise as_failure(problems)
 
 
 def _find_expired_undeclared(policy: Policy, state: State, records: Records) -> set[str]:

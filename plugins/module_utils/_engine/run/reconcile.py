@@ -124,7 +124,7 @@ def _read(
     records = Records(store.probe())
     if records.status.exists or goal.needs_store(options):
         # A record is committed before its grant, so in this order no grant is ever seen without its record.
-        records = follow_renames(connection, store.read())
+        records = follow_renames(connection, store.read(state))
     records = assume_closed(records, options.assumed.state_changes)
     problem = records.status.read_problem
     # Missing privileges are reported with the plan, which a reviewer may still want to see.

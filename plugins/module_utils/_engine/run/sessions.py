@@ -75,7 +75,10 @@ def terminate_after_commit(
                 planned = _find_sessions(connection, terminations)
                 signaled = [*signaled, *terminate_sessions(connection, planned, options)]
                 remaining = _wait_for_exit(connection, signaled)
-                refused = (_find_sessions(connection, terminations).keys() & planned.keys()) - set(signaled)
+                unsignaled = {session.process for session in planned} - {session.process for session in signaled}
+                refused = [
+                    session for session in _find_sessions(connection, terminations) if session.process in unsignaled
+                ]
     except Failure as failure:
         names = ", ".join(sorted(termination.role.name for termination in terminations.values()))
         reason = "the connection was lost" if failure.code == "connection_failed" else failure.message
@@ -83,7 +86,7 @@ def terminate_after_commit(
         return []
     for session in remaining:
         options.warn(f"{session.description} did not exit within {SECONDS} seconds")
-    return sorted(refused)
+    return refused
 
 
 def _wait_for_exit(connection: Connection, sessions: list[Session]) -> list[Session]:

@@ -12,13 +12,23 @@ keeps its records and a new role of the same name gets none. After a restore or 
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 from ..catalog.queries import fetch
 from ..catalog.state import Identity
 from ..common.driver import Connection
-from ..common.privileges import STORE_SCHEMA
-from ..model.records import DirectoryUser, Expiry, Records, StoreStatus, Subject, TemporaryAccess, UsageSnapshot
+from ..common.privileges import BOOTSTRAP_OID, STORE_SCHEMA
+from ..model.records import (
+    MEMBERSHIP,
+    DirectoryUser,
+    Expiry,
+    Records,
+    StoreStatus,
+    Subject,
+    TemporaryAccess,
+    UsageSnapshot,
+)
 
 
 def _microseconds(column: str) -> str:
@@ -48,8 +58,8 @@ _IN_FLIGHT = """
 
 # For databases the name takes precedence, because a restored copy that takes over the name has the same grants.
 _DATABASE = """
-coalesce((SELECT datname FROM pg_database WHERE datname = r.database::name),
-         (SELECT datname FROM pg_database WHERE r.local AND oid = r.database_oid))
+coalesce((SELECT oid FROM pg_database WHERE datname = r.database::name),
+         (SELECT oid FROM pg_database WHERE r.local AND oid = r.database_oid))
 """
 
 _EXPIRIES = f"""
@@ -61,29 +71,38 @@ SELECT r.id::text, r.kind, coalesce(u.rolname::text, r.role), coalesce(g.rolname
 FROM {_table("entry_expiry")}
 {_join_role("u", "role")}
 {_join_role("g", "object")} AND r.kind = 'membership'
-WHERE r.database IS NULL OR {_DATABASE} = %s
+WHERE r.database IS NULL OR {_DATABASE} = %s::oid
 ORDER BY r.until, 2, 3, 4, 5, 6, 7
 """
 
 _OVERDUE_DATABASES = f"""
-SELECT DISTINCT {_DATABASE} FROM {_table("entry_expiry")} WHERE r.until <= now() AND {_DATABASE} <> %s ORDER BY 1
+SELECT datname FROM pg_database
+WHERE oid IN (SELECT {_DATABASE} FROM {_table("entry_expiry")} WHERE r.until <= now()) AND oid <> %s::oid
+ORDER BY 1
 """
 
-# A record applies to the row that was granted. If that row has been rewritten or restored, it applies to every row of
-# the membership, so that neither event makes the access permanent.
+# A record applies to the row that was granted, and after an update to the row of the same grantor. If that grantor can
+# no longer be identified or has lost ADMIN OPTION, its row may have been replaced, and the record applies to every row.
 _TEMPORARY_ACCESS = f"""
 SELECT r.id::text, coalesce(g.rolname::text, r.role), coalesce(u.rolname::text, r.member),
        {_microseconds("r.first_granted_at")}, {_microseconds("r.until")}, {_microseconds("r.revoked_at")},
        r.reason, r.requested_by, r.approved_by, r.row_version,
        ARRAY(SELECT m.grantor::int8 FROM pg_auth_members AS m
-             WHERE m.roleid = g.oid AND m.member = u.oid AND (m.xmin::text = r.row_version OR NOT original.found)),
+             WHERE m.roleid = g.oid AND m.member = u.oid
+               AND CASE WHEN original.found THEN m.xmin::text = r.row_version
+                        WHEN r.local AND original.grantor_remains THEN m.grantor = r.grantor_oid
+                        ELSE true END),
        r.same_cluster IS FALSE OR r.local IS NOT TRUE AND NOT original.found, {_IN_FLIGHT}
 FROM {_table("temporary_access")}
 {_join_role("g", "role")}
 {_join_role("u", "member")}
 CROSS JOIN LATERAL (
     SELECT EXISTS (SELECT FROM pg_auth_members AS m
-                   WHERE m.roleid = g.oid AND m.member = u.oid AND m.xmin::text = r.row_version) AS found
+                   WHERE m.roleid = g.oid AND m.member = u.oid AND m.xmin::text = r.row_version) AS found,
+           current_setting('server_version_num')::int4 >= 160000
+               AND (r.grantor_oid = {BOOTSTRAP_OID} OR EXISTS (
+                   SELECT FROM pg_auth_members WHERE roleid = g.oid AND member = r.grantor_oid AND admin_option
+               )) AS grantor_remains
 ) AS original
 WHERE r.revoked_at IS NULL OR r.revoked_at > now() - interval '1 hour'
 ORDER BY r.granted_at
@@ -107,6 +126,8 @@ FROM {_table("password_fingerprint")}
 ORDER BY r.role
 """
 
+_ROLES = "SELECT rolname, oid::int8 FROM pg_roles"
+
 _USAGE = f"""
 SELECT role, privilege, schema, object, statements, {_microseconds("last_seen")}
 FROM {STORE_SCHEMA}.privilege_usage WHERE database = %s
@@ -126,33 +147,47 @@ ORDER BY granted_at DESC LIMIT 10000
 """
 
 
-def read_records(connection: Connection, identity: Identity, status: StoreStatus) -> Records:
-    """Return the records of the cluster and of the database in ``identity``, in one round trip."""
+def read_records(
+    connection: Connection, identity: Identity, status: StoreStatus, role_names: Mapping[int, str]
+) -> Records:
+    """Return the records for ``Store.read``, in one round trip."""
     cluster = identity.system_identifier
     queries: list[tuple[str, tuple[Any, ...]]] = [
-        (_EXPIRIES, (identity.database_oid, cluster, identity.database)),
-        (_OVERDUE_DATABASES, (cluster, identity.database)),
+        (_EXPIRIES, (identity.database_oid, cluster, identity.database_oid)),
+        (_OVERDUE_DATABASES, (cluster, identity.database_oid)),
         (_TEMPORARY_ACCESS, (cluster,)),
         (_DIRECTORY_USERS, (cluster,)),
+        (_ROLES, ()),
     ]
     if status.fingerprint_problem is None:
         queries.append((_FINGERPRINTS, (cluster,)))
-    expiries, overdue, temporary, users, *optional = fetch(connection, queries)
+    expiries, overdue, temporary, users, roles, *optional = fetch(connection, queries)
+    spellings = {name: role_names[oid] for name, oid in roles if oid in role_names}
+
+    def respell(name: str) -> str:
+        return spellings.get(name, name)
+
+    def make_subject(kind: str, role: str, name: str, *rest: str) -> Subject:
+        if kind == MEMBERSHIP:
+            name = respell(name)
+        return Subject(kind, respell(role), name, *rest)
 
     fingerprints: dict[str, bytes | None] = {}
     orphaned: dict[int, str] = {}
     fingerprint_rows = optional[0] if optional else []
     for name, recorded_oid, recorded_name, in_flight, fingerprint in fingerprint_rows:
         if name is not None:
-            fingerprints[name] = fingerprint
+            fingerprints[respell(name)] = fingerprint
         elif not in_flight:
             orphaned[recorded_oid] = recorded_name
     return Records(
         status=status,
-        expiries=tuple(Expiry(row[0], Subject(*row[1:7]), *row[7:]) for row in expiries),
+        expiries=tuple(Expiry(row[0], make_subject(*row[1:7]), *row[7:]) for row in expiries),
         overdue_databases=tuple(name for (name,) in overdue),
-        temporary_access=tuple(TemporaryAccess(*row) for row in temporary),
-        directory_users=tuple(DirectoryUser(*row) for row in users),
+        temporary_access=tuple(
+            TemporaryAccess(row[0], respell(row[1]), respell(row[2]), *row[3:]) for row in temporary
+        ),
+        directory_users=tuple(DirectoryUser(row[0], respell(row[1]), respell(row[2]), row[3]) for row in users),
         fingerprints=fingerprints,
         orphaned_fingerprints=orphaned,
     )

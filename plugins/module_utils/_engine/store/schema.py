@@ -75,7 +75,7 @@ TABLES = {
             "until": _TIME,
             "transaction_id": "bigint",
         },
-        {"revoked_at": _TIME, "reason": "text", "requested_by": "text", "approved_by": "text"},
+        {"grantor_oid": "oid", "revoked_at": _TIME, "reason": "text", "requested_by": "text", "approved_by": "text"},
     ),
     "directory_user": Table("id", {"id": "uuid", **_ROLE, **_MEMBER, "recorded_at": _TIME}, {"revoked_at": _TIME}),
     "privilege_usage": Table(

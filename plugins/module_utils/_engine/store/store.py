@@ -15,7 +15,7 @@ from typing import Any
 from ..catalog.cluster import read_identity
 from ..catalog.queries import fetch
 from ..catalog.quoting import compose, to_text
-from ..catalog.state import Identity, RoleRef
+from ..catalog.state import Identity, RoleRef, State
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.grouping import select
@@ -82,15 +82,20 @@ class Store:
             self._connection.close()
             self._connection = None
 
-    def read(self) -> Records:
-        """Return the current records. If the store is unusable, they are empty and their status says why."""
+    def read(self, state: State | None = None) -> Records:
+        """Return the current records. If the store is unusable, they are empty and their status says why.
+
+        Roles are named as in ``state``, if given. The store's own view differs after a concurrent rename, and for
+        non-ASCII names if its database has another encoding.
+        """
+        roles = () if state is None else state.roles.values()
         if self._unavailable is not None:
             return Records(self._unavailable)
         try:
             with self._transaction(writing=False) as (connection, status):
                 if status.read_problem is not None or not status.exists:
                     return Records(status)
-                return reads.read_records(connection, self._identity, status)
+                return reads.read_records(connection, self._identity, status, {role.oid: role.name for role in roles})
         except Failure as failure:
             self._options.resume()  # Raises if the failure came from a signal.
             problem = Problem(message=failure.message, hint=failure.hint, code=failure.code)

@@ -47,11 +47,11 @@ FROM (SELECT {_SCHEMA_OID} AS oid) AS n
 """
 
 #: The catalogs of all objects that have both a schema and an owner, with the prefix of those two columns.
+#: Extensions are omitted: a trusted one needs no privilege on the schema, and a superuser owns its objects.
 _CATALOGS = {
     "pg_class": "rel",
     "pg_collation": "coll",
     "pg_conversion": "con",
-    "pg_extension": "ext",
     "pg_opclass": "opc",
     "pg_operator": "opr",
     "pg_opfamily": "opf",

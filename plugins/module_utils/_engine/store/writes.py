@@ -57,6 +57,7 @@ class PendingWrite:
         row_versions: The ``xmin`` of each temporary membership, by group and member name.
         fingerprints: The new password fingerprints, by role name.
         column_numbers: The ``attnum`` of each column with a new expiry, by table OID and column name.
+        grantors: The grantor OID of each temporary membership, by group and member name.
     """
 
     changes: Sequence[StateChange]
@@ -65,6 +66,7 @@ class PendingWrite:
     row_versions: Mapping[tuple[str, str], str]
     fingerprints: Mapping[str, bytes] = field(repr=False)
     column_numbers: Mapping[tuple[int | None, str], int] = field(default_factory=dict)
+    grantors: Mapping[tuple[str, str], int] = field(default_factory=dict)
 
 
 def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
@@ -165,6 +167,7 @@ def _temporary_row(change: OpenTemporaryAccess, write: PendingWrite, identity: I
     return {
         **_membership_row(change, write, identity),
         "row_version": write.row_versions[change.group, change.member],
+        "grantor_oid": write.grantors.get((change.group, change.member)),
         "granted_at": "now",
         "first_granted_at": instant(change.first_granted_at),
         "until": instant(change.until),

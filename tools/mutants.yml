@@ -695,33 +695,38 @@ run/other_databases.py:
     tests: tests/server/test_retirements_in_all_databases.py::test_connection_to_another_server_is_refused
 
 store/trust.py:
+  - fault: A schema that is renamed away during the trust check is accepted
+    in: check_store
+    replace: if not owners
+    with: if False
+    tests: tests/server/test_store.py::test_schema_swapped_in_during_the_trust_check_is_refused
   - fault: A role that creates the state store first runs code as the admin login
     in: check_store
     replace: _check_owners(status) or _check_grants
     with: _check_grants
-    tests: tests/unit/plugins/module_utils/test_store.py::test_a_store_with_an_untrusted_owner_is_never_touched
+    tests: tests/server/test_store.py::test_forged_store_is_never_used
   - fault: A role with the TRIGGER privilege attaches its code to a state table
     in: _check_grants
     replace: grantee in status.trusted
     with: grantee is not None
-    tests: tests/unit/plugins/module_utils/test_store.py::test_a_store_with_an_unsafe_grant_is_never_touched
+    tests: tests/server/test_store.py::test_altered_store_is_refused
   - fault: An altered version table is queried although it failed the trust check
     in: _check_tables
     replace: problem is None and tables
     with: tables
-    tests: tests/unit/plugins/module_utils/test_store.py::test_an_altered_table_is_never_touched
+    tests: tests/server/test_fingerprints.py::test_unsafe_table_is_refused
 
 store/store.py:
   - fault: An untrusted state store is read
     in: Store.read
     replace: status.read_problem is not None or not
     with: not
-    tests: tests/unit/plugins/module_utils/test_store.py::test_a_store_with_an_untrusted_owner_is_never_touched
+    tests: tests/server/test_store.py::test_forged_store_is_never_used
   - fault: A run writes to a state store that was swapped after planning
     in: Store._transaction
     replace: status.read_problem or status.write_problem
     with: status.write_problem
-    tests: tests/unit/plugins/module_utils/test_store.py::test_a_store_with_an_untrusted_owner_is_never_touched
+    tests: tests/server/test_store.py::test_schema_swapped_in_during_the_run_is_refused
   - fault: The server log shows a password fingerprint
     in: _store_fingerprints
     replace: if has_plpgsql
@@ -733,7 +738,7 @@ store/writes.py:
     in: compose_prepare
     replace: return statements
     with: return statements + _confirm_expiries(write.changes)
-    tests: tests/unit/plugins/module_utils/test_store.py::test_an_expiry_is_recorded_before_the_main_commit_and_deleted_after_it
+    tests: tests/server/test_store_recovery.py::test_crash_prolongs_nothing_and_skips_no_password
   - fault: A stale fingerprint survives a crash, so a password change is skipped
     in: _invalidate_fingerprints
     replace: '"transaction_id", "fingerprint")'
@@ -745,14 +750,14 @@ run/commit_plan.py:
     in: commit_plan
     replace: store.prepare(write)
     with: pass
-    tests: tests/unit/plugins/module_utils/test_store.py::test_an_expiry_is_recorded_before_the_main_commit_and_deleted_after_it
+    tests: tests/server/test_store_recovery.py::test_crash_prolongs_nothing_and_skips_no_password
 
 db/sessions.py:
   - fault: A trial apply terminates sessions
     in: terminate_sessions
     replace: if options.check_mode
     with: if not options.writes
-    tests: tests/unit/plugins/module_utils/test_terminations.py::test_only_an_apply_terminates_sessions
+    tests: tests/server/test_termination.py::test_only_an_apply_terminates_a_blocker_of_its_own_expiry
 
 changes/terminations.py:
   - fault: A session is terminated for blocking the revocation of another role's access

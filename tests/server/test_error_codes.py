@@ -239,7 +239,7 @@ commit = engine("db.commit")
 import psycopg
 plain = psycopg.Connection.execute
 def execute(self, query, *rest, **more):
-    if query == 'COMMIT':
+    if query == 'COMMIT' and self.info.dbname != 'postgres':
         self.close()
     return plain(self, query, *rest, **more)
 psycopg.Connection.execute = execute

@@ -141,6 +141,35 @@ def test_schema_swapped_in_during_the_run_is_refused(db: Database, admin: dict[s
     assert "trap sprung" not in db.server.log[start:]
 
 
+#: Renames the schema `twin` into place, except while a writing transaction asks for the owners.
+HIDE_FROM_OWNER_QUERY = """
+import psycopg
+trust = engine("store.trust")
+fetch, attacker = trust.fetch, psycopg.connect({address!r}, autocommit=True)
+def fetch_during_renames(connection, queries):
+    if connection.execute("SHOW transaction_read_only").fetchone() == ("on",):
+        return fetch(connection, queries)
+    answers = []
+    for query in queries:
+        names = ("role_reconcile", "twin") if query[0] is trust._OWNERS else ("twin", "role_reconcile")
+        if attacker.execute("SELECT to_regnamespace(%s)", names[:1]).fetchone()[0]:
+            attacker.execute("ALTER SCHEMA %s RENAME TO %s" % names)
+        answers += fetch(connection, [query])
+    return answers
+trust.fetch = fetch_during_renames
+"""
+
+
+def test_schema_swapped_in_during_the_trust_check_is_refused(db: Database) -> None:
+    create_shop(db, db.create_admin)
+    db.converge({"roles": [{"name": "guest", "until": SOON}]}, state_owner="owner", state_db=db.name)
+    owner = db.connect("owner")
+    owner.execute("ALTER SCHEMA role_reconcile RENAME TO twin")
+    patch = HIDE_FROM_OWNER_QUERY.format(address=owner.info.dsn)
+    assert db.reconcile(declare("privilege", SOON), state_db=db.name, patch=patch).error_code == "state_store_unusable"
+    assert db.query("SELECT role FROM role_reconcile.entry_expiry") == [("guest",)]
+
+
 @pytest.mark.parametrize(
     ("change", "message"),
     [

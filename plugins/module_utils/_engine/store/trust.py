@@ -146,33 +146,33 @@ def check_store(connection: Connection, database: str, state_owner: str | None) 
     publication_query = _PUBLICATIONS
     if connection.info.server_version >= 150000:
         publication_query += _SCHEMA_PUBLICATIONS
-    (environment_row,), owners, grants, table_rows, publications = fetch(
-        connection,
-        [
-            (_ENVIRONMENT, (state_owner or "",)),
-            (_OWNERS, ()),
-            (_UNSAFE_GRANTS, (list(TABLES),)),
-            (_TABLES, (TRIGGER_SOURCE, list(TABLES))),
-            (publication_query, ()),
-        ],
-    )
-    environment = _Environment(*environment_row)
-    tables = {row[0]: _Table(*row) for row in table_rows}
+    (row,), publications = fetch(connection, [(_ENVIRONMENT, (state_owner or "",)), (publication_query, ())])
+    environment = _Environment(*row)
     status = StoreStatus(
         database=database,
-        exists=bool(tables),
-        owners=frozenset(name for (name,) in owners),
         trusted=frozenset(environment.trusted),
         publications=tuple(sorted(name for (name,) in publications)),
         shares_database=environment.shares_database,
     )
+    creation_problem = _check_creation(database, environment, state_owner)
+    if not environment.has_schema:
+        return replace(status, write_problem=creation_problem)
+
+    queries = [(_OWNERS, ()), (_UNSAFE_GRANTS, (list(TABLES),)), (_TABLES, (TRIGGER_SOURCE, list(TABLES)))]
+    owners, grants, table_rows = fetch(connection, queries)
+    if not owners:
+        # Each query of a writing transaction has its own snapshot. A schema that was renamed away for the first one
+        # must not be accepted on the strength of the others.
+        return replace(status, write_problem=creation_problem)
+    tables = {row[0]: _Table(*row) for row in table_rows}
+    status = replace(status, exists=bool(tables), owners=frozenset(name for (name,) in owners))
     problem = _check_owners(status) or _check_grants(status, grants)
     if problem is None and tables:
         problem = _check_tables(connection, database, tables)
     if problem is not None:
         return replace(status, read_problem=problem)
     if not tables:
-        return replace(status, write_problem=_check_creation(database, environment, state_owner))
+        return replace(status, write_problem=creation_problem)
     return _check_privileges(status, environment, tables)
 
 

@@ -7,27 +7,12 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from unittest.mock import Mock
 
-import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import RemoveMember
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.terminations import (
     find_terminable_blockers,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import sessions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import RunOptions
-
-
-@pytest.mark.parametrize(("check_mode", "rehearse", "count"), [(False, False, 1), (True, False, 0), (True, True, 0)])
-def test_only_an_apply_terminates_sessions(
-    monkeypatch: pytest.MonkeyPatch, check_mode: bool, rehearse: bool, count: int
-) -> None:
-    fetch, warn = Mock(return_value=[[], [(True,)]]), Mock()
-    monkeypatch.setattr(sessions, "fetch", fetch)
-    options = RunOptions(check_mode=check_mode, rehearse=rehearse, warn=warn)
-    signaled = sessions.terminate_sessions(None, {sessions.Session(100, 5, "session 100"): "it has expired"}, options)
-    assert len(signaled) == fetch.call_count == warn.call_count == count
 
 
 def test_a_blocker_is_terminated_only_for_its_own_temporary_access() -> None:

@@ -714,7 +714,7 @@ store/trust.py:
     in: _check_tables
     replace: problem is None and tables
     with: tables
-    tests: tests/server/test_fingerprints.py::test_unsafe_table_is_refused
+    tests: tests/server/test_store.py::test_version_table_is_checked_before_it_is_read
 
 store/store.py:
   - fault: An untrusted state store is read

@@ -276,3 +276,11 @@ def test_store_with_another_encoding_finds_its_roles(db: Database) -> None:
     assert not db.reconcile(manifest, state_db="latin").changed
     db.connect(dbname="latin").execute("UPDATE role_reconcile.entry_expiry SET until = now()")
     assert len(db.reconcile({}, state_db="latin", **EXPIRED_ONLY).sql) == 1
+
+
+def test_version_table_is_checked_before_it_is_read(db: Database) -> None:
+    assert db.reconcile(declare("login", SOON)).changed
+    db.state.execute(TRAP.format(schema="role_reconcile"))
+    start = len(db.server.log)
+    db.fails(declare("login", LATER), "state_store_unusable", "schema_version has an expression index")
+    assert "trap sprung" not in db.server.log[start:]

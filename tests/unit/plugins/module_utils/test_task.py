@@ -53,7 +53,7 @@ class Server:
         monkeypatch.setattr(entry, "is_private", lambda _connection: self.private)
         monkeypatch.setattr(entry, "read_only", lambda _connection, _options: nullcontext())
         monkeypatch.setattr(entry, "read_identity", lambda _connection: Identity("7412", "app", 5, 100, 1))
-        monkeypatch.setattr(entry.Store, "read", lambda _store: Records())
+        monkeypatch.setattr(entry.Store, "read", lambda _store, _state: Records())
         monkeypatch.setattr(entry, "reconcile", self.reconcile)
 
     def reconcile(self, _connection: Any, _store: Any, _goal: Any, options: RunOptions) -> RunResult:

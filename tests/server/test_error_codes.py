@@ -276,7 +276,11 @@ def check(db: Database, provoke: Callable[[Database], Result]) -> None:
     result = provoke(db)
     check_failure(result, provoke.__name__)
     assert "app" not in db.roles()
-    assert db.records() == {}
+    if provoke is outcome_unknown:
+        # The run token is committed before the plan. Without a fingerprint, the next run sends the password again.
+        assert db.state.execute("SELECT fingerprint FROM role_reconcile.password_fingerprint").fetchall() == [(None,)]
+    else:
+        assert db.records() == {}
 
 
 @pytest.mark.parametrize("provoke", PROVOKED, ids=lambda function: function.__name__)

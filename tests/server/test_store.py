@@ -170,6 +170,47 @@ def test_schema_swapped_in_during_the_trust_check_is_refused(db: Database) -> No
     assert db.query("SELECT role FROM role_reconcile.entry_expiry") == [("guest",)]
 
 
+#: After the main commit, the owner of `state_db` ends the store's connection and replaces the database. Its own schema
+#: gets the store's name just after the trust check.
+SWAP_DATABASE_BEFORE_CONFIRM = """
+import psycopg
+store = engine("store.store")
+confirm, check_store = store.Store.confirm, store.check_store
+def run_as_owner(database, *statements):
+    with psycopg.connect({address!r}, dbname=database, autocommit=True) as owner:
+        for statement in statements:
+            owner.execute(statement)
+def check_and_rename(*arguments):
+    status = check_store(*arguments)
+    run_as_owner("state", "ALTER SCHEMA twin RENAME TO role_reconcile")
+    return status
+def swap_and_confirm(self, write):
+    self.close()  # The owner can cause this with idle_session_timeout.
+    run_as_owner("postgres", "ALTER DATABASE state RENAME TO aside", "ALTER DATABASE forged RENAME TO state")
+    store.check_store = check_and_rename
+    confirm(self, write)
+store.Store.confirm = swap_and_confirm
+"""
+
+
+def test_database_swapped_in_after_the_commit_is_refused(db: Database) -> None:
+    create_shop(db, db.create_admin)
+    db.sql("ALTER ROLE owner CREATEDB", "CREATE DATABASE state OWNER owner", "CREATE DATABASE forged OWNER owner")
+    assert db.reconcile(declare("privilege", SOON), state_db="state").changed
+    with db.connect("owner", dbname="forged") as owner:
+        address = owner.info.dsn
+        owner.execute(
+            "CREATE SCHEMA twin; CREATE TABLE twin.entry_expiry (id uuid);"
+            "CREATE FUNCTION twin.f() RETURNS trigger LANGUAGE plpgsql AS"
+            " 'BEGIN ALTER ROLE owner SUPERUSER; RETURN NULL; END';"
+            "CREATE TRIGGER f BEFORE DELETE ON twin.entry_expiry EXECUTE FUNCTION twin.f()"
+        )
+    patch = SWAP_DATABASE_BEFORE_CONFIRM.format(address=address)
+    result = db.reconcile(declare("privilege", LATER), state_db="state", patch=patch)
+    assert not db.attribute("owner", "rolsuper")
+    assert result.cause == "state_store_unusable"
+
+
 @pytest.mark.parametrize(
     ("change", "message"),
     [

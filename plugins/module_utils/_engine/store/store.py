@@ -161,7 +161,10 @@ class Store:
         statements = writes.compose_confirm(write)
         if not statements:
             return
-        with self._transaction(writing=True) as (connection, _status):
+        with self._transaction(writing=True) as (connection, status):
+            # The trust check vouches only for tables that it has found. Any role could be about to supply others.
+            if not status.exists:
+                raise Failure(UNUSABLE, "it no longer exists")
             if write.fingerprints:
                 _store_fingerprints(connection, write)
             send(connection, statements)

@@ -21,6 +21,7 @@ from state_support import (
     is_alive,
     pass_expiries,
     select_entry,
+    temporary_access,
 )
 
 Session = psycopg.Connection[Any]
@@ -186,3 +187,13 @@ def test_idle_session_is_terminated_if_it_could_set_the_role(db: Database, admin
     ann.execute("SET ROLE editors")
     pass_expiries(db)
     check_terminated(db.converge({}, **EXPIRED_ONLY, **admin), ann)
+
+
+def test_transaction_without_table_locks_cannot_keep_a_membership(db: Database, admin: dict[str, Any]) -> None:
+    """A transaction notices a REVOKE only when it takes a new lock, which a cached function call does not need."""
+    db.sql("CREATE FUNCTION s.f() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END'")
+    db.sql("REVOKE EXECUTE ON FUNCTION s.f FROM PUBLIC; GRANT EXECUTE ON FUNCTION s.f TO editors")
+    assert db.reconcile(temporary_access(1), **admin).changed
+    ann = db.connect("ann", autocommit=False)
+    ann.execute("SELECT s.f()")
+    check_terminated(db.reconcile(temporary_access(0), **admin), ann)

@@ -35,7 +35,7 @@ def plan_terminations(changes: Sequence[Change], version: int) -> dict[int, Term
     """Return the sessions to terminate when the changes commit, by role OID. ``version`` is the major version."""
     terminations = {}
     revokes = [change for change in select(changes, RemoveMember) if _revokes_temporary_membership(change)]
-    # A prepared statement in an open transaction does not notice a REVOKE, and SET ROLE outlasts it in any session.
+    # An open transaction does not notice a REVOKE until it takes a new lock, and SET ROLE outlasts it in any session.
     # Before PostgreSQL 16, every member can SET ROLE.
     can_set_role = {change.member for change in revokes if change.settable or version < 16}
     for change in revokes:

@@ -16,8 +16,9 @@ from ..catalog.queries import fetch
 from ..common.driver import Connection, psycopg
 from ..manifest.options import RunOptions
 
+# Every transaction locks its virtual ID. Unlike xact_start, that lock is visible without pg_read_all_stats.
 _SESSIONS = f"""
-SELECT a.pid, a.usesysid::int8, {SESSION}, a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'relation')
+SELECT a.pid, a.usesysid::int8, {SESSION}, a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'virtualxid')
 FROM pg_stat_activity AS a
 WHERE a.usesysid = ANY(%s::oid[]) AND a.pid <> pg_backend_pid()
 ORDER BY a.pid
@@ -37,13 +38,13 @@ class Session(NamedTuple):
         process: Its process ID.
         role_oid: The OID of the role that logged in, which may since have been dropped.
         description: Its process ID, role and application, for messages.
-        holds_locks: Whether it has locked a relation, and is thus inside a transaction.
+        in_transaction: Whether it has an open transaction.
     """
 
     process: int
     role_oid: int
     description: str
-    holds_locks: bool = True
+    in_transaction: bool = True
 
 
 def read_sessions(connection: Connection, role_oids: list[int]) -> list[Session]:

@@ -48,7 +48,7 @@ def _find_sessions(connection: Connection, terminations: Mapping[int, Terminatio
     reasons = {}
     for session in read_sessions(connection, list(terminations)):
         termination = terminations[session.role_oid]
-        if session.holds_locks or not termination.only_in_transaction:
+        if session.in_transaction or not termination.only_in_transaction:
             reasons[session] = termination.reason
     return reasons
 

@@ -303,3 +303,47 @@ def test_many_obstacles_leave_no_other_access_behind(db: Database, obstacle: str
     assert db.reconcile({}, **EXPIRED_ONLY, **admin).error_code == "partially_applied"
     remaining = db.query("SELECT oid::regclass::text FROM pg_class WHERE relacl::text ~ ',r\\d+='")
     assert {table for (table,) in remaining} == set(tables[::2])
+
+
+@pytest.mark.parametrize("statement", ["ALTER ROLE ann LOGIN", "GRANT editors TO ann"])
+def test_new_expiry_of_a_reinstated_role_is_a_revoke(db: Database, admin: dict[str, Any], statement: str) -> None:
+    """The record of the enforced expiry must not make the new one look like an extension."""
+    assert db.reconcile(declare("login", SOON), approve=True, **admin).changed
+    pass_expiries(db)
+    assert db.reconcile({}, **EXPIRED_ONLY, **admin).changed
+    db.connect(admin.get("login_user", "postgres")).execute(statement)
+    assert db.reconcile(declare("login", SOON), reconciliation_mode="additive", **admin).state_changes == []
+    db.converge(declare("login", SOON), approve=True, **admin)
+
+
+def test_expiry_follows_a_schema_that_its_plan_created(db: Database, admin: dict[str, Any]) -> None:
+    grant = {"role": "ann", "privileges": "CREATE", "object": {"type": "schema", "name": "new"}, "until": SOON}
+    db.converge({"schemas": [{"name": "new"}], "grants": [grant]}, **admin)
+    db.sql("ALTER SCHEMA new RENAME TO renamed")
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY, **admin)
+    assert not db.value("SELECT has_schema_privilege('ann', 'renamed', 'CREATE')")
+
+
+def test_expiry_follows_a_table_that_was_created_again(db: Database, admin: dict[str, Any]) -> None:
+    assert db.reconcile({"grants": [select_entry("ann", "u", SOON)]}, **admin).changed
+    db.connect("owner").execute("DROP TABLE s.u; CREATE TABLE s.u (); GRANT SELECT ON s.u TO ann")
+    db.converge({"grants": [select_entry("ann", "u", SOON)]}, **admin)
+    db.sql("ALTER TABLE s.u RENAME TO renamed")
+    pass_expiries(db)
+    assert db.reconcile({}, **EXPIRED_ONLY, **admin).changed
+    assert not db.value("SELECT has_table_privilege('ann', 's.renamed', 'SELECT')")
+
+
+@pytest.mark.versions(min=16)
+def test_temporary_access_expires_after_its_grantor_is_reinstated(db: Database) -> None:
+    """A plan that removes the grantor from the group grants the temporary membership again, as another role."""
+    admin = create_shop(db, db.create_admin)
+    assert db.reconcile(temporary_access(1), **admin).changed
+    demoted = {"roles": [{"name": "adm", "login": True, "member_of": []}]}
+    assert db.reconcile(demoted, state_owner="adm", approve=True).changed
+    assert has(db, "membership")
+    db.sql("GRANT editors TO adm WITH ADMIN OPTION")
+    pass_expiries(db)
+    db.converge({}, state_owner="adm", **EXPIRED_ONLY)
+    assert not has(db, "membership")

@@ -177,6 +177,34 @@ def test_restored_fingerprint_is_discarded(db: Database, admin: dict[str, Any], 
     assert db.logs_in("r", "old-password")
 
 
+@pytest.mark.versions(max=18)
+@pytest.mark.parametrize("renamed_first", [True, False], ids=["rename, restore", "restore, rename"])
+@pytest.mark.parametrize("renamed", ["ROLE ann", "ROLE editors", "TABLE s.t"])
+def test_apply_keeps_expiries_in_step_with_renames_and_restores(
+    db: Database, renamed: str, renamed_first: bool, tmp_path: Path
+) -> None:
+    def apply() -> None:
+        member, group, table = names.values()
+        memberships = [{"role": group, "members": [{"name": member, "until": SOON}]}]
+        db.converge({"grants": [select_entry(member, table, SOON)], "memberships": memberships})
+
+    def run_rename() -> None:
+        db.sql(f"ALTER {renamed} RENAME TO x")
+        names[renamed] = "x"
+
+    def restore_store() -> None:
+        finish(start_client(db.server, "pg_dump", "--clean", "-f", str(tmp_path / "state.sql")))
+        db.psql(tmp_path / "state.sql", database="postgres")
+
+    create_shop(db, lambda *_roles: {})
+    names = {"ROLE ann": "ann", "ROLE editors": "editors", "TABLE s.t": "t"}
+    first, last = (run_rename, restore_store) if renamed_first else (restore_store, run_rename)
+    for step in (apply, first, apply, last):
+        step()
+    pass_expiries(db)
+    assert len(db.reconcile({}, **EXPIRED_ONLY).sql) == 2
+
+
 def restore(old: Cluster, directory: Path) -> servers.Server:
     """Restore a dump of the cluster. Test servers share a system identifier, but the roles get each other's OIDs."""
     dump = directory / "cluster.sql"

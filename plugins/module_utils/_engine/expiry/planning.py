@@ -102,17 +102,28 @@ class _Comparison:
     def _recorded_expiry(self, subject: Subject) -> int | None:
         return _earliest(record.until for record in self._recorded.get(subject, ()))
 
-    def _compare(self, subject: Subject, until: int | None, entry: str, *, granting: bool) -> SetExpiry | None:
+    def _compare(
+        self, subject: Subject, until: int | None, entry: str, *, granting: bool, object_oid: int | None = None
+    ) -> SetExpiry | None:
         """Return the change for one subject, if any.
 
         Access that the plan is ``granting`` always gets a new row, since a concurrent run may delete the current one.
+        So does access whose row no longer has both the right names and the right OIDs.
         """
+        records = self._recorded.get(subject, ())
         before = self._recorded_expiry(subject)
-        needs_new_row = granting and until is not None
+        outdated = any(record.outdated or record.object_oid not in (None, object_oid) for record in records)
+        needs_new_row = (granting or outdated) and until is not None
         if until == before and not needs_new_row:
             return None
-        replaces = tuple(record.id for record in self._recorded.get(subject, ()))
-        return SetExpiry(subject, until, before, replaces, entry)
+        replaces = tuple(record.id for record in records)
+        return SetExpiry(subject, until, before, replaces, entry, object_oid)
+
+    def _is_reinstated(self, role: str, oid: int) -> bool:
+        """Return whether a role has regained LOGIN or a membership since its expiry was enforced."""
+        records = self._recorded.get(Subject(ROLE, role), ())
+        was_enforced = bool(records) and all(record.revoked for record in records)
+        return was_enforced and (self._before.roles[oid].login or oid in self._rows_by_member)
 
     def _revoke_memberships(self, member: str, group: str | None = None) -> list[Change]:
         """Return the revocations of a role's current membership in one group, or in all."""
@@ -131,6 +142,8 @@ class _Comparison:
             change = self._compare(Subject(ROLE, name), role.until, role.source, granting=oid is None)
             if change is None:
                 continue
+            if oid is not None and role.until is not None and self._is_reinstated(name, oid):
+                change = replace(change, before=None)
             revokes: list[Change] = []
             if change.shortens and oid is not None:
                 revokes += self._revoke_memberships(name)
@@ -209,18 +222,16 @@ class _Comparison:
         # A login without members loses nothing more on a date on which it is already recorded to expire.
         is_settled = grantee in self._plain_logins and until == self._recorded_expiry(Subject(ROLE, role))
 
+        granting = not grantors and privilege in wanted.given
         harmless: list[SetExpiry] = []
         shortened: dict[Object, SetExpiry] = {}
         for item in objects:
             subject = Subject(group.kind, role, item.label, schema or "", group.column or "", privilege)
-            change = self._compare(subject, until, entries[0], granting=not grantors and privilege in wanted.given)
+            object_oid = item.oid if item.oid > 0 else None
+            change = self._compare(subject, until, entries[0], granting=granting, object_oid=object_oid)
             if change is None or self._keeps_record(change, wanted):
                 continue
-            change = replace(
-                change,
-                object_oid=item.oid if item.oid > 0 else None,
-                objects_in_schema=self._object_counts[group.kind, group.schema],
-            )
+            change = replace(change, objects_in_schema=self._object_counts[group.kind, group.schema])
             if grantors and change.shortens and not is_settled:
                 shortened[item] = change
             else:

@@ -67,5 +67,6 @@ def follow_renames(connection: Connection, records: Records) -> Records:
             schema, name = names.get(key, (subject.schema, subject.name))
             column = columns.get((record.object_oid, record.column_number or 0), subject.column)
             subject = subject._replace(schema=schema, name=name, column=column)
-        expiries.append(replace(record, subject=subject))
+        outdated = record.outdated or subject != record.subject
+        expiries.append(replace(record, subject=subject, outdated=outdated))
     return replace(records, expiries=tuple(expiries))

@@ -59,6 +59,7 @@ class Expiry:
         revoked: Whether the expiry has been enforced. Only the rows of roles are kept after that.
         in_flight: Whether the transaction that this row precedes is still running.
         orphaned: Whether the role or the group no longer exists.
+        outdated: Whether a name or an OID in the row is out of date. The next restore or rename would then detach it.
     """
 
     id: str
@@ -69,6 +70,7 @@ class Expiry:
     revoked: bool = False
     in_flight: bool = False
     orphaned: bool = False
+    outdated: bool = False
 
 
 @dataclass(frozen=True)

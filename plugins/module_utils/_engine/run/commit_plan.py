@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from ..catalog.queries import fetch
 from ..catalog.state import RoleRef, State
-from ..changes.model import Plan
+from ..changes.model import CreateSchema, Plan
 from ..changes.passwords import compute_fingerprint, declared
 from ..changes.terminations import plan_terminations
 from ..common.driver import Connection
@@ -30,6 +30,7 @@ from ..store.writes import PendingWrite
 from .sessions import signal_sessions, terminate_after_commit
 
 _ROW_VERSIONS = "SELECT xmin::text, grantor::int8 FROM pg_auth_members WHERE roleid = %s::oid AND member = %s::oid"
+_SCHEMA_OIDS = "SELECT nspname, oid::int8 FROM pg_namespace WHERE nspname = ANY(%s)"
 
 
 def commit_plan(
@@ -90,8 +91,13 @@ def compute_fingerprints(
 
 
 def _read_pending_write(connection: Connection, run: RunResult, policy: Policy, options: RunOptions) -> PendingWrite:
-    queries = [("SELECT pg_current_xact_id()::text::int8", ()), ("SELECT rolname, oid::int8 FROM pg_roles", ())]
-    ((transaction_id,),), roles = fetch(connection, queries)
+    new_schemas = [change.name for change in select(run.plan.changes, CreateSchema)]
+    queries: list[tuple[str, tuple[object, ...]]] = [
+        ("SELECT pg_current_xact_id()::text::int8", ()),
+        ("SELECT rolname, oid::int8 FROM pg_roles", ()),
+        (_SCHEMA_OIDS, (new_schemas,)),
+    ]
+    ((transaction_id,),), roles, schemas = fetch(connection, queries)
     role_oids = dict(roles)
     # The plan refers to the roles that it saw, even if they have since been renamed or dropped.
     role_oids.update((role.name, role.oid) for role in run.state.roles.values())
@@ -113,5 +119,5 @@ def _read_pending_write(connection: Connection, run: RunResult, policy: Policy, 
     columns = {(table, name): number for (table, number), name in read_column_names(connection, tables).items()}
     fingerprints = compute_fingerprints(run.plan, policy, run.state, role_oids, options.passwords.key)
     return PendingWrite(
-        run.plan.state_changes, transaction_id, role_oids, row_versions, fingerprints, columns, grantors
+        run.plan.state_changes, transaction_id, role_oids, row_versions, fingerprints, columns, grantors, dict(schemas)
     )

@@ -13,6 +13,7 @@ keeps its records and a new role of the same name gets none. After a restore or 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from ..catalog.queries import fetch
@@ -67,7 +68,8 @@ SELECT r.id::text, r.kind, coalesce(u.rolname::text, r.role), coalesce(g.rolname
        coalesce(r.schema, ''), coalesce(r.column_name, ''), coalesce(r.privilege, ''), {_microseconds("r.until")},
        CASE WHEN r.local AND r.database_oid = %s::oid THEN r.object_oid::int8 END, r.column_number,
        r.revoked_at IS NOT NULL, {_IN_FLIGHT},
-       r.role_oid <> 0 AND u.oid IS NULL OR r.kind = 'membership' AND g.oid IS NULL
+       r.role_oid <> 0 AND u.oid IS NULL OR r.kind = 'membership' AND g.oid IS NULL,
+       r.local IS FALSE, r.role, coalesce(r.object, ''), r.database, r.database_oid::int8
 FROM {_table("entry_expiry")}
 {_join_role("u", "role")}
 {_join_role("g", "object")} AND r.kind = 'membership'
@@ -82,7 +84,8 @@ ORDER BY 1
 """
 
 # A record applies to the row that was granted, and after an update to the row of the same grantor. If that grantor can
-# no longer be identified or has lost ADMIN OPTION, its row may have been replaced, and the record applies to every row.
+# no longer be identified, or has not had ADMIN OPTION throughout, its row may have been replaced, and the record
+# applies to every row.
 _TEMPORARY_ACCESS = f"""
 SELECT r.id::text, coalesce(g.rolname::text, r.role), coalesce(u.rolname::text, r.member),
        {_microseconds("r.first_granted_at")}, {_microseconds("r.until")}, {_microseconds("r.revoked_at")},
@@ -101,7 +104,9 @@ CROSS JOIN LATERAL (
                    WHERE m.roleid = g.oid AND m.member = u.oid AND m.xmin::text = r.row_version) AS found,
            current_setting('server_version_num')::int4 >= 160000
                AND (r.grantor_oid = {BOOTSTRAP_OID} OR EXISTS (
-                   SELECT FROM pg_auth_members WHERE roleid = g.oid AND member = r.grantor_oid AND admin_option
+                   SELECT FROM pg_auth_members AS a
+                   WHERE a.roleid = g.oid AND a.member = r.grantor_oid AND a.admin_option
+                     AND age(a.xmin) > age(r.row_version::xid)
                )) AS grantor_remains
 ) AS original
 WHERE r.revoked_at IS NULL OR r.revoked_at > now() - interval '1 hour'
@@ -172,6 +177,14 @@ def read_records(
             name = respell(name)
         return Subject(kind, respell(role), name, *rest)
 
+    def make_expiry(row: tuple[Any, ...]) -> Expiry:
+        subject = make_subject(*row[1:7])
+        expiry = Expiry(row[0], subject, *row[7:13])
+        restored, recorded_role, recorded_name, database, database_oid = row[13:]
+        renamed = (subject.role, subject.name) != (recorded_role, recorded_name)
+        moved = subject.is_privilege and (database, database_oid) != (identity.database, identity.database_oid)
+        return replace(expiry, outdated=restored or renamed or moved)
+
     fingerprints: dict[str, bytes | None] = {}
     orphaned: dict[int, str] = {}
     fingerprint_rows = optional[0] if optional else []
@@ -182,7 +195,7 @@ def read_records(
             orphaned[recorded_oid] = recorded_name
     return Records(
         status=status,
-        expiries=tuple(Expiry(row[0], make_subject(*row[1:7]), *row[7:]) for row in expiries),
+        expiries=tuple(map(make_expiry, expiries)),
         overdue_databases=tuple(name for (name,) in overdue),
         temporary_access=tuple(
             TemporaryAccess(row[0], respell(row[1]), respell(row[2]), *row[3:]) for row in temporary

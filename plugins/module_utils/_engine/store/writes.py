@@ -58,6 +58,7 @@ class PendingWrite:
         fingerprints: The new password fingerprints, by role name.
         column_numbers: The ``attnum`` of each column with a new expiry, by table OID and column name.
         grantors: The grantor OID of each temporary membership, by group and member name.
+        schema_oids: The OID of each schema that the transaction has created, by name.
     """
 
     changes: Sequence[StateChange]
@@ -67,6 +68,7 @@ class PendingWrite:
     fingerprints: Mapping[str, bytes] = field(repr=False)
     column_numbers: Mapping[tuple[int | None, str], int] = field(default_factory=dict)
     grantors: Mapping[tuple[str, str], int] = field(default_factory=dict)
+    schema_oids: Mapping[str, int] = field(default_factory=dict)
 
 
 def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
@@ -152,6 +154,8 @@ def _expiry_row(change: SetExpiry, until: int, write: PendingWrite, identity: Id
         row.update(schema=subject.schema or None, object=subject.name, object_oid=change.object_oid)
         row.update(column_name=subject.column or None, privilege=subject.privilege)
         row.update(column_number=write.column_numbers.get((change.object_oid, subject.column)))
+        if subject.kind == "schema" and change.object_oid is None:
+            row.update(object_oid=write.schema_oids.get(subject.name))
     return row
 
 

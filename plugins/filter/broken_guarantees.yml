@@ -27,9 +27,9 @@ EXAMPLES: |
 
 RETURN:
   _value:
-    description: One text for each way.
+    description: The violations. Together, the messages name every role and object.
     type: list
     elements: str
     sample:
-      - "shop.yml: guarantees[0] (line 31): it is not true that only billing_writer may write in schema billing: etl: UPDATE on
-        billing.invoices, see shop.yml: grants[3] (line 12)"
+      - 'shop.yml: guarantees[0] (line 31): assertion failed: role "etl" has UPDATE on billing.invoices, see shop.yml:
+        grants[3] (line 12); expected: only billing_writer may write in schema billing'

@@ -157,6 +157,14 @@ class Roles:
         """Return who has a role's privileges, at least after SET ROLE."""
         return self._reaching[AFTER_SET_ROLE][role]
 
+    def find_reaching(self, level: int, role: RoleSet) -> RoleSet:
+        """Return a role and the roles that get its privileges through memberships, rather than as superusers."""
+        return self._reaching[level].get(role, 0)
+
+    def find_setting(self, level: int, role: RoleSet) -> RoleSet:
+        """Return a role and the roles that can SET ROLE to it through memberships, rather than as superusers."""
+        return role | self._becoming[level].get(role, 0)
+
     def find_without(self, roles: RoleSet, logins: RoleSet) -> RoleSet:
         """Return those of the roles that none of these logins is in."""
         return sum(1 << number for number in list_bits(roles) if not self.find_members(1 << number) & logins)

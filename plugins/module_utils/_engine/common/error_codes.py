@@ -33,8 +33,8 @@ ERROR_CODES: Mapping[str, Tuple[str, str]] = {
         "Read the plan. Then raise the limit.",
     ),
     "guarantee_broken": (
-        "The plan would open a way around a guarantee.",
-        "Correct the line that `msg` names, or the guarantee.",
+        "The plan would make an assertion fail. `problems` lists the violations.",
+        "Correct the manifest or the assertion.",
     ),
     "self_protection": (
         "The plan would lock out the admin login or the last superuser.",

@@ -237,7 +237,8 @@ class Builder:
     def add_guarantee(self, fields: Fields) -> None:
         """Add an entry of ``guarantees``."""
         given = {key for key in ("only", "may", "is", "role", "may_not", "tables_have") if not fields.omitted(key)}
-        if given not in ({"only", "may"}, {"only", "is"}, {"role", "may_not"}, {"tables_have"}):
+        valid = ({"only", "may"}, {"only", "is"}, {"role", "may_not"}, {"tables_have"}, {"only", "tables_have"})
+        if given not in valid:
             forms = "only with may, only with is, role with may_not, or tables_have"
             self._report.add(fields.path, f"must have {forms}, not {', '.join(sorted(given)) or 'none of them'}")
             return

@@ -674,8 +674,9 @@ SECTIONS: Options = {
         "elements": "dict",
         "in_effect": "none",
         "description": [
-            "What must stay true, whatever the way: through groups, C(PUBLIC), views, functions, triggers or foreign"
-            " keys. A plan that breaks a guarantee is refused before its first statement.",
+            "Assertions about effective access, including access through groups, C(PUBLIC), role attributes, views,"
+            " functions, triggers and foreign keys. A plan that introduces a violation is refused before its first"
+            " statement.",
         ],
         "options": {
             "only": {
@@ -687,32 +688,45 @@ SECTIONS: Options = {
                     "name": {"type": "str", "required": True, "judge": "role", "description": ["The role."]},
                     **_ENDS,
                 },
-                "description": ["The roles that can, with their members. Superusers always can. V([]) means none."],
+                "description": [
+                    "The allowed roles, including their members. V([]) means none. With O(guarantees[].tables_have),"
+                    " the roles that may use C(BYPASSRLS).",
+                ],
             },
             "may": {
                 "type": "str",
                 "choices": list(GUARANTEED),
                 "description": [
-                    "What no other login can do. V(write) includes creating objects. V(own) means owning them, and an"
-                    " owner can also do everything else.",
+                    "The access that no other login may have, except superusers. V(write) includes creating objects,"
+                    " and ownership counts as every kind of access.",
                 ],
             },
             "is": {
                 "type": "str",
                 "choices": ["superuser"],
-                "description": ["What no other role is, or can become."],
+                "description": ["No other login may be a superuser, or be able to become one."],
             },
-            "role": {"type": "str", "judge": "role", "description": ["The role that cannot do something."]},
-            "may_not": {"type": "str", "choices": list(GUARANTEED), "description": ["What it cannot do."]},
+            "role": {
+                "type": "str",
+                "judge": "role",
+                "description": ["The role to restrict, which need not be a login."],
+            },
+            "may_not": {
+                "type": "str",
+                "choices": list(GUARANTEED),
+                "description": ["The access that the role must not have."],
+            },
             "tables_have": {
                 "type": "str",
                 "choices": ["row_security"],
-                "description": ["What all tables have: row security that is on, and forced for the owner."],
+                "description": [
+                    "Row security must be enabled and forced on every table, and no login may use C(BYPASSRLS) on one."
+                ],
             },
             "object": {
                 "type": "dict",
                 "in_effect": "everything, apart from PostgreSQL's own schemas",
-                "description": ["What it is about, as in O(grants[].object). A key that you leave out means all."],
+                "description": ["The covered objects, as in O(grants[].object). An omitted key matches all."],
                 "options": _GUARANTEED_OBJECT,
             },
             "allow": {
@@ -720,7 +734,7 @@ SECTIONS: Options = {
                 "elements": "dict",
                 "or_one": True,
                 "in_effect": "none",
-                "description": ["Functions and views that are meant as ways in, written like O(grants[].object)."],
+                "description": ["Functions and views that provide access on purpose, as in O(grants[].object)."],
                 "options": _GUARANTEED_OBJECT,
             },
         },

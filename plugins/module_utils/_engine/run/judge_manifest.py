@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Judge the guarantees of a manifest without a server, as if a database had nothing but what the manifest says."""
+"""Evaluate a manifest's assertions without a server, against a database that has only what the manifest declares."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from ..catalog.state import Database, Group, Members, Object, Role, Schema, Serv
 from ..catalog.ways_in import WaysIn
 from ..changes.bound_rules import Lookups
 from ..changes.scope import fill_schema_patterns, scope_of
-from ..checks.guarantees import find_breaches
+from ..checks.guarantees import find_violations
 from ..checks.planned_access import PlannedAccess
-from ..common.privileges import BOOTSTRAP_OID, KINDS, is_system_schema
+from ..common.privileges import BOOTSTRAP_OID, KINDS, is_predefined, is_system_schema
 from ..common.problems import ManifestInvalid, add_lines
 from ..common.signatures import split_signature, type_texts
 from ..common.versions import SUPPORTED_SERVERS
@@ -35,7 +35,7 @@ _DATABASE = "the database"
 
 
 def judge_manifest(files: Mapping[str, str]) -> List[str]:
-    """Return the ways around the guarantees that the manifest's own lines open. Raises ManifestInvalid.
+    """Return the violations that the manifest's own entries cause. Raises ManifestInvalid.
 
     ``files``: the texts of the files by their paths.
     """
@@ -52,10 +52,12 @@ def judge_manifest(files: Mapping[str, str]) -> List[str]:
     decision = make_plan(policy, state, scope_of(policy, _DATABASE), lookups, PolicyOptions())
     if decision.problems:
         raise ManifestInvalid(decision.problems)
-    breaches = find_breaches(policy, PlannedAccess(state, decision).after, WaysIn())
+    violations = find_violations(policy, PlannedAccess(state, decision).after, WaysIn())
     return [
-        add_lines(f"{breach.guarantee.source}: it is not true that {breach.guarantee}: {breach}", policy.lines)
-        for breach in breaches
+        f"{add_lines(violation.guarantee.source, policy.lines)}: {violation.message}"
+        for violation in violations
+        # Only a server knows whether a table has row security.
+        if violation.roles
     ]
 
 
@@ -70,7 +72,8 @@ def _imagine(policy: Policy) -> Tuple[State, Lookups]:
     for name in names:
         desired = policy.roles.get(name)
         attributes: Dict[str, Any] = dict(desired.attributes) if desired else {}
-        roles[oids[name]] = Role(oids[name], name, **{"login": desired is None or desired.external, **attributes})
+        may_log_in = (desired is None or desired.external) and not is_predefined(name)
+        roles[oids[name]] = Role(oids[name], name, **{"login": may_log_in, **attributes})
     numbers = iter(range(200_000, 10_000_000))
     schemas: Dict[str, Schema] = {}
 

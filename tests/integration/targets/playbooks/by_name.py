@@ -66,7 +66,7 @@ def check_guarantees(sandbox: Sandbox) -> None:
     )
     words = ["-e", f"manifest={manifest}"]
     broken = sandbox.play(Path(f"{NAME}.check_guarantees"), *words, check=False)
-    assert broken.status != 0 and "etl: UPDATE on shop.orders, see shop.yml: grants[0] (line 2)" in broken.output, (
+    assert broken.status != 0 and "has UPDATE on shop.orders, see shop.yml: grants[0] (line 2)" in broken.output, (
         broken.output
     )
     sandbox.write("shop.yml", grant.replace("etl", "web") + guarantee)

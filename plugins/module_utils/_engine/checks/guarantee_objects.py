@@ -57,7 +57,7 @@ class Operation(NamedTuple):
 class _Check(Enum):
     """Whose privileges PostgreSQL checks when one operation causes another."""
 
-    NOBODY = auto()
+    NONE = auto()
     OWNER = auto()
     INVOKER = auto()
     #: A materialized view keeps its rows even if its query no longer works.
@@ -125,17 +125,17 @@ class ObjectGraph:
                 self._add_rule(rule)
         for key in ways.cascades:
             effect, cause = Operation(key.referencing, key.action), Operation(key.referenced, key.event)
-            self._link(effect, cause, _Check.NOBODY, "which cascades to")
+            self._link(effect, cause, _Check.NONE, "which cascades to")
         for parent, child in ways.inheritance:
             if parent not in self.relations:
                 continue
             self.parents[child].append(self.relations[parent])
             self._children[parent].append(child)
             for action in ("SELECT", *ROW_WRITES, "TRUNCATE"):
-                self._link(Operation(child, action), Operation(parent, action), _Check.NOBODY, "the parent of")
+                self._link(Operation(child, action), Operation(parent, action), _Check.NONE, "the parent of")
             # An UPDATE can move a row to another partition.
             for action in ("INSERT", "DELETE"):
-                self._link(Operation(child, action), Operation(parent, "UPDATE"), _Check.NOBODY, "the parent of")
+                self._link(Operation(child, action), Operation(parent, "UPDATE"), _Check.NONE, "the parent of")
 
     def _add_rule(self, rule: RuleUse) -> None:
         cause = Operation(rule.relation, rule.event)
@@ -198,7 +198,7 @@ class ObjectGraph:
                 roles = self._follow(link, effect, works_for[effect]) | (known or 0)
                 if roles == known:
                     continue
-                # An operation that works for nobody is still followed, because a materialized view may be next.
+                # An operation that works for no role is still followed, because a materialized view may be next.
                 works_for[link.cause] = roles
                 pending.append(link.cause)
                 if roles:
@@ -210,7 +210,7 @@ class ObjectGraph:
         """Return the roles for which the link's cause works, given those for which its effect works."""
         if link.check is _Check.STORED:
             return EVERY_ROLE
-        if link.check is _Check.NOBODY:
+        if link.check is _Check.NONE:
             return works_for
         privileged: RoleSet = 0
         for found in self.with_columns(self.relations[effect.relation]):

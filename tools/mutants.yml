@@ -107,11 +107,18 @@ catalog/access_change.py:
     with: gone = has
     tests: tests/unit/plugins/module_utils/test_access.py::test_what_remains_by_another_way_is_not_lost
 
+catalog/compare_access.py:
+  - fault: A missing prerequisite hides a gain that the role can use
+    in: _find_sides
+    replace: _prefer_changed(direct, _prefer_changed(working, _prefer_changed(indirect, direct)))
+    with: _prefer_changed(working, _prefer_changed(indirect, direct))
+    tests: tests/server/test_indirect_access.py::test_missing_prerequisite_does_not_hide_a_gain
+
 catalog/view_access.py:
   - fault: A view counts as readable although its owner has lost the table
-    in: ViewAccess._work_out
-    replace: EVERY if self._find_users(0, relation, privilege) & owner else 0
-    with: EVERY
+    in: ViewAccess._check_source
+    replace: self._lookup.find_failing(able, owner)
+    with: self._lookup.find_failing(-1, owner)
     tests: tests/server/test_guards.py::test_view_stops_working_with_its_owner
 
 catalog/acl.py:

@@ -133,7 +133,7 @@ def read_access(connection: psycopg.Connection[Any]) -> Any:
     schemas = [schema.oid for schema in state.schemas.values() if schema.name in ("s1", "s2")]
     objects = engine("catalog.objects")
     groups, *_rest = objects.read_objects(connection, schemas)
-    state = records.replace(state, groups=groups, code_use=objects.read_code_use(connection))
+    state = records.replace(state, groups=groups, code_use=engine("catalog.code_use").read_code_use(connection))
     return engine("catalog.access").Access(state)
 
 

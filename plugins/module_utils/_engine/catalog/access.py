@@ -20,8 +20,9 @@ from ..common.privileges import KINDS, PUBLIC_OID, is_predefined
 from .acl import Acl
 from .acl_lookup import shared_groups
 from .memberships import Memberships
+from .obstacles import NO_POLICY, Obstacle, unite
+from .prerequisites import Prerequisites
 from .state import Members, State
-from .view_access import Limits, ViewAccess
 
 #: A set of roles: the bit with the role's number in ``Roles.names`` is set.
 RoleSet = int
@@ -38,6 +39,19 @@ EVERYBODY: RoleSet = 1
 
 _TABLES = ("table", "view", "materialized_view")
 _RELATIONS = (*_TABLES, "sequence")
+
+#: Privileges that can be granted on these kinds, but do nothing.
+NO_EFFECT = {
+    "view": frozenset({"TRUNCATE", "REFERENCES", "MAINTAIN"}),
+    "materialized_view": frozenset({"INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"}),
+}
+
+#: The privileges that can have prerequisites, by kind.
+_WITH_PREREQUISITES = {
+    "table": ("SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE"),
+    "view": ("SELECT", "INSERT", "UPDATE", "DELETE"),
+    "function": ("EXECUTE",),
+}
 
 #: What predefined roles can do everywhere, whatever ACLs say: privilege and kinds (pg_class_aclmask_ext and its like in
 #: aclchk.c). On a sequence, UPDATE is what UPDATE on a table is.
@@ -97,6 +111,9 @@ class Roles:
         self._becoming: List[Dict[RoleSet, RoleSet]] = [defaultdict(int) for _level in LEVELS]
         self._known: Dict[Tuple[int, RoleSet], RoleSet] = {}
         self._find_reach()
+        #: The roles that a member can SET ROLE to.
+        self.settable: RoleSet = sum(self._becoming[AFTER_SET_ROLE])
+        self._acting: dict[RoleSet, RoleSet] = {}
 
     def _find_reach(self) -> None:
         memberships, alike = self._memberships, defaultdict(list)
@@ -183,6 +200,15 @@ class Roles:
                 moved |= bit if self._reaching[level].get(bit) != other._reaching[level].get(bit) else 0
         return moved
 
+    def find_acting(self, roles: RoleSet) -> RoleSet:
+        """Return these roles, and the members that can SET ROLE to one of them."""
+        if roles not in self._acting:
+            found = roles
+            for number in list_bits(roles & self.settable):
+                found |= self._becoming[AFTER_SET_ROLE][1 << number]
+            self._acting[roles] = found
+        return self._acting[roles]
+
     def find_becoming(self, level: int, role: int) -> RoleSet:
         """Return who can SET ROLE to a role, given by its OID, or at the level CAN_GET can make that possible."""
         return self.bits[role] | self._becoming[level][self.bits[role]] | self.superusers[level]
@@ -192,18 +218,36 @@ class Roles:
 Key = Tuple[str, Optional[str], Optional[str]]
 
 
-class Alike(NamedTuple):
-    """Objects with the same owner and the same ACL. ``holders``: who holds each privilege itself.
+#: Sets of roles by privilege. Privileges with an empty set are omitted.
+RolesByPrivilege = Tuple[Tuple[str, RoleSet], ...]
 
-    ``limits``: for whom a view or a function works, by privilege and level, as far as that is not everybody.
-    ``outside``: code of other schemas uses them, which takes no USAGE on theirs.
+
+class Conditions(NamedTuple):
+    """What determines, beside the ACL, who can use an object.
+
+    Attributes:
+        limits: By privilege and level, the only roles for which any statement can work.
+        failing: The roles whose ordinary statements fail for lack of a privilege that is needed indirectly.
+        no_policy: The roles to which row security applies without a permissive policy.
+        referenced: Stored expressions use the object, which takes no USAGE on its schema.
     """
+
+    limits: Tuple[Tuple[str, Tuple[RoleSet, ...]], ...] = ()
+    failing: RolesByPrivilege = ()
+    no_policy: RolesByPrivilege = ()
+    referenced: bool = False
+
+
+_UNCONDITIONAL = Conditions()
+
+
+class Alike(NamedTuple):
+    """Objects with the same owner, ACL and conditions. ``holders``: who holds each privilege itself."""
 
     owner: RoleSet
     holders: Mapping[str, RoleSet]
     members: Members
-    limits: Limits = ()
-    outside: bool = False
+    conditions: Conditions = _UNCONDITIONAL
 
 
 class Access:
@@ -228,27 +272,75 @@ class Access:
             self.objects[group.kind, schema, group.column].append(alike)
             if group.kind == "schema":
                 self.schemas[group.members.objects()[0].name] = alike
+        self._prerequisites = Prerequisites(self)
         if any(state.code_use):
-            self._split_by_use()
+            self._split_by_conditions()
 
-    def _split_by_use(self) -> None:
-        """Split groups with the same ACL where some of the objects do not work for everybody, or are used elsewhere."""
-        views, triggers, outside = self.state.code_use
-        works = ViewAccess(self.state, self.index, self.find_granted)
-        limits = {use.view: works.find_limits(use.view, LEVELS) for use in views}
-        limits.update(dict.fromkeys(triggers, (("EXECUTE", (0, 0, 0)),)))
-        schemas = {self.state.schemas[schema].name for schema in outside.values() if schema in self.state.schemas}
-        for key in [key for key in self.objects if key[0] in ("view", "function") or key[1] in schemas]:
-            found: List[Alike] = []
-            for alike in self.objects[key]:
-                by_use = group_by(alike.members.objects(), lambda item: (limits.get(item.oid, ()), item.oid in outside))
-                split = [
-                    alike._replace(members=Members.of(items), limits=of, outside=used)
-                    for (of, used), items in by_use.items()
-                ]
-                found += split if any(one.limits or one.outside for one in split) else [alike]
-            self.objects[key] = found
+    def _split_by_conditions(self) -> None:
+        """Split groups with the same ACL whose objects have different conditions."""
+        code = self.state.code_use
+        candidates = {use.view for use in code.views}
+        candidates.update(code.trigger_functions, code.referenced, code.function_calls, code.row_security)
+        candidates.update(relation for relation, _privilege in (*code.relation_calls, *code.foreign_keys))
+        split: dict[Key, list[Alike]] = {}
+        for key, groups in self.objects.items():
+            if key[0] in (*_TABLES, "function"):
+                split[key] = [part for alike in groups for part in self._split(key[0], alike, candidates)]
+        self.objects.update(split)
         self._indexes.clear()
+
+    def _split(self, kind: str, alike: Alike, candidates: set[int]) -> list[Alike]:
+        by_conditions = group_by(
+            alike.members.objects(),
+            lambda item: self._find_conditions(kind, item.oid) if item.oid in candidates else _UNCONDITIONAL,
+        )
+        if len(by_conditions) == 1:
+            return [alike._replace(conditions=next(iter(by_conditions)))]
+        return [
+            alike._replace(members=Members.of(items), conditions=conditions)
+            for conditions, items in by_conditions.items()
+        ]
+
+    def _find_conditions(self, kind: str, oid: int) -> Conditions:
+        limits, failing, no_policy = [], [], []
+        for privilege in _WITH_PREREQUISITES.get(kind, ()):
+            obstacles = self.list_obstacles(kind, oid, privilege)
+            if not obstacles:
+                continue
+            # A higher level reaches more privileges, so it has no obstacles that the first one lacks.
+            if any(obstacle.absolute for obstacle in obstacles):
+                by_level = [self.list_obstacles(kind, oid, privilege, level) for level in LEVELS]
+                excluded = [unite(obstacle for obstacle in found if obstacle.absolute) for found in by_level]
+                limits.append((privilege, tuple(self.roles.all & ~roles for roles in excluded)))
+            refused = unite(obstacle for obstacle in obstacles if obstacle.raises and not obstacle.absolute)
+            if refused:
+                failing.append((privilege, refused))
+            without_rows = unite(obstacle for obstacle in obstacles if obstacle.code == NO_POLICY)
+            if without_rows:
+                no_policy.append((privilege, without_rows))
+        return Conditions(tuple(limits), tuple(failing), tuple(no_policy), oid in self.state.code_use.referenced)
+
+    def list_obstacles(self, kind: str, oid: int, privilege: str, level: int = HAS) -> Sequence[Obstacle]:
+        """Return why roles that hold a privilege, and USAGE on the schema, still cannot use an object."""
+        if privilege not in _WITH_PREREQUISITES.get(kind, ()):
+            return ()
+        prerequisites = self._prerequisites
+        if kind != "function":
+            relation = prerequisites.lookup.find_relation(oid)
+            return prerequisites.for_relation(relation, privilege, level) if relation else ()
+        if oid in self.state.code_use.trigger_functions:
+            return (Obstacle("no_effect", "only a trigger can call it", self.roles.all, absolute=True),)
+        function = prerequisites.lookup.find_function(oid)
+        return prerequisites.for_function(function) if function else ()
+
+    @staticmethod
+    def is_reachable_by_oid(key: Key, alike: Alike) -> bool:
+        """Return whether a privilege on the objects matters even without USAGE on their schema.
+
+        That holds for all sequences, because nextval() takes an OID, and for all types, because CREATE TABLE AS takes
+        them from a query.
+        """
+        return key[0] in ("sequence", "type") or alike.conditions.referenced
 
     def _find_everywhere(self, state: State, kind: str) -> Dict[str, RoleSet]:
         found: Dict[str, RoleSet] = defaultdict(int)
@@ -302,13 +394,13 @@ class Access:
         """Return who can use a privilege: what lies in a schema also takes USAGE there.
 
         USAGE of one role and SELECT of another are enough, even if each takes SET ROLE: PREPARE as the first one, and
-        EXECUTE as the second.
+        EXECUTE as the second. ``Conditions.failing`` does not count here, because some statement may still work.
         """
         able = self.find_granted(level, alike, privilege)
         if key[0] == "sequence" and privilege == "USAGE":
             # UPDATE is enough for nextval().
             able |= self.find_granted(level, alike, "UPDATE")
-        for name, sets in alike.limits:
+        for name, sets in alike.conditions.limits:
             able &= sets[level] if name == privilege else able
         return able if key[1] is None else able & self.find_schema_users(level, key[1])
 

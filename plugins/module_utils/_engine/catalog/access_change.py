@@ -34,6 +34,7 @@ class AccessChange(NamedTuple):
 
     ``how``: HAS, AFTER_SET_ROLE, WITHOUT_SET_ROLE, ONLY_COLUMNS, or CAN_GET for SUPERUSER. ``names``: the first of the
     objects, without their schema. ``creator``: the change is about objects that this role will create.
+    ``no_policy``: the roles gain these privileges on tables whose row security has no permissive policy for them.
     """
 
     lost: bool
@@ -44,6 +45,7 @@ class AccessChange(NamedTuple):
     object_count: int
     names: Tuple[str, ...]
     creator: Optional[str] = None
+    no_policy: bool = False
 
 
 #: Who has a privilege, and who has it at least after SET ROLE.

@@ -8,23 +8,14 @@
 
 from __future__ import annotations
 
-from typing import Dict, Iterable, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple
 
 from ..common.privileges import KINDS
-from .access import AFTER_SET_ROLE, HAS, OWNS, Access, Alike, Key, RoleSet
-from .access_change import MOST_NAMED, Able, AccessChange, Found, find_ignored
+from .access import AFTER_SET_ROLE, EVERYBODY, HAS, NO_EFFECT, OWNS, Access, Alike, Key, RoleSet
+from .access_change import MOST_NAMED, WITHOUT_SET_ROLE, Able, AccessChange, Found, find_ignored
 from .compare_defaults import compare_defaults
 from .compare_roles import compare_roles
 from .state import Object
-
-#: All roles use built-in types and languages, and hardly any manifest grants them.
-_NOT_COMPARED = frozenset({"type", "language"})
-
-#: What can be granted on these kinds, but does nothing.
-_USELESS = {
-    "view": frozenset({"TRUNCATE", "REFERENCES", "MAINTAIN"}),
-    "materialized_view": frozenset({"INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"}),
-}
 
 
 class _Pair(NamedTuple):
@@ -57,10 +48,11 @@ def compare(before: Access, after: Access) -> List[AccessChange]:
     }
     changes = list(compare_roles(before, after, moved))
     for key in sorted({*before.objects, *after.objects}, key=str):
-        for pair in _pair(before, after, key) if key[0] not in _NOT_COMPARED else ():
+        for pair in _pair(before, after, key):
             same_place = key[1] is None or key[1] in same_schemas
             if not (same_place and _is_same(*pair.sides, moved) and _is_same(*pair.tables, moved)):
-                changes += _compare_pair(before, after, key, pair)
+                for change in _compare_pair(before, after, key, pair):
+                    changes += _split_by_policy(after, change, pair)
     return [*changes, *compare_defaults(before, after)]
 
 
@@ -68,7 +60,7 @@ def _is_same(old: Optional[Alike], new: Optional[Alike], moved: RoleSet) -> bool
     """Return whether everybody can do the same with objects. ``moved``: the roles that others reach before or after."""
     if old is None or new is None:
         return old is new
-    if (old.owner, old.holders, old.limits) != (new.owner, new.holders, new.limits):
+    if (old.owner, old.holders, old.conditions) != (new.owner, new.holders, new.conditions):
         return False
     return not (old.owner & moved or any(holders & moved for holders in old.holders.values()))
 
@@ -109,26 +101,96 @@ def _pair(before: Access, after: Access, key: Key) -> Iterable[_Pair]:
 def _compare_pair(before: Access, after: Access, key: Key, pair: _Pair) -> Iterator[AccessChange]:
     found, kind = Found(), KINDS[key[0]]
     for privilege in (*kind.privileges, *(() if key[2] else (OWNS,))):
-        if privilege in _USELESS.get(key[0], ()):
+        if privilege in NO_EFFECT.get(key[0], ()):
             continue
-        sides = [_find_able(access, key, side, privilege) for access, side in zip((before, after), pair.sides)]
+        sides = _find_sides(before, after, key, pair.sides, privilege, pair)
         if pair.sides[0] is None and not key[2]:
             # What does not exist yet cannot be lost.
             sides[0] = sides[0][0] & sides[1][0], sides[0][1] & sides[1][1]
-        tables = [
-            _find_able(access, (key[0], key[1], None), side, privilege) if key[2] else (0, 0)
-            for access, side in zip((before, after), pair.tables)
-        ]
+        tables = [(0, 0), (0, 0)]
+        if key[2]:
+            tables = _find_sides(before, after, (key[0], key[1], None), pair.tables, privilege, pair)
         some: RoleSet = 0
         if any(pair.columns) and privilege in kind.column_privileges:
-            for number, (access, columns) in enumerate(zip((before, after), pair.columns)):
-                some, every = _find_column_users(access, key, columns, privilege)
-                if len(columns) == pair.column_count:
-                    sides[number] = sides[number][0] | every, sides[number][1] | every
+            some, _every = _find_column_users(after, key, pair.columns[1], privilege)
         if sides[0] != sides[1] or tables[0] != tables[1]:
             found.add(privilege, sides, find_ignored(before, after, sides), tables, some)
     first = pair.first or (pair.sides[0] or pair.sides[1] or after.objects[key][0]).members.objects()[:MOST_NAMED]
     return found.list_changes(key, tuple(item.label for item in first), pair.object_count)
+
+
+def _find_sides(
+    before: Access, after: Access, key: Key, groups: Sequence[Alike | None], privilege: str, pair: _Pair
+) -> list[Able]:
+    """Return who can use a privilege before and after the plan, in a way that shows each kind of change.
+
+    A change in direct access always counts, so that a missing prerequisite never hides a gain. For all other roles, a
+    change counts in whether their statements succeed, or else in a privilege that they can use only indirectly.
+    """
+    direct, working, indirect = [], [], []
+    for access, alike, columns in zip((before, after), groups, pair.columns):
+        has, able = _find_able(access, key, alike, privilege)
+        if len(columns) == pair.column_count and privilege in KINDS[key[0]].column_privileges:
+            _some, every = _find_column_users(access, key, columns, privilege)
+            has, able = has | every, able | every
+        direct.append((has, able))
+        working.append(_find_working(access, alike, privilege, (has, able)))
+        if alike is not None and privilege != OWNS and access.is_reachable_by_oid(key, alike):
+            has |= access.find_granted(HAS, alike, privilege)
+            able |= access.find_granted(AFTER_SET_ROLE, alike, privilege)
+        indirect.append((has, able))
+    if key[0] == "type" and privilege != OWNS:
+        # PUBLIC has USAGE on nearly all types, which would repeat each change of USAGE on a schema.
+        return indirect
+    return _prefer_changed(direct, _prefer_changed(working, _prefer_changed(indirect, direct)))
+
+
+def _find_working(access: Access, alike: Alike | None, privilege: str, direct: Able) -> Able:
+    """Return those of the roles with direct access that also have all privileges that are needed indirectly."""
+    failing = dict(alike.conditions.failing).get(privilege, 0) if alike else 0
+    if alike is None or not failing:
+        return direct
+    has, able = direct
+    holding = has | access.find_granted(HAS, alike, privilege)
+    return has & ~failing, able & access.roles.find_acting(holding & ~failing)
+
+
+def _prefer_changed(preferred: Sequence[Able], fallback: Sequence[Able]) -> list[Able]:
+    """Return the sides from ``preferred`` for the roles that change there, and from ``fallback`` for all others."""
+    (had, could), (has, can) = preferred
+    changed = (had ^ has) | (could ^ can)
+    return [
+        (first[0] & changed | second[0] & ~changed, first[1] & changed | second[1] & ~changed)
+        for first, second in zip(preferred, fallback)
+    ]
+
+
+def _split_by_policy(after: Access, change: AccessChange, pair: _Pair) -> Iterator[AccessChange]:
+    """Split a gain on tables by the roles and privileges for which row security has no permissive policy."""
+    alike = pair.sides[1] or pair.tables[1]
+    if change.lost or change.key[0] != "table" or alike is None or not alike.conditions.no_policy:
+        yield change
+        return
+    without_policy = dict(alike.conditions.no_policy)
+    marked: dict[str, RoleSet] = {}
+    for privilege in change.privileges:
+        holding: RoleSet = 0
+        for group in filter(None, (alike, pair.tables[1], *pair.columns[1])):
+            holding |= after.find_granted(HAS, group, privilege)
+        with_rows = holding & ~without_policy.get(privilege, 0)
+        if change.how != WITHOUT_SET_ROLE:
+            with_rows = after.roles.find_acting(with_rows)
+        roles = change.roles & ~with_rows if privilege in without_policy else 0
+        # PUBLIC stands for all roles, so the mark must not suggest that none of them sees a row.
+        marked[privilege] = roles if roles == change.roles else roles & ~EVERYBODY
+    parts = [change.roles]
+    for roles in marked.values():
+        parts = [part for whole in parts for part in (whole & roles, whole & ~roles) if part]
+    for part in parts:
+        for no_policy in (False, True):
+            privileges = tuple(name for name, roles in marked.items() if bool(part & roles) == no_policy)
+            if privileges:
+                yield change._replace(roles=part, privileges=privileges, no_policy=no_policy)
 
 
 def _find_column_users(access: Access, key: Key, columns: Iterable[Alike], privilege: str) -> Tuple[RoleSet, RoleSet]:
@@ -145,8 +207,6 @@ def _find_able(access: Access, key: Key, alike: Optional[Alike], privilege: str)
     levels = (HAS, HAS if privilege == "CONNECT" else AFTER_SET_ROLE)
     if alike is not None:
         has, able = (access.find_able(level, key, alike, privilege) for level in levels)
-        if alike.outside:
-            has, able = (one | access.find_granted(level, alike, privilege) for level, one in zip(levels, (has, able)))
     elif key[2] is not None:
         has, able = 0, 0
     else:

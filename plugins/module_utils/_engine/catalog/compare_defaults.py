@@ -23,16 +23,11 @@ def compare_defaults(before: Access, after: Access) -> Iterator[AccessChange]:
     """Return what changes by default privileges. Those of dropped roles are left out."""
     sides = (before, _read_layers(before)), (after, _read_layers(after))
     for creator, schema, kind in sorted({*sides[0][1], *sides[1][1]}, key=str):
-        if kind == "type" or kind not in KINDS or after.state.role_oid(creator) is None:
+        if kind not in KINDS or after.state.role_oid(creator) is None:
             continue
         found = Found()
         for privilege in KINDS[kind].privileges:
             able = [_find_able(*side, (creator, schema, kind), privilege) for side in sides]
-            if (kind, privilege) == ("sequence", "USAGE"):
-                # It comes with INSERT on the tables, and is no news then.
-                writers = _find_able(*sides[1], (creator, schema, "table"), "INSERT")
-                has, gets = (new & ~(writer & ~old) for old, new, writer in zip(*able, writers))
-                able[1] = has, gets
             # The same for all schemas has a change of its own.
             wider = [_find_able(*side, (creator, None, kind), privilege) if schema else (0, 0) for side in sides]
             if before.state.role_oid(creator) is not None or not able[1][0] & EVERYBODY:

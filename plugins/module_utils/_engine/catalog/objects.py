@@ -14,12 +14,12 @@ of a group come as one JSON text, which is only decoded if the plan has to name 
 from __future__ import annotations
 
 import json
-from typing import Any, Dict, FrozenSet, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
+from typing import Any, FrozenSet, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
 
-from ..common.driver import Connection, psycopg
+from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
 from .queries import EXPLODED, Acls, Query, fetch
-from .state import CodeUse, DefaultAcl, Group, Members, Object, Trigger, ViewUse
+from .state import DefaultAcl, Group, Members, Object, Trigger
 
 # Grouping must hash, because aclitem has no order; so nothing inside the aggregates is ordered here.
 _GROUPS = """
@@ -186,43 +186,6 @@ LEFT JOIN pg_namespace AS h ON starts_with(t.name, quote_ident(h.nspname) || '.'
      AND NOT has_schema_privilege(h.oid, 'USAGE')
 """
 
-# 50 ms for 1,000 views. PostgreSQL's own objects are left out: nothing revokes privileges on them.
-_VIEWS = """
-SELECT c.oid::int8, c.relnamespace::int8,
-       EXISTS (SELECT FROM pg_options_to_table(c.reloptions) AS o
-               WHERE o.option_name = 'security_invoker' AND o.option_value::bool),
-       pg_relation_is_updatable(c.oid, false), pg_relation_is_updatable(c.oid, true),
-       json_agg(json_build_array(t.oid::int8, t.relnamespace::int8, a.attname)) FILTER (WHERE t.oid >= 16384)::text,
-       json_agg(json_build_array(p.oid::int8, p.pronamespace::int8)) FILTER (WHERE p.oid >= 16384)::text
-FROM pg_class AS c
-JOIN pg_rewrite AS r ON r.ev_class = c.oid
-JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refobjid <> c.oid
-LEFT JOIN pg_class AS t ON d.refclassid = 'pg_class'::regclass AND t.oid = d.refobjid
-LEFT JOIN pg_attribute AS a ON a.attrelid = t.oid AND a.attnum = d.refobjsubid AND d.refobjsubid > 0
-LEFT JOIN pg_proc AS p ON d.refclassid = 'pg_proc'::regclass AND p.oid = d.refobjid
-WHERE c.relkind = 'v' AND c.oid >= 16384
-GROUP BY c.oid
-"""
-
-_TRIGGER_FUNCTIONS = """
-SELECT oid::int8 FROM pg_proc WHERE prorettype IN ('trigger'::regtype, 'event_trigger'::regtype) AND oid >= 16384
-"""
-
-# Defaults, checks, indexes and SQL functions find an object by its OID, so their users need no USAGE on its schema.
-# The users of a foreign key or of a SECURITY DEFINER function need nothing at all. 80 ms for 10,000 tables.
-_USED_FROM_OUTSIDE = """
-SELECT DISTINCT o.oid::int8, o.schema::int8
-FROM (SELECT 'pg_attrdef'::regclass, a.oid, c.relnamespace FROM pg_attrdef AS a JOIN pg_class AS c ON c.oid = a.adrelid
-      UNION ALL SELECT 'pg_constraint'::regclass, oid, connamespace FROM pg_constraint WHERE contype <> 'f'
-      UNION ALL SELECT 'pg_class'::regclass, oid, relnamespace FROM pg_class WHERE relkind IN ('i', 'I')
-      UNION ALL SELECT 'pg_proc'::regclass, oid, pronamespace FROM pg_proc WHERE NOT prosecdef) AS u(class, oid, schema)
-JOIN pg_depend AS d ON d.classid = u.class AND d.objid = u.oid
-JOIN (SELECT 'pg_class'::regclass, oid, relnamespace FROM pg_class
-      UNION ALL SELECT 'pg_proc'::regclass, oid, pronamespace FROM pg_proc) AS o(class, oid, schema)
-     ON d.refclassid = o.class AND d.refobjid = o.oid
-WHERE d.deptype = 'n' AND d.refobjid >= 16384 AND d.objid >= 16384 AND o.schema <> u.schema
-"""
-
 _COLUMN_COUNTS = """
 SELECT attrelid::int8, count(*) FROM pg_attribute
 WHERE attrelid = ANY(%s::oid[]) AND attnum > 0 AND NOT attisdropped
@@ -235,21 +198,22 @@ WHERE usesysid IS NOT NULL AND pid <> pg_backend_pid()
 GROUP BY usesysid
 """
 
-# Others run such code with its owner's rights. What a view needs is known, see _VIEWS.
+# Others run such code with its owner's privileges. code_use.py covers the queries of views.
 _OWNER_CODE = """
 SELECT DISTINCT ON (owner) owner::int8, name FROM (
     SELECT proowner, oid::regprocedure::text FROM pg_proc WHERE prosecdef AND oid >= 16384
     UNION ALL
     SELECT relowner, 'a rule on ' || oid::regclass FROM pg_class
-    WHERE relhasrules AND relkind <> 'v' AND relkind <> 'm' AND oid >= 16384
+    WHERE oid >= 16384 AND oid IN (SELECT ev_class FROM pg_rewrite WHERE ev_type <> '1')
 ) AS code(owner, name)
 ORDER BY owner, name
 """
 
-# The server checks a foreign key with the rights of the table's owner, who needs USAGE on the schema for it.
+# The server checks a foreign key by querying either table as its owner, who needs USAGE on the schema for that.
 _KEY_OWNERS = """
 SELECT DISTINCT c.relowner::int8, n.nspname FROM pg_constraint AS f
-JOIN pg_class AS c ON c.oid = f.confrelid JOIN pg_namespace AS n ON n.oid = c.relnamespace WHERE f.contype = 'f'
+CROSS JOIN unnest(ARRAY[f.conrelid, f.confrelid]) AS t(oid)
+JOIN pg_class AS c ON c.oid = t.oid JOIN pg_namespace AS n ON n.oid = c.relnamespace WHERE f.contype = 'f'
 """
 
 _USED = """
@@ -383,29 +347,6 @@ def _named_groups(families: Iterable[Sequence[Tuple[Any, ...]]]) -> Tuple[Group,
     )
 
 
-def read_code_use(connection: Connection, *, optional: bool = False) -> CodeUse:
-    """Return what views and other code use. This takes one round trip.
-
-    ``pg_relation_is_updatable`` locks each view. If that times out and the result is ``optional``, it is empty.
-    """
-    queries = [(_VIEWS, ()), (_TRIGGER_FUNCTIONS, ()), (_USED_FROM_OUTSIDE, ())]
-    try:
-        rows, triggers, outside = fetch(connection, queries, recover=optional)
-    except psycopg.errors.LockNotAvailable:
-        if not optional:
-            raise
-        return CodeUse()
-    found: List[ViewUse] = []
-    for view, schema, by_user, auto, by_trigger, relations, functions in rows:
-        columns: Dict[Tuple[int, int], List[str]] = {}
-        for oid, place, column in json.loads(relations or "[]"):
-            columns.setdefault((oid, place), []).extend([column] if column else [])
-        uses = tuple((*relation, tuple(names)) for relation, names in columns.items())
-        called = tuple((oid, place) for oid, place in json.loads(functions or "[]"))
-        found.append(ViewUse(view, schema, by_user, (auto, by_trigger), uses, called))
-    return CodeUse(tuple(found), frozenset(row[0] for row in triggers), dict(map(tuple, outside)))
-
-
 def count_columns(connection: Connection, tables: Iterable[int]) -> Mapping[int, int]:
     """Return how many columns these tables have, by OID. This takes one round trip."""
     (rows,) = fetch(connection, [(_COLUMN_COUNTS, (sorted(tables),))])
@@ -462,7 +403,7 @@ def read_role_usage(
     connection: Connection,
 ) -> Tuple[Mapping[int, bool], Mapping[int, str], Sequence[Tuple[int, str]]]:
     """Return the connected roles, each with whether a session of it is in this database, and the name of a SECURITY
-    DEFINER routine or a rule of each role that owns one. The third are the owners of tables that foreign keys refer to,
+    DEFINER routine or a rule of each role that owns one. The third are the owners of the tables of foreign keys,
     each with the schema. This takes one round trip.
     """
     sessions, code, keys = fetch(connection, [(_SESSIONS, ()), (_OWNER_CODE, ()), (_KEY_OWNERS, ())])

@@ -211,8 +211,8 @@ class ViewUse(NamedTuple):
     """What a view uses. It acts with the rights of its owner, or with ``security_invoker`` with those of its user.
 
     ``schema``: its OID. ``updatable``: bits as pg_relation_is_updatable() returns them, without and with triggers.
-    ``relations``: OID, the schema's OID, and the columns. ``functions``: OID and the schema's OID; their EXECUTE is
-    always the user's.
+    ``relations``: all that its query and rules mention: OID, the schema's OID, and the columns. ``instead``: the bits
+    of the commands that an INSTEAD trigger or rule handles. ``sources``: the columns that its query reads, by relation.
     """
 
     view: int
@@ -220,19 +220,67 @@ class ViewUse(NamedTuple):
     by_user: bool
     updatable: Tuple[int, int]
     relations: Tuple[Tuple[int, int, Tuple[str, ...]], ...]
-    functions: Tuple[Tuple[int, int], ...]
+    instead: int = 0
+    sources: Mapping[int, Tuple[str, ...]] = {}
+
+
+class Clause(NamedTuple):
+    """The USING or WITH CHECK expression of a policy, with the functions that it calls and the columns that it reads
+    from other relations.
+    """
+
+    always_true: bool
+    functions: tuple[int, ...]
+    relations: Mapping[int, tuple[str, ...]]
+
+
+class RowPolicy(NamedTuple):
+    """A row of pg_policy. As in PostgreSQL, ``check`` falls back to ``using``."""
+
+    name: str
+    commands: tuple[str, ...]
+    permissive: bool
+    roles: tuple[int, ...]
+    using: Optional[Clause]
+    check: Optional[Clause]
+
+
+class RowSecurity(NamedTuple):
+    """The policies of a table that has row security enabled. ``forced``: they also apply to its owner."""
+
+    forced: bool
+    policies: tuple[RowPolicy, ...]
+
+
+class ForeignKeyCheck(NamedTuple):
+    """The table that a foreign key queries, and the name of the constraint."""
+
+    queried: int
+    name: str
 
 
 class CodeUse(NamedTuple):
     """What code in the database uses, by OID.
 
-    ``trigger_functions``: functions that only triggers call. ``from_outside``: objects that code of other schemas uses,
-    each with its own schema.
+    Attributes:
+        views: All views.
+        trigger_functions: Functions that only triggers call.
+        referenced: Functions and relations that stored expressions use, which takes no USAGE on their schemas.
+        relation_calls: By relation and privilege, each function that the statement calls, and what calls it.
+        function_calls: By function, each function that it calls, and whether it does so as its owner.
+        foreign_keys: By table and privilege, the checks that the statement runs.
+        row_security: By table.
+        parents: By table, each table that it inherits from, and whether it is a partition of that table.
     """
 
     views: Tuple[ViewUse, ...] = ()
     trigger_functions: FrozenSet[int] = frozenset()
-    from_outside: Mapping[int, int] = {}
+    referenced: frozenset[int] = frozenset()
+    relation_calls: Mapping[tuple[int, str], list[tuple[int, str]]] = {}
+    function_calls: Mapping[int, list[tuple[int, bool]]] = {}
+    foreign_keys: Mapping[tuple[int, str], list[ForeignKeyCheck]] = {}
+    row_security: Mapping[int, RowSecurity] = {}
+    parents: Mapping[int, list[tuple[int, bool]]] = {}
 
 
 @dataclass(frozen=True)

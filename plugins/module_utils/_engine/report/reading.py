@@ -10,7 +10,8 @@ from __future__ import annotations
 
 from typing import Sequence
 
-from ..catalog.objects import count_columns, read_all_named, read_code_use, read_objects
+from ..catalog.code_use import read_code_use
+from ..catalog.objects import count_columns, read_all_named, read_objects
 from ..catalog.state import State
 from ..changes.model import Change, Grant
 from ..changes.scope import Scope

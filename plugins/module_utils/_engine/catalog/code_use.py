@@ -1,0 +1,301 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Read what views, policies, constraints and other stored expressions use, according to pg_depend.
+
+pg_depend says that an object refers to another one, but not from which clause, or whether it only mentions the OID as a
+constant. Where that matters, the queries also look for the OID in the stored expression. PostgreSQL's own objects (OIDs
+below 16384) are ignored. docs/who-has-access.md lists the dependency types.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import Any
+
+from ..common.driver import Connection, psycopg
+from .queries import fetch
+from .state import Clause, CodeUse, ForeignKeyCheck, RowPolicy, RowSecurity, ViewUse
+
+_Rows = Iterable[tuple[Any, ...]]
+
+# In a large catalog, the estimated cost of these queries can trigger a JIT compilation that outlasts them.
+_NO_JIT = "SELECT set_config('jit', 'off', true)"
+
+# An operator needs EXECUTE on its function. A cast is stored as a call of its function.
+_CALLS = """
+calls AS (
+    SELECT classid, objid, refobjid AS function, 'id ' || refobjid || ' ' AS node
+    FROM pg_depend WHERE refclassid = 'pg_proc'::regclass AND refobjid >= 16384 AND deptype = 'n'
+    UNION
+    SELECT d.classid, d.objid, o.oprcode::oid, 'id ' || o.oprcode::oid || ' '
+    FROM pg_depend AS d JOIN pg_operator AS o ON o.oid = d.refobjid
+    WHERE d.refclassid = 'pg_operator'::regclass AND d.refobjid >= 16384 AND o.oprcode::oid >= 16384
+)"""
+
+# The fourth to sixth columns use the bits of pg_relation_is_updatable(): UPDATE 4, INSERT 8, DELETE 16.
+_VIEWS = """
+SELECT c.oid::int8, c.relnamespace::int8,
+       EXISTS (SELECT FROM pg_options_to_table(c.reloptions) AS o
+               WHERE o.option_name = 'security_invoker' AND o.option_value::bool),
+       pg_relation_is_updatable(c.oid, false), pg_relation_is_updatable(c.oid, true),
+       (SELECT coalesce(bit_or(event), 0) FROM (
+            SELECT (tgtype & 16) / 4 | (tgtype & 12) * 2 FROM pg_trigger WHERE tgrelid = c.oid AND tgtype & 64 <> 0
+            UNION ALL
+            SELECT 1 << ev_type::text::int FROM pg_rewrite WHERE ev_class = c.oid AND is_instead AND ev_type <> '1'
+        ) AS instead(event)),
+       json_agg(json_build_array(
+           t.oid::int8, t.relnamespace::int8, a.attname,
+           r.ev_type = '1' AND (d.refobjsubid > 0 OR strpos(r.ev_action::text, ':relid ' || t.oid || ' ') > 0)
+       )) FILTER (WHERE t.oid >= 16384)::text
+FROM pg_class AS c
+JOIN pg_rewrite AS r ON r.ev_class = c.oid
+LEFT JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refobjid <> c.oid
+LEFT JOIN pg_class AS t ON d.refclassid = 'pg_class'::regclass AND t.oid = d.refobjid
+LEFT JOIN pg_attribute AS a ON a.attrelid = t.oid AND a.attnum = d.refobjsubid AND d.refobjsubid > 0
+WHERE c.relkind = 'v' AND c.oid >= 16384
+GROUP BY c.oid
+"""
+
+# The functions that a statement on a relation calls, whatever the values. In a stored query, FROM and WHERE precede the
+# target list, and UPDATE and DELETE on a view evaluate only those. The column conenforced is new in PostgreSQL 18.
+_RELATION_CALLS = f"""
+WITH RECURSIVE {_CALLS}, domain_calls AS (
+    SELECT k.contypid AS type, k.conname, c.function
+    FROM calls AS c JOIN pg_constraint AS k ON c.classid = 'pg_constraint'::regclass AND k.oid = c.objid
+    WHERE k.contypid <> 0 AND strpos(k.conbin::text, c.node) > 0
+    UNION
+    SELECT t.oid, d.conname, d.function FROM domain_calls AS d JOIN pg_type AS t ON t.typbasetype = d.type
+)
+SELECT u.relation::int8, u.privileges, u.function::int8, u.caller
+FROM (
+    SELECT k.conrelid, 'INSERT UPDATE', c.function, 'constraint ' || k.conname
+    FROM calls AS c JOIN pg_constraint AS k ON c.classid = 'pg_constraint'::regclass AND k.oid = c.objid
+    WHERE strpos(k.conbin::text, c.node) > 0 AND (to_jsonb(k) ->> 'conenforced') IS DISTINCT FROM 'false'
+    UNION ALL
+    SELECT a.attrelid, 'INSERT', d.function, 'domain constraint ' || d.conname
+    FROM domain_calls AS d JOIN pg_attribute AS a ON a.atttypid = d.type AND NOT a.attisdropped
+    UNION ALL
+    SELECT a.attrelid, 'INSERT', c.function, 'generated column ' || a.attname
+    FROM calls AS c JOIN pg_attrdef AS e ON c.classid = 'pg_attrdef'::regclass AND e.oid = c.objid
+    JOIN pg_attribute AS a ON a.attrelid = e.adrelid AND a.attnum = e.adnum AND a.attgenerated = 's'
+    WHERE strpos(e.adbin::text, c.node) > 0
+    UNION ALL
+    SELECT i.indrelid, 'INSERT', c.function, 'index ' || i.indexrelid::regclass
+    FROM calls AS c JOIN pg_index AS i ON c.classid = 'pg_class'::regclass AND i.indexrelid = c.objid
+    WHERE i.indisready AND strpos(coalesce(i.indpred, i.indexprs)::text, c.node) > 0
+    UNION ALL
+    SELECT p.partrelid, 'INSERT', c.function, 'the partition key'
+    FROM calls AS c JOIN pg_partitioned_table AS p ON c.classid = 'pg_class'::regclass AND p.partrelid = c.objid
+    WHERE strpos(p.partexprs::text, c.node) > 0
+    UNION ALL
+    SELECT t.tgrelid,
+           concat_ws(' ', CASE WHEN t.tgtype & 4 <> 0 THEN 'INSERT' END, CASE WHEN t.tgtype & 8 <> 0 THEN 'DELETE' END,
+                     CASE WHEN t.tgtype & 16 <> 0 AND t.tgattr::text = '' THEN 'UPDATE' END,
+                     CASE WHEN t.tgtype & 32 <> 0 THEN 'TRUNCATE' END),
+           c.function, 'trigger ' || t.tgname
+    FROM calls AS c JOIN pg_trigger AS t ON c.classid = 'pg_trigger'::regclass AND t.oid = c.objid
+    WHERE t.tgenabled IN ('O', 'A') AND strpos(t.tgqual::text, c.node) > 0
+) AS u(relation, privileges, function, caller)
+JOIN pg_class AS t ON t.oid = u.relation AND t.relkind IN ('r', 'p')
+UNION
+SELECT r.ev_class::int8,
+       CASE WHEN strpos(r.ev_action::text, c.node) < strpos(r.ev_action::text, ':targetList ')
+            THEN 'SELECT UPDATE DELETE' ELSE 'SELECT' END,
+       c.function::int8, 'view ' || r.ev_class::regclass
+FROM calls AS c JOIN pg_rewrite AS r ON c.classid = 'pg_rewrite'::regclass AND r.oid = c.objid AND r.ev_type = '1'
+JOIN pg_class AS v ON v.oid = r.ev_class AND v.relkind = 'v'
+WHERE strpos(r.ev_action::text, c.node) > 0
+ORDER BY 1, 4, 3
+"""
+
+# The third column says whether the owner needs EXECUTE instead of the caller.
+_FUNCTION_CALLS = f"""
+WITH {_CALLS}
+SELECT p.oid::int8, c.function::int8, p.prosecdef
+FROM calls AS c JOIN pg_proc AS p ON c.classid = 'pg_proc'::regclass AND p.oid = c.objid
+WHERE strpos(p.prosqlbody::text, c.node) > 0
+UNION
+SELECT a.aggfnoid::oid::int8, f.oid::int8, true
+FROM pg_aggregate AS a, unnest(ARRAY[a.aggtransfn::oid, a.aggfinalfn::oid]) AS f(oid)
+WHERE a.aggfnoid::oid >= 16384 AND f.oid >= 16384
+ORDER BY 1, 2
+"""
+
+_ROW_SECURITY = "SELECT oid::int8, relforcerowsecurity FROM pg_class WHERE relrowsecurity"
+
+# For each clause: NULL if it is absent, otherwise whether it is the constant true.
+_POLICIES = """
+SELECT oid::int8, polrelid::int8, polname, polcmd::text, polpermissive, polroles::int8[],
+       polqual::text ~ '^[{]CONST [^{]*:constvalue 1 [[] 1 ', polwithcheck::text ~ '^[{]CONST [^{]*:constvalue 1 [[] 1 '
+FROM pg_policy
+ORDER BY polrelid, polname
+"""
+
+_POLICY_USES = f"""
+WITH {_CALLS}
+SELECT p.oid::int8, u.is_function, u.oid::int8, u.attname,
+       strpos(p.polqual::text, u.node) > 0, strpos(p.polwithcheck::text, u.node) > 0
+FROM (
+    SELECT objid, true, function, NULL::name, node FROM calls WHERE classid = 'pg_policy'::regclass
+    UNION ALL
+    SELECT d.objid, false, d.refobjid, a.attname, ':relid ' || d.refobjid || ' '
+    FROM pg_depend AS d LEFT JOIN pg_attribute AS a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid
+    WHERE d.classid = 'pg_policy'::regclass AND d.refclassid = 'pg_class'::regclass AND d.deptype = 'n'
+) AS u(policy, is_function, oid, attname, node)
+JOIN pg_policy AS p ON p.oid = u.policy
+WHERE u.is_function OR u.oid <> p.polrelid
+ORDER BY 1, 3, 4
+"""
+
+# A NULL key is not checked, so INSERT depends on the check only if the key cannot be NULL. With NO ACTION, DELETE
+# queries both tables. The constraints that PostgreSQL derives for the partitions of the other table add no check.
+_FOREIGN_KEYS = """
+SELECT u.relation::int8, u.privilege, u.queried::int8, k.conname
+FROM pg_constraint AS k
+LEFT JOIN pg_constraint AS parent ON parent.oid = k.conparentid,
+LATERAL (
+    SELECT k.conrelid, 'INSERT', k.confrelid
+    WHERE k.confrelid = coalesce(parent.confrelid, k.confrelid)
+      AND NOT EXISTS (SELECT FROM pg_attribute
+                      WHERE attrelid = k.conrelid AND attnum = ANY(k.conkey) AND NOT attnotnull)
+    UNION ALL
+    SELECT k.confrelid, 'DELETE', k.conrelid WHERE k.conrelid = coalesce(parent.conrelid, k.conrelid)
+    UNION ALL
+    SELECT k.confrelid, 'DELETE', k.confrelid WHERE k.confdeltype = 'a'
+) AS u(relation, privilege, queried)
+WHERE k.contype = 'f' AND k.oid IN (SELECT tgconstraint FROM pg_trigger WHERE tgenabled IN ('O', 'A'))
+ORDER BY 1, 4, 3
+"""
+
+_TRIGGER_FUNCTIONS = """
+SELECT oid::int8 FROM pg_proc WHERE prorettype IN ('trigger'::regtype, 'event_trigger'::regtype) AND oid >= 16384
+"""
+
+# Functions and relations that stored expressions refer to. PostgreSQL checks no privilege when it calls the support
+# functions of the excluded catalogs. The relations behind a view are covered by _VIEWS.
+_REFERENCED = """
+SELECT d.refobjid::int8 FROM pg_depend AS d
+WHERE d.refclassid = 'pg_proc'::regclass AND d.deptype = 'n' AND d.refobjid >= 16384
+  AND d.classid <> ALL('{pg_amproc,pg_am,pg_conversion,pg_event_trigger,pg_foreign_data_wrapper,pg_language,
+                         pg_transform,pg_ts_parser,pg_ts_template}'::regclass[])
+  AND NOT EXISTS (SELECT FROM pg_trigger AS t
+                  WHERE d.classid = 'pg_trigger'::regclass AND t.oid = d.objid AND t.tgfoid = d.refobjid)
+  AND NOT EXISTS (SELECT FROM pg_type AS t
+                  WHERE d.classid = 'pg_type'::regclass AND t.oid = d.objid AND t.typdefaultbin IS NULL)
+UNION
+SELECT d.refobjid::int8 FROM pg_depend AS d
+LEFT JOIN pg_policy AS p ON d.classid = 'pg_policy'::regclass AND p.oid = d.objid
+LEFT JOIN pg_rewrite AS r ON d.classid = 'pg_rewrite'::regclass AND r.oid = d.objid
+LEFT JOIN pg_class AS c ON c.oid = r.ev_class
+WHERE d.refclassid = 'pg_class'::regclass AND d.deptype = 'n' AND d.refobjid >= 16384
+  AND (d.classid = 'pg_proc'::regclass OR d.refobjid <> p.polrelid
+       OR d.refobjid <> r.ev_class AND (c.relkind <> 'v' OR r.ev_type <> '1'))
+"""
+
+_PARENTS = """
+SELECT i.inhrelid::int8, i.inhparent::int8, c.relispartition
+FROM pg_inherits AS i JOIN pg_class AS c ON c.oid = i.inhrelid AND c.relkind IN ('r', 'p', 'f')
+ORDER BY 1, i.inhseqno
+"""
+
+_COMMANDS = {
+    "r": ("SELECT",),
+    "a": ("INSERT",),
+    "w": ("UPDATE",),
+    "d": ("DELETE",),
+    "*": ("SELECT", "INSERT", "UPDATE", "DELETE"),
+}
+
+
+def read_code_use(connection: Connection, *, optional: bool = False) -> CodeUse:
+    """Return what views and other stored expressions use. This takes one round trip.
+
+    ``pg_relation_is_updatable`` locks each view. If that times out and the result is ``optional``, it is empty.
+    """
+    queries = (
+        _NO_JIT,
+        _VIEWS,
+        _TRIGGER_FUNCTIONS,
+        _REFERENCED,
+        _RELATION_CALLS,
+        _FUNCTION_CALLS,
+        _FOREIGN_KEYS,
+        _PARENTS,
+        _ROW_SECURITY,
+        _POLICIES,
+        _POLICY_USES,
+    )
+    try:
+        _setting, *results = fetch(connection, [(query, ()) for query in queries], recover=optional)
+    except psycopg.errors.LockNotAvailable:
+        if not optional:
+            raise
+        return CodeUse()
+    views, triggers, referenced, relation_calls, function_calls, keys, parents, secured, policies, uses = results
+    calls = (
+        ((relation, privilege), (function, caller))
+        for relation, privileges, function, caller in relation_calls
+        for privilege in privileges.split()
+    )
+    return CodeUse(
+        views=tuple(_decode_view(*row) for row in views),
+        trigger_functions=frozenset(oid for (oid,) in triggers),
+        referenced=frozenset(oid for (oid,) in referenced),
+        relation_calls=_collect(calls),
+        function_calls=_collect((caller, (function, as_owner)) for caller, function, as_owner in function_calls),
+        foreign_keys=_collect(((table, privilege), ForeignKeyCheck(*check)) for table, privilege, *check in keys),
+        row_security=_decode_row_security(secured, policies, uses),
+        parents=_collect((child, (parent, is_partition)) for child, parent, is_partition in parents),
+    )
+
+
+def _collect(pairs: Iterable[tuple[Any, Any]]) -> dict[Any, list[Any]]:
+    found = defaultdict(list)
+    for key, value in pairs:
+        found[key].append(value)
+    return dict(found)
+
+
+def _list_columns(pairs: Iterable[tuple[Any, str | None]]) -> dict[Any, tuple[str, ...]]:
+    """Group column names by relation. None stands for a reference to the relation itself."""
+    return {relation: tuple(filter(None, names)) for relation, names in _collect(pairs).items()}
+
+
+def _decode_view(
+    view: int, schema: int, by_user: bool, automatic: int, by_trigger: int, instead: int, relations: str | None
+) -> ViewUse:
+    rows = json.loads(relations or "[]")
+    mentioned = _list_columns(((oid, namespace), column) for oid, namespace, column, _is_source in rows)
+    sources = _list_columns((oid, column) for oid, _namespace, column, is_source in rows if is_source)
+    used = tuple((oid, namespace, columns) for (oid, namespace), columns in mentioned.items())
+    return ViewUse(view, schema, by_user, (automatic, by_trigger), used, instead, sources)
+
+
+def _decode_row_security(secured: _Rows, policies: _Rows, uses: _Rows) -> dict[int, RowSecurity]:
+    in_clause = _collect(
+        ((policy, clause), (is_function, oid, column))
+        for policy, is_function, oid, column, *found in uses
+        for clause, is_there in zip(("using", "check"), found)
+        if is_there
+    )
+
+    def decode_clause(policy: int, clause: str, always_true: bool | None) -> Clause | None:
+        if always_true is None:
+            return None
+        rows = in_clause.get((policy, clause), [])
+        functions = tuple(oid for is_function, oid, _column in rows if is_function)
+        relations = _list_columns((oid, column) for is_function, oid, column in rows if not is_function)
+        return Clause(always_true, functions, relations)
+
+    by_table = defaultdict(list)
+    for oid, table, name, command, permissive, roles, using_true, check_true in policies:
+        using = decode_clause(oid, "using", using_true)
+        check = decode_clause(oid, "check", check_true) or using
+        by_table[table].append(RowPolicy(name, _COMMANDS[command], permissive, tuple(roles), using, check))
+    return {table: RowSecurity(forced, tuple(by_table[table])) for table, forced in secured}

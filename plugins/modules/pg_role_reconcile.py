@@ -772,6 +772,31 @@ explain:
       description: V(unchanged), V(gained) by the plan, or V(lost) by it.
       type: str
       sample: unchanged
+    unusable:
+      description:
+        - Why the role cannot use the privilege although it holds it. Empty if no obstacle is known.
+        - A privilege that the plan revokes is evaluated before the plan, and all others after it.
+      type: list
+      elements: dict
+      contains:
+        reason:
+          description:
+            - V(no_login), V(connection_limit) or V(no_connect) if no session can act as the role.
+            - V(no_schema_usage), V(missing_execute), V(missing_privilege), V(owner_lacks_privilege), V(not_updatable),
+              V(no_policy) or V(no_effect) if the statement fails or finds no rows.
+            - V(needs_set_role) is added if the role avoids these obstacles with C(SET ROLE).
+          type: str
+          sample: no_schema_usage
+        message:
+          description: The reason, with the names of the objects.
+          type: str
+          sample: no USAGE on schema inventory
+    parent_of:
+      description:
+        - The partition or inheritance child that was asked for, if this item is about one of its ancestors, whose
+          privileges reach its rows. Otherwise V(null).
+      type: str
+      sample: inventory.orders_2026
 truncated:
   description:
     - True when the result would be too large, so that lists in it are shortened, and RV(counts.managed) with them. Counts and

@@ -58,6 +58,8 @@ def test_explanation_has_all_memberships_and_the_rule(inventory: Database) -> No
         "because": "declared",
         "rule": "profiles.editor.grants[0] for inventory_editor",
         "plan": "unchanged",
+        "unusable": [],
+        "parent_of": None,
     }
     member = find_entry(result, "app", "role", "inventory_editor", privilege="INHERIT")
     assert (member["via"], member["rule"]) == (["team"], "memberships[0].members[0]")
@@ -240,3 +242,46 @@ def test_nothing_is_explained_by_default(inventory: Database) -> None:
 def test_names_must_be_a_list_of_strings(db: Database, value: Any, path: str) -> None:
     failed = db.rejects(MANIFEST, explain=value)
     assert [problem["path"] for problem in failed.problems] == [path]
+
+
+def test_unusable_privileges_are_marked_with_the_reason(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE fine LOGIN; CREATE ROLE no_usage LOGIN; CREATE ROLE no_connect LOGIN; CREATE ROLE disabled;"
+        "CREATE ROLE limited LOGIN CONNECTION LIMIT 0; CREATE ROLE team ROLE fine; CREATE SCHEMA s; CREATE TABLE s.t ();"
+        "CREATE ROLE setter LOGIN NOINHERIT IN ROLE team; GRANT USAGE ON SCHEMA s TO team, no_connect, disabled, limited;"
+        f"REVOKE CONNECT ON DATABASE {db.name} FROM PUBLIC; GRANT SELECT ON s.t TO PUBLIC;"
+        f"GRANT CONNECT ON DATABASE {db.name} TO fine, no_usage, limited, setter"
+    )
+    result = db.reconcile({}, check=True, explain=["table s.t"])
+    reasons = {item["role"]: [one["reason"] for one in item["unusable"]] for item in result.explain}
+    assert reasons == {
+        "PUBLIC": ["no_schema_usage"],
+        "postgres": [],
+        "fine": [],
+        "team": [],
+        "no_usage": ["no_schema_usage"],
+        "no_connect": ["no_connect"],
+        "disabled": ["no_login"],
+        "limited": ["connection_limit"],
+        "setter": ["no_schema_usage", "needs_set_role"],
+    }
+    (line,) = (line for line in result.summary if line.startswith("  no_usage"))
+    assert line.endswith("SELECT  [unusable: no USAGE on schema s]")
+
+
+def test_privileges_on_ancestors_are_listed_for_a_child_table(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE ann LOGIN; CREATE SCHEMA s; CREATE SCHEMA hidden; GRANT USAGE ON SCHEMA s TO ann;"
+        "CREATE TABLE s.root (a int) PARTITION BY LIST (a); CREATE TABLE s.base (a int);"
+        "CREATE TABLE hidden.middle PARTITION OF s.root DEFAULT PARTITION BY LIST (a);"
+        "CREATE TABLE hidden.leaf PARTITION OF hidden.middle DEFAULT; CREATE TABLE hidden.child () INHERITS (s.base);"
+        "GRANT SELECT, INSERT, TRIGGER ON s.root, s.base TO ann"
+    )
+    result = db.reconcile({}, check=True, explain=["table hidden.leaf", "table hidden.child"])
+    usable = [item for item in result.explain if item["role"] == "ann" and not item["unusable"]]
+    assert {(item["parent_of"], item["object"]["name"], item["privilege"]) for item in usable} == {
+        ("hidden.leaf", "root", "SELECT"),
+        ("hidden.leaf", "root", "INSERT"),
+        ("hidden.child", "base", "SELECT"),
+    }
+    assert "table s.root (includes the rows of hidden.leaf)" in result.summary

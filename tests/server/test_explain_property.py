@@ -4,20 +4,24 @@
 
 """Compare explanations with what PostgreSQL says, for every role and object, before and after the plan.
 
-has_table_privilege(), its relatives and pg_has_role() are the reference.
+has_table_privilege(), its relatives and pg_has_role() are the reference for privileges. Real statements are the
+reference for whether a privilege is usable.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from typing import Any, TypeAlias
 
+import psycopg
 import pytest
 from harness import Cluster, Database, Result, Runner
-from hypothesis import event, given
+from hypothesis import event, given, note
 from hypothesis import strategies as st
 from strategies import cases
+from test_access import ROLES, try_databases
 from test_properties import Trial, examples
+from zygote import engine
 
 #: Kind, schema, name, column and privilege.
 Right: TypeAlias = "tuple[str, str | None, str, str | None, str]"
@@ -253,3 +257,86 @@ def test_explanations_of_retirements_equal_the_result(db: Database, heir: bool) 
     assert db.converge(manifest).changed
     check_explanation(predicted, ServerRights(db), "gained", [name for name in names if name != "old"])
     assert {entry["plan"] for entry in predicted.explain if entry["role"] == "old"} == {"lost"}
+
+
+#: Optional additions to the databases of test_access.py. ``{}`` is a random role.
+COMPLICATIONS = [
+    "GRANT USAGE ON SCHEMA s1, s2 TO {}",
+    "GRANT USAGE ON SCHEMA s1 TO PUBLIC",
+    "GRANT ALL ON s1.t, s1.v, s2.v, s2.w TO {}",
+    "GRANT ALL ON s1.t, s1.v TO PUBLIC",
+    "REVOKE EXECUTE ON FUNCTION s2.g FROM PUBLIC; GRANT EXECUTE ON FUNCTION s2.g TO {}",
+    "ALTER TABLE s1.t ENABLE ROW LEVEL SECURITY",
+    "ALTER TABLE s1.t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY",
+    "ALTER ROLE {} BYPASSRLS",
+    "CREATE POLICY a ON s1.t TO {} USING (s2.g(a))",
+    "CREATE POLICY b ON s1.t FOR SELECT USING (a IN (SELECT a FROM s2.t))",
+    "CREATE POLICY c ON s1.t AS RESTRICTIVE FOR DELETE USING (s2.g(a))",
+    "CREATE POLICY d ON s1.t TO {} USING (true)",
+    "ALTER TABLE s1.t ADD CHECK (s2.g(a))",
+    "CREATE OR REPLACE VIEW s2.v AS SELECT DISTINCT a FROM s2.t WHERE s2.g(a)",
+]
+
+STATEMENTS = {
+    "SELECT": "SELECT a FROM {}",
+    "INSERT": "INSERT INTO {} (a) VALUES (1)",
+    "UPDATE": "UPDATE {} SET a = 1",
+    "DELETE": "DELETE FROM {}",
+}
+
+
+def explain_here(connection: psycopg.Connection[Any], questions: list[str]) -> list[dict[str, Any]]:
+    """Return ``explain`` for the uncommitted state of a connection."""
+    options = engine("manifest.options")
+    inspected = engine("run.inspect").inspect(connection, engine("manifest.policy").Policy(), options.RunOptions())
+    state, scope, policy, lookups = inspected
+    decision = engine("run.plan").make_plan(policy, state, scope, lookups, options.PolicyOptions())
+    everything = engine("report.reading").with_everything(connection, state, scope, ())
+    explained, problems = engine("report.explain").explain_access(questions, everything, decision, lookups, None)
+    assert not problems
+    return list(engine("report.explained").explained_items(explained, brief=False))
+
+
+def try_statement(connection: psycopg.Connection[Any], role: str, statement: str) -> str:
+    try:
+        with connection.transaction(force_rollback=True):
+            connection.execute(f"SET LOCAL ROLE {role}")
+            return "works" if connection.execute(statement).rowcount else "no rows"
+    except (psycopg.errors.InsufficientPrivilege, psycopg.errors.ObjectNotInPrerequisiteState):
+        return "refused"
+
+
+@pytest.mark.each_version
+def test_privileges_are_marked_unusable_exactly_if_the_statement_fails(server: Cluster, runner: Runner) -> None:
+    seen: Counter[str] = Counter()
+    about_sessions = {"no_login", "no_connect", "connection_limit"}
+
+    def check(data: st.DataObject, connection: psycopg.Connection[Any]) -> None:
+        connection.execute(
+            "CREATE FUNCTION s2.g(int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN true; END';"
+            "INSERT INTO s1.t VALUES (1); INSERT INTO s2.t VALUES (1)"
+        )
+        for template in COMPLICATIONS:
+            if data.draw(st.booleans()):
+                statement = template.format(data.draw(st.sampled_from(ROLES)))
+                note(f"{statement};")
+                connection.execute(statement)
+        for name in ("s1.t", "s1.v", "s2.v", "s2.w"):
+            answers = {}
+            for item in explain_here(connection, [f"table {name}"]):
+                is_about_name = item["object"]["type"] == ("table" if name == "s1.t" else "view")
+                if is_about_name and item["privilege"] in STATEMENTS and item["role"] in ROLES:
+                    reasons = frozenset(one["reason"] for one in item["unusable"]) - about_sessions
+                    answers[item["set_role"] or item["role"], item["privilege"], reasons] = item
+            for (role, privilege, reasons), item in answers.items():
+                outcome = try_statement(connection, role, STATEMENTS[privilege].format(name))
+                seen.update(reasons or ["usable"])
+                if name != "s1.t" and privilege == "SELECT" and not reasons:
+                    # The model does not say whether a view is empty.
+                    assert outcome != "refused", item
+                else:
+                    assert (outcome == "works") == (not reasons), (outcome, item)
+
+    try_databases(server, runner, check)
+    expected = {"usable", "no_schema_usage", "owner_lacks_privilege", "not_updatable", "missing_execute", "no_policy"}
+    assert expected <= seen.keys(), seen

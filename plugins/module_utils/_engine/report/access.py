@@ -21,7 +21,7 @@ from .altered_roles import list_altered_roles
 from .answers import GAINED, LOST, ROLE, UNCHANGED, Explained
 from .backlog import list_backlog
 from .explain import MOST_TOLD, Asked, Survey, WayThrough
-from .explained import explained_items
+from .explained import describe_privilege
 from .items import list_withheld
 from .result import count_suppressed, list_warnings, summary
 from .run_result import RunResult
@@ -138,7 +138,7 @@ def _held(held: Iterable[Explained]) -> Tuple[List[Item], int]:
         together.sort(key=lambda item: len(item[0].answer.via) if item[0].answer.kind == ROLE else -1)
     items = []
     for one, privileges in together[: MOST["held"]]:
-        item = explained_items([one], brief=one.answer.kind not in _NAMED)[0]
+        item = describe_privilege(one, brief=one.answer.kind not in _NAMED)
         del item["privilege"]
         items.append({**item, "privileges": privileges})
     return items, len(together)

@@ -54,14 +54,23 @@ class Answer(NamedTuple):
     plan: str
 
 
+class Unusable(NamedTuple):
+    """Why a role cannot use a privilege: a documented code, and a message with the names of the objects."""
+
+    reason: str
+    message: str
+
+
 class Explained(NamedTuple):
     """The same answer for objects that are alike. ``columns`` has the columns, and ``answer.column`` is None.
 
     ``whole``: these are all objects of their kind in the schema, and more than one. Without objects: all of the kind
-    anywhere.
+    anywhere. ``child``: the partition or inheritance child that was asked for, if the object is an ancestor of it.
     """
 
     answer: Answer
     objects: Tuple[Object, ...]
     columns: Tuple[str, ...] = ()
     whole: bool = False
+    unusable: Tuple[Unusable, ...] = ()
+    child: Optional[str] = None

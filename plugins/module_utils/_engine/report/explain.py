@@ -49,8 +49,12 @@ from .inheritance import WORDS, Ways
 from .matrix import Cells, read_matrix
 from .objects import ComparedObjects, compare_acls
 from .reasons import Reason, Reasons
+from .usability import mark_unusable
 
 _NO_OBJECT = Object(0, "")
+
+#: The privileges on a parent table that reach the rows of its children. INSERT does so only for partitions.
+_THROUGH_PARENT = frozenset({"SELECT", "UPDATE", "DELETE", "TRUNCATE", OWNS})
 
 #: The most memberships, and the most ways, that a survey makes answers of. A chain of groups has as many as its members
 #: times its length.
@@ -93,13 +97,14 @@ def find_asked_roles(
 
 
 def explain_access(
-    questions: Sequence[str], policy: Policy, before: State, outcome: Decision, lookups: Lookups
+    questions: Sequence[str], before: State, outcome: Decision, lookups: Lookups, access: PlannedAccess | None
 ) -> Tuple[Tuple[Explained, ...], List[Problem]]:
     """Return what roles have, and who has something on objects, with a problem for each that does not exist.
 
     ``questions``: names of roles, and objects such as ``table shop.orders``. A plan with problems is not explained.
+    ``access``: the effective access around the plan, if the caller has computed it.
     """
-    plan, after = outcome.plan, outcome.after
+    policy, plan, after = outcome.policy, outcome.plan, outcome.after
     objects = {text: place for text in questions for place in [find_place(text)] if place and not after.role_oid(text)}
     asked, problems = find_asked_roles([text for text in questions if text not in objects], before, after, plan)
     # Each object is looked at once, however many roles are asked for.
@@ -114,12 +119,47 @@ def explain_access(
     if problems or any(problem.code != MISSING_RIGHT for problem in outcome.problems):
         return (), problems
     answers = _Explanation(policy, before, after, plan, lookups).of(asked, found) if asked else []
+    access = access or PlannedAccess(before, outcome)
+    answers = mark_unusable(answers, access)
     everybody = sorted(role.name for role in after.roles.values() if not role.name.startswith("pg_"))
     roles = find_asked_roles([PUBLIC, *everybody], before, after, plan)[0] if chosen else []
     for text, matching in chosen.items():
         every = _Explanation(policy, before, after, plan, lookups).of(roles, matching)
-        answers += [item for item in every if item.answer.kind in (*objects[text][0], EVERYTHING)]
+        relevant = [item for item in every if item.answer.kind in (*objects[text][0], EVERYTHING)]
+        answers += mark_unusable(relevant, access, matching)
+        for parent, privileges in _find_ancestors(before, matching, found):
+            every = _Explanation(policy, before, after, plan, lookups).of(roles, [parent])
+            relevant = [item for item in every if item.answer.kind == "table" and item.answer.privilege in privileges]
+            child = text.partition(" ")[2]
+            answers += mark_unusable((_attribute_to(parent, item, child) for item in relevant), access)
     return tuple(answers), []
+
+
+def _find_ancestors(
+    state: State, tables: Sequence[ComparedObjects], found: Sequence[ComparedObjects]
+) -> Iterator[tuple[ComparedObjects, frozenset[str]]]:
+    """Return each ancestor of the tables, with the privileges on it that reach their rows.
+
+    PostgreSQL checks privileges and row security only for the table that a statement names.
+    """
+    pending = [item.oid for group in tables if group.kind == "table" for item in group.objects]
+    ancestors: dict[int, bool] = {}
+    for oid in pending:
+        for parent, is_partition in state.code_use.parents.get(oid, ()):
+            if parent not in ancestors:
+                ancestors[parent] = is_partition
+                pending.append(parent)
+    for group in found:
+        for item in group.objects if ancestors and group.kind == "table" else ():
+            if item.oid in ancestors:
+                privileges = _THROUGH_PARENT | {"INSERT"} if ancestors[item.oid] else _THROUGH_PARENT
+                yield replace(group, objects=[item]), privileges
+
+
+def _attribute_to(parent: ComparedObjects, item: Explained, child: str) -> Explained:
+    """Return an answer about a parent table. It names the table even if a predefined role reaches all tables."""
+    answer = item.answer._replace(schema=parent.schema)
+    return item._replace(answer=answer, objects=tuple(parent.objects), whole=False, child=child)
 
 
 def find_place(text: str) -> Optional[Tuple[Tuple[str, ...], Optional[str], str]]:

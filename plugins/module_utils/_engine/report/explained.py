@@ -20,10 +20,18 @@ def explained_items(explained: Iterable[Explained], *, brief: bool) -> List[Dict
     """Return one item for each way to a privilege on objects that are alike. ``brief``: with the names of three
     objects.
     """
-    return [_item(item, brief=brief) for item in explained]
+    return [
+        {
+            **describe_privilege(item, brief=brief),
+            "unusable": [reason._asdict() for reason in item.unusable],
+            "parent_of": item.child,
+        }
+        for item in explained
+    ]
 
 
-def _item(item: Explained, *, brief: bool) -> Dict[str, Any]:
+def describe_privilege(item: Explained, *, brief: bool) -> Dict[str, Any]:
+    """Return the keys that ``explain`` and the HTML report share."""
     answer = item.answer
     labels = [one.label for one in item.objects]
     shown = labels[:SHOWN] if brief else labels

@@ -32,7 +32,7 @@ def describe_answers(items: Sequence[Mapping[str, Any]], questions: Sequence[str
     supers = [item["role"] for item in items if item["how"] == "superuser" and item["role"].lower() not in roles]
     found: Dict[Tuple[str, ...], List[str]] = {}
     for item in items:
-        about_role = item["role"].lower() in roles
+        about_role = item["role"].lower() in roles and not item["parent_of"]
         if item["role"] in supers:
             continue
         title, name = (item["role"], _name_object(item)) if about_role else (_name_object(item), item["role"])
@@ -42,11 +42,13 @@ def describe_answers(items: Sequence[Mapping[str, Any]], questions: Sequence[str
         privilege = item["privilege"] + (
             " with grant option" if item["grant_option"] and item["how"] != "owner" else ""
         )
-        found.setdefault((title, _MARKS[item["plan"]], name, how), []).append(privilege)
+        if item["parent_of"]:
+            title += f" (includes the rows of {item['parent_of']})"
+        found.setdefault((title, _MARKS[item["plan"]], name, how, _describe_unusable(item)), []).append(privilege)
     rows: Dict[str, List[Tuple[str, ...]]] = defaultdict(list)
-    for (title, mark, name, how), privileges in found.items():
+    for (title, mark, name, how, unusable), privileges in found.items():
         privileges = ["everything"] if "OWNER" in privileges else list(dict.fromkeys(privileges))
-        rows[title].append((f"{mark} {visible(name)}", visible(how), ", ".join(privileges)))
+        rows[title].append((f"{mark} {visible(name)}", visible(how), ", ".join(privileges) + visible(unusable)))
     lines: List[str] = []
     for title, table in rows.items():
         widths = [min(_WIDEST, max(len(row[number]) for row in table)) for number in range(2)]
@@ -55,6 +57,14 @@ def describe_answers(items: Sequence[Mapping[str, Any]], questions: Sequence[str
         if len(table) > MOST_LINES:
             lines.append(f"  and {len(table) - MOST_LINES} more, see explain in the result")
     return [*lines, *([f"Superusers can do everything: {visible(join_names(supers))}"] if supers else [])]
+
+
+def _describe_unusable(item: Mapping[str, Any]) -> str:
+    # Every owner holds the privileges that have no effect, which is not worth a line.
+    reasons = [one for one in item["unusable"] if (item["how"], one["reason"]) != ("owner", "no_effect")]
+    if not reasons:
+        return ""
+    return f"  [unusable: {'; '.join(one['message'] for one in reasons)}]"
 
 
 def _name_object(item: Mapping[str, Any]) -> str:

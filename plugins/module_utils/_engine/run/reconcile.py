@@ -210,7 +210,7 @@ def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptio
 
         progress.start("explain")
         if options.explain is not None:
-            explained, problems = explain_access(options.explain, decision.policy, everything, decision, lookups)
+            explained, problems = explain_access(options.explain, everything, decision, lookups, access)
             decision = replace(decision, problems=(*decision.problems, *problems))
             run = replace(run, explained=explained)
         if options.page_file is not None and access is not None:

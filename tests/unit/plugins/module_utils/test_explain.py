@@ -25,7 +25,7 @@ def explained(
     policy = world.policy(raw)
     lookups = lookups or Lookups()
     outcome = make_plan(policy, world.state, world.scope(policy), lookups, PolicyOptions())
-    found, problems = explain_access(names, policy, world.state, outcome, lookups)
+    found, problems = explain_access(names, world.state, outcome, lookups, None)
     assert not problems and not outcome.problems, (problems, outcome.problems)
     return found
 
@@ -155,7 +155,7 @@ def test_a_role_that_is_not_there_is_a_problem(names: List[str], path: str) -> N
     world.role("app")
     policy = world.policy({})
     outcome = make_plan(policy, world.state, world.scope(policy), Lookups(), PolicyOptions())
-    found, problems = explain_access(names, policy, world.state, outcome, Lookups())
+    found, problems = explain_access(names, world.state, outcome, Lookups(), None)
     assert (found, [problem.path for problem in problems]) == ((), [path])
     assert problems[0].code == "object_missing"
 

@@ -21,11 +21,11 @@ manifest/policy.py:
     tests: tests/unit/plugins/module_utils/test_grantors.py::test_a_grantor_without_usage_on_the_schema_is_lent_it
 
 manifest/passwords.py:
-  - fault: A role gets a password although the next run takes its LOGIN
-    in: _find_problem
-    replace: is not True
-    with: is False
-    tests: tests/unit/plugins/module_utils/test_password_policy.py::test_the_option_may_name_only_roles_that_keep_their_login_without_it
+  - fault: A password enables a login that the manifest disables
+    in: add_passwords
+    replace: and role.login_disabled
+    with: and False
+    tests: tests/unit/plugins/module_utils/test_password_policy.py::test_a_password_does_not_enable_a_disabled_login
 
 manifest/text_checks.py:
   - fault: A schema that is called like a placeholder gets a role with the wrong name
@@ -199,9 +199,9 @@ changes/filters.py:
     with: elif not change.target.extension
     tests: tests/unit/plugins/module_utils/test_filters.py::test_an_extensions_object_keeps_its_surplus_but_not_what_a_rule_takes
   - fault: Undeclared roles lose CONNECT on other databases
-    in: _keep_privileges
-    replace: change.target.objects[0].name != state.server.database
-    with: change.target.objects[0].name == state.server.database
+    in: _is_shared
+    replace: target.objects[0].name != database
+    with: target.objects[0].name == database
     tests: tests/unit/plugins/module_utils/test_filters.py::test_on_an_object_that_databases_share_undeclared_grantees_stay
   - fault: The override keeps what a rule takes away by name
     in: override

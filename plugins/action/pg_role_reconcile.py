@@ -178,6 +178,10 @@ class ActionModule(ModuleAction):  # type: ignore[misc]
         """Print the summary, and save the plan of a check run."""
         if not self._task.no_log:
             Display().display("\n".join(result["summary"]))
+            # Ansible shows a diff only if the task has changed something.
+            for diff in result.get("diff", ()):
+                if "suppressed" in diff:
+                    Display().display(diff["suppressed"])
         is_export = "manifest" in result
         failed = result.get("failed", False)
         if is_export or (failed and self._task.check_mode) or not (self._task.check_mode or isinstance(plan, str)):

@@ -154,7 +154,8 @@ options:
     type: str
   passwords:
     description:
-      - 'Passwords by role name, for roles whose entry in C(roles) says C(login: true). Use any lookup.'
+      - Passwords by role name, for declared roles that are not external. Use any lookup.
+      - 'A role with a password is a login, unless it has expired or its entry says C(login: false).'
       - 'A role whose name is in a variable is written C("{{ {app_role: secret} }}").'
       - 'In effect when omitted: roles keep the passwords that they have.'
     type: dict
@@ -432,7 +433,7 @@ left_alone:
       sample: ALTER SCHEMA "inventory" OWNER TO "app_owner"
     reason:
       description:
-        - V(mode), V(external), V(extension), V(unmanaged_membership), V(unmanaged_default),
+        - V(mode), V(external), V(extension), V(unmanaged_membership), V(unmanaged_privilege), V(unmanaged_default),
           V(predefined), V(provider), V(shared_object), V(dangling_grantee), V(automatic_membership), V(unknown_kind),
           V(audit_role), V(self_protection) or V(password_not_ours).
       type: str
@@ -819,13 +820,23 @@ diff:
       type: str
       sample: shop (planned)
     before:
-      description: What is, limited to what changes or is kept by the override.
+      description: The current state of everything that changes.
       type: str
       sample: "schemas:\n  - {name: inventory, owner: postgres}\n"
     after:
       description: What is planned.
       type: str
       sample: "schemas:\n  - {name: inventory, owner: app_owner}\n"
+    suppressed:
+      description:
+        - "The revokes that C(privilege_reconciliation: additive) suppresses."
+        - The task prints them after the summary, even if nothing changes.
+      returned: if a revoke is suppressed
+      type: str
+      sample: |
+        # shop: revokes suppressed by privilege_reconciliation: additive
+        grants:
+          - {role: loader, privileges: [DELETE], object: table inventory.stock}
 ansible_facts:
   description: Facts about the last successful run on this host, unless O(facts=false).
   returned: success

@@ -50,7 +50,7 @@ REASONS = frozenset(
     {
         "mode", "external", "audit_role", "extension", "unmanaged_membership", "unmanaged_default", "predefined",
         "provider", "shared_object", "dangling_grantee", "automatic_membership", "unknown_kind", "password_not_ours",
-        "self_protection",
+        "self_protection", "unmanaged_privilege",
     }
 )  # fmt: skip
 

@@ -53,7 +53,7 @@ CONTRADICTIONS: dict[str, tuple[str, list[str]]] = {
         "roles: [{name: r, external: true, superuser: false, connection_limit: 5}]",
         ["roles[0].superuser", "roles[0].connection_limit"],
     ),
-    "password of a role without login": ("roles: [{name: r}]\npasswords: {r: bbbbbbbb}", ["passwords.r", "login: true"]),
+    "password of an external role": ("roles: [{name: r, external: true}]\npasswords: {r: bbbbbbbb}", ["passwords.r", "external"]),
     "two names of one setting": ("roles: [{name: r, config: {work_mem: 4MB, WORK_MEM: 8MB}}]", ["WORK_MEM", "work_mem"]),
     "profile": (
         "profiles: {editor: {}}\nschemas: [{name: s, profiles: [edditor]}]",

@@ -315,6 +315,6 @@ default_privileges: [{owner: o, grant: [{role: r, privileges: [SELECT], on_type:
 """
     )
     assert "r=rD/o" in db.defaults()["o", None, "r"]
-    # Other defaults of this owner are reported, and those of other owners are not.
+    # The role's other default privileges are reported, whoever their owner is.
     skipped = result.find_skipped(reason="unmanaged_default")
-    assert sorted(change["privileges"] for change in skipped) == [["TRUNCATE"], ["USAGE"]]
+    assert sorted(change["privileges"] for change in skipped) == [["TRUNCATE"], ["USAGE"], ["USAGE"]]

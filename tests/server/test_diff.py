@@ -6,10 +6,14 @@
 
 from __future__ import annotations
 
+import json
+from pathlib import Path
+
 import test_skipped_changes as surplus
 import yaml
 from grant_support import format_grants, format_rule
 from harness import Database
+from playbook_support import play
 
 
 def test_diff_shows_only_changes(db: Database) -> None:
@@ -129,4 +133,46 @@ def test_diff_groups_objects_with_equal_changes(db: Database) -> None:
     )
     (diff,) = db.reconcile(text, check=True, diff=True).diff
     assert len(diff["after"].splitlines()) <= 4
-    assert "(20)" in diff["after"]
+    assert "all 20 tables in s" in diff["after"]
+
+
+def test_diff_names_every_object_of_a_part_of_a_schema(db: Database) -> None:
+    names = [f"s.t{number}" for number in range(8)]
+    db.sql("CREATE ROLE r; CREATE SCHEMA s", *(f"CREATE TABLE {name} ()" for name in names))
+    db.sql(f"GRANT SELECT ON {', '.join(names[1:])} TO r")
+    (diff,) = db.reconcile(R, check=True, diff=True).diff
+    assert yaml.safe_load(diff["before"]) == {
+        "grants": [{"role": "r", "privileges": ["SELECT"], "object": f"table {', '.join(names[1:])}"}]
+    }
+
+
+def test_playbook_prints_suppressed_revokes_without_a_change(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (); GRANT DELETE ON s.t TO r")
+    manifest = {"schemas": [{"name": "s"}], "roles": [{"name": "r", "privilege_reconciliation": "additive"}]}
+    module = "pg_access.reconcile.pg_role_reconcile"
+    task = {module: {"login_db": db.name, "manifest": manifest}}
+    tasks = [
+        task,
+        {**task, "loop": [1, 2]},
+        {module: {"databases": {"postgres": {}, db.name: manifest}}},
+        {**task, "diff": False},
+        {**task, "no_log": True},
+    ]
+    (tmp_path / "site.yml").write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
+    played = play(db, tmp_path, "site.yml", "--diff")
+    assert (played.status, played.changed) == (0, 0), played.output
+    assert played.output.count("- {role: r, privileges: [DELETE], object: table s.t}") == 4
+
+
+def test_diff_tells_suppressed_revokes_from_changes(db: Database) -> None:
+    db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (); GRANT SELECT ON s.t TO r WITH GRANT OPTION")
+    db.sql("ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT DELETE ON TABLES TO r")
+    manifest = "roles: [{name: r, privilege_reconciliation: additive}]\nschemas: [{name: s}]\n"
+    (diff,) = db.reconcile(manifest + format_grants(format_rule("SELECT", TABLE)), check=True, diff=True).diff
+    assert (diff["before"], diff["after"]) == ("", "grants:\n  - {role: r, privileges: [USAGE], object: schema s}\n")
+    assert yaml.safe_load(diff["suppressed"]) == {
+        "grants": [{"role": "r", "privileges": ["SELECT"], "object": "table s.t", "grant_option_only": True}],
+        "default_privileges": [
+            {"owner": "postgres", "schema": "s", "role": "r", "privileges": ["DELETE"], "on_type": "table"}
+        ],
+    }

@@ -184,7 +184,11 @@ def test_unmanaged_schemas_are_explained_too(inventory: Database) -> None:
     inventory.sql("CREATE ROLE app; GRANT SELECT ON other.t TO app; GRANT UPDATE (b, a) ON other.t TO app")
     result = inventory.converge(MANIFEST, explain=["app"])
     entry = find_entry(result, "app", "table", "t", privilege="SELECT")
-    assert (entry["object"]["schema"], entry["because"], entry["rule"]) == ("other", "unmanaged", None)
+    assert (entry["object"]["schema"], entry["because"], entry["rule"]) == (
+        "other",
+        "left_alone",
+        "unmanaged_privilege",
+    )
     assert find_entry(result, "app", "table", "t", privilege="UPDATE")["object"]["columns"] == ["a", "b"]
 
 

@@ -196,7 +196,7 @@ def test_unsafe_table_is_refused(db: Database, how: str) -> None:
     result = db.fails(declare_password("new"), "state_store_unusable", "role_reconcile", "is not trusted", **options)
     assert result.problems[0]["hint"]
     # A manifest that does not need the store is applied without it.
-    result = db.reconcile("roles: [{name: r}]", **options)
+    result = db.reconcile("roles: [{name: r, login: false}]", **options)
     assert result.changed and result.state_changes == [], result
     assert not was_trapped(db)
 

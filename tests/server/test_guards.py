@@ -219,9 +219,9 @@ def test_omitted_login_of_a_connected_role_is_stopped(db: Database) -> None:
     assert other.execute("SELECT 1").fetchall() == [(1,)]
 
 
-def test_omitted_login_without_a_session_causes_a_warning(db: Database) -> None:
+def test_losing_login_without_a_session_causes_a_warning(db: Database) -> None:
     db.sql("CREATE ROLE r LOGIN")
-    result = db.converge("roles: [{name: r}]")
+    result = db.converge("roles: [{name: r}]", approve=True)
     assert [text for text in result.warnings if "r" in text and "login" in text.lower()]
     db.sql("ALTER ROLE r LOGIN")
     (warning,) = db.converge("roles: [{name: r, login: false}]").warnings

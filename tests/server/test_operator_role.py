@@ -57,7 +57,9 @@ def test_password_decides_between_login_and_group(db: Database) -> None:
     db.converge({"roles": [{"name": "user_role", "password": "securepassword"}, {"name": "group_role"}]}, **KEY)
     assert db.attribute("user_role", "rolcanlogin") is True
     assert db.attribute("group_role", "rolcanlogin") is False
-    db.converge({"roles": [{"name": "user_role"}, {"name": "group_role", "password": "securepassword"}]}, **KEY)
+    db.converge(
+        {"roles": [{"name": "user_role", "login": False}, {"name": "group_role", "password": "securepassword"}]}, **KEY
+    )
     assert db.attribute("user_role", "rolcanlogin") is False
     assert db.verifier("user_role") is None
     assert db.logs_in("group_role", "securepassword")

@@ -166,7 +166,9 @@ def test_kept_privileges_are_one_line_of_the_summary(brownfield: Database) -> No
     for check in (True, False, True):
         result = brownfield.reconcile(manifest, check=check, diff=True)
         assert f"  = pgloader_pg keeps {COUNT} undeclared privileges" in result.summary
-    assert not any("pgloader_pg" in str(diff) for diff in result.get("diff", ()))
+    (diff,) = result.diff
+    assert diff["before"] == diff["after"]
+    assert "role: pgloader_pg" in diff["suppressed"]
 
 
 def test_declaring_legacy_grants_reduces_the_count(brownfield: Database) -> None:

@@ -279,7 +279,7 @@ def test_adopt_sets_passwords(db: Database, admin_login: AdminLogin) -> None:
     options = {**admin_login("r"), **K, "reconciliation_mode": "adopt"}
     assert len(find_password_statements(db.converge(R, **options))) == 1
     assert db.logs_in("r", "s3cret")
-    db.converge("roles: [{name: r}]", **options)
+    db.converge("roles: [{name: r, login: false}]", **options)
     assert db.verifier("r") is None
 
 

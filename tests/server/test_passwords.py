@@ -32,7 +32,7 @@ def test_omitted_password_is_cleared_with_login(db: Database, admin_login: Admin
     db.converge(R, **options)
     if by_hand:
         db.sql(by_hand)
-    result = db.converge(f"roles: [{role}]", **options)
+    result = db.converge(f"roles: [{role}]", approve=True, **options)
     assert result.find_statements('ALTER ROLE "r" .*PASSWORD NULL')
     assert db.attribute("r", "rolcanlogin") is False
     assert db.verifier("r") is None
@@ -43,7 +43,7 @@ def test_omitted_password_is_cleared_with_login(db: Database, admin_login: Admin
 
 def test_clearing_a_password_needs_no_key(db: Database) -> None:
     db.converge(R, **K)
-    db.converge("roles: [{name: r}]")
+    db.converge("roles: [{name: r, login: false}]")
     assert db.verifier("r") is None
     assert db.records() == {}
 
@@ -51,7 +51,7 @@ def test_clearing_a_password_needs_no_key(db: Database) -> None:
 @pytest.mark.parametrize("how", ["on_change", "on_drift", "on_create", "always"])
 def test_password_is_cleared_with_every_update_password(db: Database, how: str) -> None:
     db.converge(R, **K)
-    db.converge("roles: [{name: r}]", update_password=how, **K)
+    db.converge("roles: [{name: r, login: false}]", update_password=how, **K)
     assert db.verifier("r") is None
 
 
@@ -60,7 +60,7 @@ def test_password_set_by_hand_stays(db: Database, admin_login: AdminLogin, login
     db.sql(f"CREATE ROLE r {login} PASSWORD 'by hand'")
     stored = db.verifier("r")
     options = {**admin_login("r"), **K, "update_password": "on_change"}
-    result = db.converge("roles: [{name: r}]", **options)
+    result = db.converge("roles: [{name: r}]", approve=True, **options)
     assert len(result.sql) == (1 if login == "LOGIN" else 0)
     assert not result.find_statements("PASSWORD")
     assert db.attribute("r", "rolcanlogin") is False
@@ -74,7 +74,7 @@ def test_password_set_by_hand_stays(db: Database, admin_login: AdminLogin, login
 def test_password_set_by_hand_is_reported_only_if_it_exists(db: Database, login: str, password: str) -> None:
     db.sql(f"CREATE ROLE r {login} {password}")
     stored = db.verifier("r")
-    result = db.converge("roles: [{name: r}]", update_password="on_drift", **K)
+    result = db.converge("roles: [{name: r}]", approve=True, update_password="on_drift", **K)
     assert [change["role"] for change in result.find_skipped(reason="password_not_ours")] == (["r"] if password else [])
     assert db.verifier("r") == stored
 
@@ -228,7 +228,7 @@ def test_missing_password_of_the_admin_login_is_not_reported(db: Database) -> No
 def test_password_removed_from_the_manifest_is_cleared(db: Database, admin_login: AdminLogin) -> None:
     options = admin_login()
     db.converge(R, **options, **K)
-    result = db.converge("roles: [{name: r}]", **options, **K)
+    result = db.converge("roles: [{name: r}]", approve=True, **options, **K)
     assert db.verifier("r") is None
     assert db.attribute("r", "rolcanlogin") is False
     assert result.find_statements("PASSWORD NULL")
@@ -264,7 +264,7 @@ def test_undeclared_password_stays(db: Database, admin_login: AdminLogin, mode: 
     db.sql(f"CREATE ROLE r {'NOLOGIN' if login is False else 'LOGIN'} PASSWORD 'by hand'")
     stored = db.verifier("r")
     role = {"name": "r", **({} if login is None else {"login": login})}
-    result = db.converge({"roles": [role]}, reconciliation_mode=mode, **admin_login("r"), **K)
+    result = db.converge({"roles": [role]}, reconciliation_mode=mode, approve=True, **admin_login("r"), **K)
     assert db.verifier("r") == stored
     assert result.counts["passwords"] == {"set": 0}
     assert not result.find_statements("PASSWORD")

@@ -442,7 +442,8 @@ def test_diff_shows_every_change(server: Cluster, runner: Runner, data: st.DataO
         if result.failed:
             return
         if not result.sql:
-            assert result.diff == []
+            assert all(shown["before"] == shown["after"] for shown in result.diff)
+            assert bool(result.diff) == bool(result.suppressed_revoke_count)
             return
         (shown,) = result.diff
         sides = {side: yaml.safe_load(shown[side]) or {} for side in ("before", "after")}
@@ -456,7 +457,7 @@ def test_diff_shows_every_change(server: Cluster, runner: Runner, data: st.DataO
 
 
 def _check_diff(before: oracle.Catalog, after: oracle.Catalog, sides: dict[str, Any]) -> None:
-    """Check that every difference in the catalog has a line. A large number of objects is only counted."""
+    """Check that every difference in the catalog has a line."""
 
     def lines(section: str, key: str) -> set[Any]:
         return {line[key] for side in sides.values() for line in side.get(section) or []}
@@ -504,8 +505,10 @@ def _is_about(line: dict[str, Any], target: list[Any]) -> bool:
     label = f"{schema}.{name}" if schema is not None else name
     if (column is not None) != ("columns" in line) or (column is not None and column not in line["columns"]):
         return False
-    many = re.search(r"\* \(\d+\)$", text)
-    return text.startswith(f"{kind.replace('_', ' ')} ") and bool(label.split("(")[0] in text or many)
+    noun = kind.replace("_", " ")
+    if re.fullmatch(rf"all \d+ {noun}s in {re.escape(schema or '')}", text):
+        return True
+    return text.startswith(f"{noun} ") and label.split("(")[0] in text
 
 
 def _find_changed_keys(one: dict[Any, Any], other: dict[Any, Any]) -> set[Any]:

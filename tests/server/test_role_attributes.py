@@ -187,7 +187,7 @@ def test_comments_keep_every_character(db: Database) -> None:
 def test_omitted_attributes_mean_the_servers_defaults(db: Database, mode: str) -> None:
     """Additive mode leaves them alone."""
     db.sql("CREATE ROLE r LOGIN NOINHERIT CREATEDB CONNECTION LIMIT 7; COMMENT ON ROLE r IS 'old'")
-    result = db.converge("roles: [{name: r, comment: new}]", reconciliation_mode=mode)
+    result = db.converge("roles: [{name: r, comment: new}]", reconciliation_mode=mode, approve=True)
     row = db.query("SELECT rolcanlogin, rolinherit, rolcreatedb, rolconnlimit FROM pg_roles WHERE rolname = 'r'")
     if mode == "additive":
         assert result.sql == []
@@ -214,7 +214,7 @@ def test_each_attribute_is_set_and_unset(db: Database, attribute: str, exists: b
     db.converge(f"roles: [{{name: r, {attribute}: true}}]")
     assert db.attribute("r", column) is True
     if attribute != "superuser":
-        db.converge("roles: [{name: r}]")
+        db.converge("roles: [{name: r}]", approve=attribute == "login")
         assert db.attribute("r", column) is False
 
 

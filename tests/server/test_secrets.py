@@ -189,7 +189,7 @@ def test_password_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, kind: 
         check_success(watch.run_both(declare_password(password), update_password=how, **options))
     check_success(watch.run_both(declare_password(password + "2", comment="a comment"), **options))
     assert watch.db.logs_in("r", password + "2")
-    check_success(watch.run_both("roles: [{name: r}]", **options))
+    check_success(watch.run_both("roles: [{name: r, login: false}]", **options))
     watch.check_hidden_everywhere(password)
 
 
@@ -597,7 +597,7 @@ def test_pg_stat_statements_contains_no_password(
             )
         check_success(watch.run_both(declare_password(make_scram_verifier(SECRET)), **options))
         check_success(watch.run_both(declare_password(SECRET + "3", comment="x"), **options))
-        check_success(watch.run_both("roles: [{name: r}]", **options))
+        check_success(watch.run_both("roles: [{name: r, login: false}]", **options))
         with lock_role(db):
             check_failure(watch.run({"roles": [{"name": "r", "password": SECRET + "4"}]}, **options))
         db.sql("SET pg_stat_statements.track = 'none'")

@@ -142,7 +142,7 @@ def test_last_superuser_is_protected(last_superuser: Database, fields: str, word
     manifest = f"roles: [{{name: admin{', ' if fields else ''}{fields}}}]"
     result = last_superuser.fails(manifest, "self_protection", "admin", words, "no superuser", **ROOT)
     assert len(result.problems) == 1
-    assert len(result.plan) == 1
+    assert len([statement for statement in result.plan if "PASSWORD NULL" not in statement]) == 1
     assert last_superuser.reconcile(manifest, check=True, reconciliation_mode="additive", **ROOT).sql == []
 
 
@@ -150,12 +150,12 @@ def test_superuser_with_an_expired_password_does_not_count(last_superuser: Datab
     last_superuser.sql("CREATE ROLE old SUPERUSER LOGIN VALID UNTIL '2020-01-01 UTC'")
     last_superuser.fails("roles: [{name: admin}]", "self_protection", "admin", **ROOT)
     last_superuser.sql("ALTER ROLE old VALID UNTIL '2099-01-01 UTC'")
-    assert last_superuser.converge("roles: [{name: admin}]", **ROOT).changed
+    assert last_superuser.converge("roles: [{name: admin}]", approve=True, **ROOT).changed
 
 
 def test_new_superuser_can_replace_the_last_one(last_superuser: Database) -> None:
     manifest = "roles: [{name: admin}, {name: successor, superuser: true, login: true}]"
-    result = last_superuser.converge(manifest, **ROOT)
+    result = last_superuser.converge(manifest, approve=True, **ROOT)
     assert result.sql == ['CREATE ROLE "successor" SUPERUSER LOGIN', 'ALTER ROLE "admin" NOSUPERUSER NOLOGIN']
 
 
@@ -163,13 +163,13 @@ def test_last_two_superusers_are_both_reported(last_superuser: Database) -> None
     last_superuser.sql("CREATE ROLE second SUPERUSER LOGIN")
     result = last_superuser.fails("roles: [{name: admin}, {name: second}]", "self_protection", **ROOT)
     assert [problem["role"] for problem in result.problems] == ["admin", "second"]
-    last_superuser.converge("roles: [{name: admin}]", **ROOT)
+    last_superuser.converge("roles: [{name: admin}]", approve=True, **ROOT)
 
 
 def test_superuser_that_runs_the_module_counts(last_superuser: Database) -> None:
     last_superuser.sql("CREATE ROLE second SUPERUSER LOGIN VALID UNTIL '2020-01-01 UTC'")
     # It has just logged in, although its password has expired.
-    last_superuser.converge("roles: [{name: admin}]", login_user="second")
+    last_superuser.converge("roles: [{name: admin}]", approve=True, login_user="second")
 
 
 @pytest.mark.versions(max=15)

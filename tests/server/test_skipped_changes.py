@@ -138,7 +138,7 @@ CASES = {
         grant_default_privilege r sequence s of z [USAGE]: ALTER DEFAULT PRIVILEGES FOR ROLE "z" IN SCHEMA "s" GRANT USAGE ON SEQUENCES TO "r"
         alter_schema_owner z schema s []: ALTER SCHEMA "s" OWNER TO "z"
         """,
-        None, {"reconciliation_mode": "adopt", **KEY},
+        None, {"reconciliation_mode": "adopt", "approve": True, **KEY},
     ),
     "bootstrap superuser": Case(
         "external", "",
@@ -270,7 +270,11 @@ REVOKE SELECT ON TABLES FROM "rds_superuser"
     ),
     "a password": Case(
         "password_not_ours", "CREATE ROLE r LOGIN PASSWORD 'theirs'", "roles: [{name: r}]",
-        'alter_role r role r []: ALTER ROLE "r" PASSWORD NULL', ['ALTER ROLE "r" NOLOGIN'],
+        'alter_role r role r []: ALTER ROLE "r" PASSWORD NULL', ['ALTER ROLE "r" NOLOGIN'], {"approve": True},
+    ),
+    "an unmanaged schema": Case(
+        "unmanaged_privilege", "CREATE ROLE r; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO r", "roles: [{name: r}]",
+        'revoke r schema s [USAGE]: REVOKE USAGE ON SCHEMA "s" FROM "r"',
     ),
 }  # fmt: skip
 

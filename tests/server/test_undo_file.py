@@ -262,7 +262,7 @@ def test_undo_restores_attributes_settings_and_comments(db: Database, undo: Path
             },
         ]
     }
-    assert undo_manifest(db, undo, manifest) == []
+    assert undo_manifest(db, undo, manifest) == ["role a has no password"]
 
 
 def test_expiry_beyond_the_calendar_is_listed_as_not_undone(db: Database, undo: Path) -> None:

@@ -30,8 +30,12 @@ def get_warnings(db: Database, result: Result) -> list[str]:
 
 
 def run_both(db: Database, manifest: Any, **options: Any) -> list[str]:
-    """Check that check mode and the apply have the same warnings, and return them."""
-    predicted = get_warnings(db, db.reconcile(manifest, check=True, **options))
+    """Check that check mode and the apply have the same warnings, and return them.
+
+    With ``approve``, check mode saves a plan as it does for a user, and so does not warn about guards.
+    """
+    saving = {"plan": {}} if options.get("approve") else {}
+    predicted = get_warnings(db, db.reconcile(manifest, check=True, **options, **saving))
     result = db.reconcile(manifest, **options)
     assert not result.failed, result
     assert get_warnings(db, result) == predicted
@@ -56,22 +60,21 @@ MEANT = "role stopped loses LOGIN: the manifest says login: false"
     ("options", "expected"),
     [
         ({}, [OMITTED, MEANT]),
-        ({"approve": True}, [OMITTED, MEANT]),
         ({"reconciliation_mode": "adopt"}, [OMITTED, MEANT]),
         ({"ignore_roles": "*"}, [OMITTED, MEANT]),
         ({"reconciliation_mode": "additive"}, []),
     ],
-    ids=["default", "revoke", "adopt", "keep", "additive"],
+    ids=["default", "adopt", "keep", "additive"],
 )
 def test_lost_login_causes_a_warning(db: Database, options: dict[str, Any], expected: list[str]) -> None:
     db.sql(SETUP)
-    assert run_both(db, WANT, **options) == expected
+    assert run_both(db, WANT, approve=True, **options) == expected
     assert get_warnings(db, db.reconcile(WANT, **options)) == []
 
 
 def test_warnings_name_their_database(db: Database) -> None:
     db.sql("CREATE ROLE r LOGIN")
-    (warning,) = db.reconcile("roles: [{name: r}]", check=True).warnings
+    (warning,) = db.reconcile("roles: [{name: r, login: false}]", check=True).warnings
     assert warning.startswith(f"{db.name}@{db.server.socket_directory}:{db.server.port}:")
 
 
@@ -111,7 +114,7 @@ def test_check_mode_reports_what_a_guard_would_stop(db: Database) -> None:
 def test_many_warnings_of_one_kind_end_with_their_number(db: Database) -> None:
     names = [f"u{number}" for number in range(10, 60)]
     db.sql(*(f"CREATE ROLE {name} LOGIN CONNECTION LIMIT 3" for name in names))
-    texts = run_both(db, {"roles": [{"name": name} for name in names]})
+    texts = run_both(db, {"roles": [{"name": name} for name in names]}, approve=True)
     assert len(texts) == 42
     assert texts[19].startswith("role u29 loses LOGIN")
     assert texts[20] == "30 more roles lose LOGIN"

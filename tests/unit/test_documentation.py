@@ -188,6 +188,7 @@ def test_error_codes() -> None:
         "owner",
         "owned",
         "reassign_owned_to",
+        "unmanaged_privilege",
     }  # other constants
     assert codes - ERROR_CODES.keys() == set(), "not explained"
     assert {code for code in ERROR_CODES if source.count(f'"{code}"') < 2} == set(), "nothing fails with it"

@@ -401,6 +401,19 @@ class PasswordFacts:
 
 
 @dataclass(frozen=True)
+class Uninspected:
+    """The part of the catalog outside the inspected schemas that concerns the declared roles.
+
+    Attributes:
+        groups: The objects on which one of these roles has an ACL entry, except for schemas and databases.
+        owners: The OIDs of each schema and each of these roles that owns an object in it.
+    """
+
+    groups: Tuple[Group, ...] = ()
+    owners: FrozenSet[Tuple[int, int]] = frozenset()
+
+
+@dataclass(frozen=True)
 class State:
     """What an inspection has read. ``schemas`` has all schemas, ``groups`` only the objects of inspected ones."""
 
@@ -429,6 +442,8 @@ class State:
     #: The states of other databases in which these roles own something, by name; and why others could not be read.
     elsewhere: Mapping[str, State] = field(default_factory=dict)
     unread: Mapping[str, str] = field(default_factory=dict)
+    #: Only read if the run reports undeclared privileges outside managed schemas.
+    uninspected: Optional[Uninspected] = None
     _names: Dict[str, int] = field(default_factory=dict, compare=False, repr=False)
     _schema_names: Dict[str, int] = field(default_factory=dict, compare=False, repr=False)
 

@@ -51,7 +51,7 @@ class Wanted:
     ``given``: the privileges that it is to have. ``absent``: those that it must not have. ``option``: those that need
     the grant option. ``needed``: those that come with others. The grantee may keep them, and gets them unless PUBLIC
     has them. ``ended``: those among the absent ones whose time is over. ``rules``: the sources of the rules for each
-    privilege.
+    privilege. ``without_option``: those whose grant option is revoked even if the object is not managed.
     """
 
     given: Set[str] = field(default_factory=set)
@@ -59,6 +59,7 @@ class Wanted:
     option: Set[str] = field(default_factory=set)
     needed: Set[str] = field(default_factory=set)
     ended: Set[str] = field(default_factory=set)
+    without_option: Set[str] = field(default_factory=set)
     rules: Dict[str, List[str]] = field(default_factory=dict, compare=False)
 
     def sources(self, privileges: Iterable[str]) -> Tuple[str, ...]:
@@ -78,17 +79,21 @@ class Line(NamedTuple):
     privileges: FrozenSet[str]
     source: str
     present: bool = True
-    option: bool = False
+    option: Optional[bool] = None
     needed: bool = False
     exclusive: bool = False
     ended: bool = False
     recorded: bool = False
 
 
-def combine(lines: Iterable[Line]) -> Grantees:
-    """Return what lines say together. A line that takes a privilege wins."""
+def combine(lines: Sequence[Line], on_tables: Sequence[Line] = ()) -> Grantees:
+    """Return what lines say together. A line that revokes a privilege wins, and so does one that grants the option.
+
+    ``on_tables``: for columns, the lines about their tables. A REVOKE on a table applies to its columns, too.
+    """
+    taking = [line for line in on_tables if not line.present and not line.recorded]
     found: Dict[int, Wanted] = {}
-    for line in lines:
+    for line in (*lines, *taking):
         for grantee in line.grantees:
             wanted = found.setdefault(grantee, Wanted())
             part = wanted.needed if line.needed else wanted.given if line.present else wanted.absent
@@ -98,6 +103,9 @@ def combine(lines: Iterable[Line]) -> Grantees:
                 wanted.option.update(line.privileges)
             for privilege in line.privileges:
                 wanted.rules.setdefault(privilege, []).append(line.source)
+    for line in (*lines, *on_tables):
+        if line.present and line.option is False:
+            _deny_option(found, line)
     for wanted in found.values():
         # Another line for the same thing keeps it.
         wanted.ended -= wanted.given | wanted.needed | wanted.absent
@@ -105,6 +113,15 @@ def combine(lines: Iterable[Line]) -> Grantees:
         for part in (wanted.given, wanted.option, wanted.needed) if wanted.absent else ():
             part -= wanted.absent
     return found
+
+
+def _deny_option(found: dict[int, Wanted], line: Line) -> None:
+    """Record that the grantees of a line must not have the grant option, unless another line grants it."""
+    for grantee in line.grantees:
+        wanted = found.setdefault(grantee, Wanted())
+        for privilege in line.privileges - wanted.option:
+            wanted.without_option.add(privilege)
+            wanted.rules.setdefault(privilege, [line.source])
 
 
 @dataclass(frozen=True)
@@ -124,14 +141,11 @@ class BoundRules:
     _combined: Dict[Tuple[Tuple[int, ...], Tuple[int, ...]], Grantees] = field(default_factory=dict, compare=False)
 
     def combine(self, numbers: Tuple[int, ...], of_tables: Tuple[int, ...] = ()) -> Grantees:
-        """Return what some lines say. ``of_tables``: lines about the tables of columns. A REVOKE on a table is one on
-        its columns, too.
-        """
+        """Return what some lines say. ``of_tables``: lines about the tables of columns."""
         key = numbers, of_tables
         if key not in self._combined:
             on_tables = [self.lines[number] for number in of_tables]
-            taking = [line for line in on_tables if not line.present and not line.recorded]
-            self._combined[key] = combine([*(self.lines[number] for number in numbers), *taking])
+            self._combined[key] = combine([self.lines[number] for number in numbers], on_tables)
         return self._combined[key]
 
     def find_exclusive(self, numbers: Iterable[int]) -> Mapping[str, str]:

@@ -25,6 +25,7 @@ from .acl_changes import apply_change
 from .bound_rules import Grantees, Line, combine, privileges_of, version_problem
 from .differences import compare_acl
 from .model import Change, GrantDefault, RevokeDefault
+from .roles import find_declared_roles
 from .scope import Scope
 
 #: Owner, schema name or None for the global layer, and kind.
@@ -141,6 +142,7 @@ def default_changes(
     rules, problems = bind_defaults(policy, state)
     creators = {schema.create_owner for schema in policy.schemas.values()}
     named = {*rules.required, *(state.role_oid(name) for name in creators if name)}
+    declared = find_declared_roles(policy, state)
     layers = read_layers(state)
     changes: List[Union[GrantDefault, RevokeDefault]] = []
     for layer in sorted({*rules.wanted, *layers}, key=lambda key: (key[0], key[1] or "", key[1] is not None, key[2])):
@@ -151,7 +153,10 @@ def default_changes(
         managed = bool(claims) or claimed or (schema is None and (owner in named or bool(scope.schemas)))
         acl = find_layer_acl(layer, layers, state.server.version)
         by_public = None if spares_public or kind not in KINDS else KINDS[kind].public
-        for found in compare_acl(owner, acl, rules.wanted.get(layer, {}), managed, spared={PUBLIC_OID: by_public}):
+        for found in compare_acl(owner, acl, rules.wanted.get(layer, {}), managed=True, spared={PUBLIC_OID: by_public}):
+            is_undeclared = found.grantor is not None and not found.explicit
+            if is_undeclared and not managed and found.grantee not in declared:
+                continue
             what = (state.ref(owner), schema, kind, state.ref(found.grantee), found.privileges, found.option)
             optional = owner not in named
             if found.grantor is None:

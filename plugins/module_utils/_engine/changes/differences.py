@@ -118,12 +118,13 @@ def _find_surplus(
     surplus: Dict[Tuple[int, bool, bool, bool], Set[str]] = defaultdict(set)
     for privilege, grantors in held.items():
         explicit = privilege in wanted.absent
-        if not explicit and (not managed or spared is None or privilege in spared):
-            continue
+        enforced = managed and spared is not None and privilege not in spared
         for grantor, option in grantors.items():
-            if explicit or privilege not in kept:
+            if explicit or (enforced and privilege not in kept):
                 surplus[grantor, False, explicit, privilege in wanted.ended].add(privilege)
-            elif option and privilege not in kept_option:
+            elif option and privilege in wanted.without_option:
+                surplus[grantor, True, True, False].add(privilege)
+            elif option and enforced and privilege not in kept_option:
                 surplus[grantor, True, False, False].add(privilege)
     for (grantor, option_only, explicit, ended), privileges in sorted(surplus.items()):
         rules = wanted.sources(privileges)

@@ -32,8 +32,11 @@ from .model import (
     RoleChange,
     SetConfig,
     SetPassword,
+    Target,
     Withheld,
 )
+
+UNMANAGED_PRIVILEGE = "unmanaged_privilege"
 
 
 @dataclass(frozen=True)
@@ -85,7 +88,7 @@ def _keep_privileges(change: Union[Revoke, RevokeDefault], context: Context) -> 
     grantee, policy, state = change.grantee, context.policy, context.state
     if grantee.oid != PUBLIC_OID and grantee.oid not in state.roles:
         return "dangling_grantee"
-    if change.explicit:  # the manifest says state: absent
+    if change.explicit:  # the manifest says state: absent, or with_grant_option: false
         return None
     if isinstance(change, Revoke) and change.exclusive:
         return _find_origin(grantee) if grantee.name not in policy.roles else None
@@ -101,11 +104,22 @@ def _keep_privileges(change: Union[Revoke, RevokeDefault], context: Context) -> 
             return "unknown_kind"
     elif change.target.extension:
         return "extension"
-    elif change.target.kind in SHARED_KINDS and grantee.name not in policy.roles:
+    elif _is_shared(change.target, state.server.database) and grantee.name not in policy.roles:
         # All databases see the object, and the manifest of another one can declare the role.
-        if change.target.kind != "database" or change.target.objects[0].name != state.server.database:
-            return "shared_object"
+        return "shared_object"
     return None
+
+
+def skip_unmanaged(change: Revoke, database: str) -> Withheld:
+    """Return an undeclared privilege on an unmanaged object as skipped. ``database``: the connected one."""
+    return Withheld(change, "shared_object" if _is_shared(change.target, database) else UNMANAGED_PRIVILEGE)
+
+
+def _is_shared(target: Target, database: str) -> bool:
+    """Return whether the manifest of another database can manage the objects just as well."""
+    if target.kind == "database":
+        return target.objects[0].name != database
+    return target.kind in SHARED_KINDS
 
 
 def _keep_member(change: RemoveMember, context: Context) -> Optional[str]:

@@ -199,6 +199,11 @@ class AlterRole(RoleChange):
 
     result_name = "alter_role"
 
+    @property
+    def removes_login_by_omission(self) -> bool:
+        """Whether the role loses LOGIN only because it has neither ``login`` nor an entry in ``passwords``."""
+        return "login" in self.omitted and self.login_key == "login"
+
     @classmethod
     def compose_all(cls, changes: Sequence[AlterRole]) -> Composed:
         """Compose one statement for each role: filters want omitted attributes in a change of their own."""
@@ -291,7 +296,7 @@ class SetConfig(RoleChange):
 class SetPassword(RoleChange):
     """Set a role's password, or remove it with ``clear``. The password itself is not in the plan.
 
-    ``ours``: whether this collection set the stored password. Only a removal can find another one.
+    ``ours``: whether the manifest manages the stored password. If not, its removal is only reported.
     """
 
     role: RoleRef
@@ -531,8 +536,9 @@ class Grant(Change):
 class Revoke(Change):
     """Revoke privileges on objects that one grantor gave, or with ``option_only`` just their grant option.
 
-    ``explicit``: the manifest says ``state: absent``; otherwise it does not declare them. ``depth``: the number of
-    grantors between the owner and this one. ``cascade``: with ``option_only``, also revoke what the grantee granted to
+    ``explicit``: the manifest says ``state: absent`` or, with ``option_only``, ``with_grant_option: false``; otherwise
+    it does not declare them. ``depth``: the number of grantors between the owner and this one.
+    ``cascade``: with ``option_only``, also revoke what the grantee granted to
     others. ``again``: it only ends a grant that the plan itself needed for a moment. ``covered``: another statement of
     the plan does it. ``early``: before the grants, which need the room in the ACL. ``sources``: the rules that ask for
     it, or what makes the object managed.
@@ -677,8 +683,14 @@ class Handed(NamedTuple):
     opens: bool
 
     def __str__(self) -> str:
-        users = f" for {', '.join(self.users)}" if self.users else ""
-        return describe_objects(self.sort, self.schema, self.names) + users
+        return describe_objects(self.sort, self.schema, self.names) + self._describe_users()
+
+    def describe_all(self) -> str:
+        """Return the description with the name of every object."""
+        return f"{self.sort} {', '.join(self.names)}{self._describe_users()}"
+
+    def _describe_users(self) -> str:
+        return f" for {', '.join(self.users)}" if self.users else ""
 
 
 @dataclass(frozen=True)
@@ -717,7 +729,7 @@ class ReassignOwned(_Retirement):
         return f"what role {self.role.name} owned{self._where()} belongs to {self.heir.name}"
 
     def diff(self) -> Sides:
-        code = {"runs_with_its_rights": [str(item) for item in self.code]} if self.code else {}
+        code = {"runs_with_its_rights": [item.describe_all() for item in self.code]} if self.code else {}
         return None, {"reassign_owned_to": self.heir.name, **code}
 
 

@@ -48,13 +48,22 @@ def find_password_changes(
 
 
 def _remove(desired: DesiredRole, role: Role, state: State) -> Iterator[SetPassword]:
-    """Remove the stored password of a role that loses LOGIN. Others keep theirs if the manifest has none."""
+    """Yield the removal of the password of a role that is not to be a login.
+
+    A password is removed if the manifest disables the login, or if a fingerprint shows that this collection set it.
+    Any other password is only reported.
+    """
     facts = state.passwords
     if desired.attributes.get("login") is True or is_external(desired, role.oid):
         return
     if role.name in facts.fingerprints:
         yield SetPassword(role.ref, desired.source, clear=True)
-    elif role.oid not in state.running_as:  # that keeps its LOGIN, so there is nothing to report
+    elif role.oid in state.running_as:
+        return  # It keeps its LOGIN, so there is nothing to report.
+    elif role.login and desired.login_disabled:
+        # Even if no password is stored: a reviewer who cannot read pg_authid must get the same plan as a superuser.
+        yield SetPassword(role.ref, desired.source, clear=True)
+    else:
         stored = role.login if facts.verifiers is None else facts.verifiers.get(role.oid) is not None
         if stored:
             yield SetPassword(role.ref, desired.source, clear=True, ours=False)

@@ -117,7 +117,7 @@ def privilege_changes(
         # On columns default privileges grant nothing.
         allowed = [] if columns else find_allowed(defaults, leaving.owner(group.owner), schema, group.kind)
         for objects, grantees, named, exclusive in split_by_rules(group, schema, rules):
-            claims = _find_claims(group, schema, objects, scope)
+            claims = find_claims(group, schema, objects, scope)
             managed = claims is not None
             if not (managed or grantees or exclusive):
                 continue
@@ -303,7 +303,7 @@ def _leave_to_extension(differences: Iterable[Difference], by_name: Iterable[Dif
             yield found._replace(privileges=others, explicit=False, extension=True)
 
 
-def _find_claims(
+def find_claims(
     group: Group, schema: Optional[str], objects: Optional[List[Object]], scope: Scope
 ) -> Optional[Tuple[str, ...]]:
     """Return what makes the objects managed, or None if nothing does."""

@@ -67,6 +67,12 @@ def is_external(desired: DesiredRole, oid: Optional[int]) -> bool:
     return desired.external or is_predefined(desired.name) or oid == BOOTSTRAP_OID
 
 
+def find_declared_roles(policy: Policy, state: State) -> set[int]:
+    """Return the OIDs of the declared roles that exist, including external ones but not PostgreSQL's own."""
+    oids = (state.role_oid(name) for name in policy.roles if not is_predefined(name))
+    return {oid for oid in oids if oid is not None and oid != BOOTSTRAP_OID}
+
+
 def find_role_changes(policy: Policy, state: State) -> List[Change]:
     """Return the changes of roles themselves, without their passwords.
 

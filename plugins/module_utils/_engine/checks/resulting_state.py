@@ -101,9 +101,15 @@ def assume_privilege_changes(state: State, changes: Sequence[Change]) -> State:
     on_objects = tuple(change for change in changes if isinstance(change, (Grant, Revoke)))
     if not on_objects:
         return state
-    after = apply_plan(state, Decision(Plan(on_objects), (), state, None, Policy()))
+    decision = Decision(Plan(on_objects), (), state, None, Policy())
+    after = apply_plan(state, decision)
+    uninspected = state.uninspected
+    if uninspected is not None:
+        others = apply_plan(replace(state, groups=uninspected.groups, named=()), decision)
+        uninspected = replace(uninspected, groups=others.groups)
     return replace(
         state,
+        uninspected=uninspected,
         schemas=after.schemas,
         databases=after.databases,
         groups=tuple(group for group in after.groups if group.schema is not None),

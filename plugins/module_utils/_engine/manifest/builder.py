@@ -396,18 +396,19 @@ class Builder:
             )
         return None
 
-    def _read_grant_option(self, fields: Fields, roles: Sequence[str]) -> bool:
-        if fields["with_grant_option"] and privileges.PUBLIC in roles:
+    def _read_grant_option(self, fields: Fields, roles: Sequence[str]) -> Optional[bool]:
+        option: Optional[bool] = fields["with_grant_option"]
+        if option and privileges.PUBLIC in roles:
             message = "PUBLIC cannot have the grant option, only a role can: leave it out"
-        elif fields["with_grant_option"] and fields["state"] == "absent":
+        elif option and fields["state"] == "absent":
             message = (
-                "a line with state: absent gives nothing: leave it out, or to take only the grant option, write the"
-                " line as present without it"
+                "cannot be true with state: absent. To revoke only the grant option, remove state and set"
+                " with_grant_option: false. To revoke the privileges too, remove with_grant_option"
             )
         else:
-            return bool(fields["with_grant_option"])
+            return option
         self._report.add(fields.path_of("with_grant_option"), message)
-        return False
+        return None
 
     def _read_privileges(self, fields: Fields, type_: str, *, on_columns: bool = False) -> FrozenSet[str]:
         """Return the privileges of a line as the catalog spells them. ALL swallows the others.

@@ -52,11 +52,12 @@ def read_policies(raw: Mapping[str, Any], secrets: Secrets, check: bool = False)
     shared = Declarations()
     for each in declared.values():
         _add_roles(shared, each)
-    add_passwords(shared, raw.get("passwords"))
+    warnings = add_passwords(shared, raw.get("passwords"))
     check_memberships(shared)
     check_retirements(shared)
     _raise_problems(shared)
     first = next(iter(policies))
+    policies[first] = replace(policies[first], warnings=(*policies[first].warnings, *warnings))
     return {name: _share_roles(policy, shared, with_passwords=name == first) for name, policy in policies.items()}
 
 

@@ -52,8 +52,7 @@ def expand(declared: Declarations, passwords: Any = None) -> Policy:
     if default_owner is None and "default_owner" not in declared.unreadable:
         for path, why in declared.ownerless.items():
             declared.report.add(path, f"is required: {why}")
-    if passwords is not None:
-        add_passwords(declared, passwords)
+    warnings = add_passwords(declared, passwords)
     check_retirements(declared)
     check_memberships(declared)
     defaults += profile_defaults
@@ -61,6 +60,7 @@ def expand(declared: Declarations, passwords: Any = None) -> Policy:
     check_future(declared.report, rules)
     check_schema_patterns(declared.report, declared.rules, schemas)
     idle = find_idle_rules(rules)
+    warnings += [f"{source} gives nothing, because {other} takes it" for source, other in idle.items()]
     return Policy(
         roles=declared.roles,
         edges=declared.edges,
@@ -79,7 +79,7 @@ def expand(declared: Declarations, passwords: Any = None) -> Policy:
         named_roles=_first(((role.name, role.source) for role in declared.roles.values()), declared.named_roles),
         named_apart=frozenset(name for name, path in declared.named_roles if ".members" not in path),
         lines=declared.report.lines,
-        warnings=tuple(f"{source} gives nothing, because {other} takes it" for source, other in idle.items()),
+        warnings=tuple(warnings),
     )
 
 

@@ -24,17 +24,24 @@ from .validator import Report, Suggester, join, no_text
 _TEMPLATED_KEY = 'passwords: "{{ {app_role: secret} }}"'
 
 
-def add_passwords(declared: Declarations, option: Any) -> None:
-    """Give the declared roles their passwords. ``option`` is what ``passwords`` holds."""
+def add_passwords(declared: Declarations, option: Any) -> list[str]:
+    """Give the declared roles their passwords, and with them LOGIN. ``option`` is what ``passwords`` holds.
+
+    Returns:
+        A warning for each password that is ignored. Disabling a login must not fail because its secret still exists.
+    """
     known = Suggester(declared.roles)
+    warnings = []
     for name, password in read_option(declared.report, option).items():
         role = declared.roles.get(name)
         problem = _find_problem(role, name, known)
-        if role is not None and problem is None:
+        if role is not None and problem is None and role.login_disabled:
+            warnings.append(f"{password.source} is ignored, because {role.source} disables the login")
+        elif role is not None and problem is None:
             problem = problem_of(password.text, name)
             verifier = verifier_kind(password.text) is not None
             password = replace(password, encryption=role.password_encryption, verifier=verifier)
-            declared.roles[name] = replace(role, password=password)
+            declared.roles[name] = replace(role, password=password, attributes={**role.attributes, "login": True})
         if problem is None or (role is None and declared.unreadable & {"roles", "schemas", "profiles"}):
             continue
         if role is not None or known.nearest(name) or by_chance(name):
@@ -43,6 +50,7 @@ def add_passwords(declared: Declarations, option: Any) -> None:
             # The key may be the password. Whether its value is a role's name is not asked: that would confirm a guess.
             problem = "a key that may be a password is no role of the manifest: write {role: password}"
             declared.report.add("passwords", problem)
+    return warnings
 
 
 def read_option(report: Report, raw: Any) -> Dict[str, Password]:
@@ -80,6 +88,4 @@ def _find_problem(role: Optional[DesiredRole], name: str, known: Suggester) -> O
         return f"the manifest declares no role {show(name)}{known.hint(name)}"
     if role.external:
         return f"the role {show(name)} is external, so another tool sets its password"
-    if role.attributes.get("login") is not True:
-        return f"the role {show(name)} ({role.source}) must say login: true"
     return None

@@ -110,6 +110,18 @@ class DesiredRole:
     #: Whether its sessions end when it loses LOGIN.
     ends_sessions: bool = False
 
+    @property
+    def login_disabled(self) -> bool:
+        """Whether its entry rules out LOGIN, as opposed to leaving that to the ``passwords`` option.
+
+        An entry does so with ``login: false``, or by omitting another format's ``login_key``.
+        """
+        if self.person:
+            return False
+        if "login" in self.attributes:
+            return not self.attributes["login"]
+        return self.login_key != "login"
+
 
 @dataclass(frozen=True)
 class DesiredEdge:
@@ -166,7 +178,8 @@ class Rule:
     source: str
     present: bool = True
     columns: Tuple[str, ...] = ()
-    with_grant_option: bool = False
+    #: None if the entry omits it. Only False revokes the grant option outside managed schemas.
+    with_grant_option: Optional[bool] = None
     #: Whether no other role may have the privileges.
     exclusive: bool = False
     #: Whether it is also about later objects. None: the line does not say, and ``*`` means so.
@@ -212,7 +225,8 @@ class Rule:
 class DefaultRule:
     """One default-privilege rule. ``schema`` None is the owner's global layer, else it can be a pattern. ``kind`` is
     the ``on_type``. ``alone``: nothing else comes with it. ``later``: it comes from a line for existing objects.
-    ``permits``: existing objects may have the same, as with rules that the manifest has itself. ``ended``: as in Rule.
+    ``permits``: existing objects may have the same, as with rules that the manifest has itself. ``ended`` and
+    ``with_grant_option``: as in Rule.
     """
 
     owner: str
@@ -222,7 +236,7 @@ class DefaultRule:
     privileges: FrozenSet[str]
     source: str
     present: bool = True
-    with_grant_option: bool = False
+    with_grant_option: Optional[bool] = None
     alone: bool = False
     later: bool = False
     permits: bool = False

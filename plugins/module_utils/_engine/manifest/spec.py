@@ -67,8 +67,12 @@ STATE: Option = {
 
 _WITH_GRANT_OPTION: Option = {
     "type": "bool",
-    "in_effect": "V(false)",
-    "description": ["Whether the role can grant the privileges to others. Not for C(PUBLIC)."],
+    "in_effect": "V(false) in managed schemas, unchanged elsewhere",
+    "description": [
+        "Whether the role can grant the privileges to others. Not for C(PUBLIC).",
+        "V(false) revokes the grant option and keeps the privileges, even outside managed schemas, unless another entry"
+        " grants the option.",
+    ],
 }
 
 OBJECT_TYPE: Option = {
@@ -305,8 +309,11 @@ ROLE_OPTIONS: Options = {
     },
     "login": {
         "type": "bool",
-        "in_effect": "V(false)",
-        "description": ["Whether the role can log in."],
+        "in_effect": "V(true) if O(passwords) has an entry for the role, otherwise V(false)",
+        "description": [
+            "Whether the role can log in. A role that loses LOGIN through V(false) also loses its password.",
+            "Removing LOGIN because this key is omitted requires an approved plan.",
+        ],
     },
     "password_encryption": {
         "type": "str",
@@ -895,7 +902,8 @@ RUN_OPTIONS: Options = {
         "no_log": True,
         "in_effect": "roles keep the passwords that they have",
         "description": [
-            "Passwords by role name, for roles whose entry in C(roles) says C(login: true). Use any lookup.",
+            "Passwords by role name, for declared roles that are not external. Use any lookup.",
+            "A role with a password is a login, unless it has expired or its entry says C(login: false).",
             'A role whose name is in a variable is written C("{{ {app_role: secret} }}").',
         ],
     },

@@ -13,20 +13,16 @@ from __future__ import annotations
 
 import json
 import re
-from typing import TYPE_CHECKING, Any, Callable, Dict, Iterator, List, Mapping, Sequence, Tuple, Union
+from collections import Counter
+from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, Sequence, Tuple, Union
 
+from ..catalog.state import State
 from ..changes import model
 from ..changes.model import Plan
 from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import visible
 from ..manifest.secrets import MASK
 from .state_changes import describe_state_changes
-
-if TYPE_CHECKING:
-    from ..catalog.access_text import AccessLine
-
-#: More losses are only counted.
-_MOST_LOSSES = 15
 
 # A number with a unit is text in YAML as well, but for an exponent.
 _PLAIN = re.compile(r"(?:[(A-Za-z_][\w.*()/+-]*(?: [\w.*()/+-]+)*|\d+(?:kB|MB|GB|TB|B|us|ms|s|min|h|d))\Z")
@@ -36,42 +32,59 @@ _WORDS = {"true", "false", "yes", "no", "on", "off", "null", "y", "n"}
 Sides = Tuple[List[str], List[str]]
 
 
-def write_diff(
-    plan: Plan, database: str, leaks: Callable[[str], bool] = lambda _text: False, access: Sequence[AccessLine] = ()
-) -> List[Dict[str, str]]:
-    """Return the diff of one database, or an empty list if nothing changes.
+#: The number of objects by kind and schema.
+Totals = Mapping[Tuple[str, str], int]
 
-    ``leaks``: whether a text contains a secret. Comments and settings in the database can; then they are masked.
-    ``access``: who loses and gains what. Losses are comments at the beginning, with a minus like all that goes.
+
+def write_diff(
+    plan: Plan, database: str, leaks: Callable[[str], bool] = lambda _text: False, state: State | None = None
+) -> List[Dict[str, str]]:
+    """Return the diff of one database, or an empty list if nothing changes and no revoke is suppressed.
+
+    Suppressed revokes are under the key ``suppressed``. The action plugin prints them, because Ansible shows no diff
+    for an unchanged task.
+
+    Args:
+        plan: The plan.
+        database: The name of the database.
+        leaks: Whether a text contains a secret. Comments and settings in the database can; then they are masked.
+        state: The state before the plan. Without it, all objects are named even if they make up a whole schema.
     """
+    totals = {} if state is None else _count_objects(state)
     sections = {
         "roles": _entries(plan, "roles", leaks),
         "memberships": _entries(plan, "memberships", leaks),
         "schemas": _entries(plan, "schemas", leaks),
-        "grants": _grants(plan),
-        "default_privileges": _defaults(plan),
+        "grants": _grants(plan.changes, totals, "with_grant_option"),
+        "default_privileges": _defaults(plan.changes, "with_grant_option"),
         "retirements": _entries(plan, "retirements", leaks),
         "state_changes": ([], [f"- {to_yaml(text)}" for text in describe_state_changes(plan.state_changes)]),
     }
-    texts = ["", ""]
-    for title, sides in sections.items():
-        for side, lines in enumerate(sides):
-            if lines:
-                texts[side] += "\n  ".join([f"{title}:", *lines]) + "\n"
-    before, after = texts
-    if before == after:
+    before = _join_sections({title: sides[0] for title, sides in sections.items()})
+    after = _join_sections({title: sides[1] for title, sides in sections.items()})
+    if before == after and not plan.suppressed:
         return []
-    lost = [line.text for line in access if line.lost]
-    rest = [f"and {len(lost) - _MOST_LOSSES} more losses"] if len(lost) > _MOST_LOSSES else []
-    before = "".join(f"# {visible(text)}\n" for text in [*lost[:_MOST_LOSSES], *rest]) + before
-    return [
-        {
-            "before_header": visible(f"{database} (current)"),
-            "after_header": visible(f"{database} (planned)"),
-            "before": before,
-            "after": after,
-        }
-    ]
+    diff = {
+        "before_header": visible(f"{database} (current)"),
+        "after_header": visible(f"{database} (planned)"),
+        "before": before,
+        "after": after,
+    }
+    if plan.suppressed:
+        diff["suppressed"] = _write_suppressed(plan.suppressed, database, totals)
+    return [diff]
+
+
+def _write_suppressed(revokes: Sequence[model.Change], database: str, totals: Totals) -> str:
+    """Return the privileges that the revokes would remove, under a heading."""
+    grants, _after = _grants(revokes, totals, "grant_option_only")
+    defaults, _after = _defaults(revokes, "grant_option_only")
+    heading = visible(f"# {database}: revokes suppressed by privilege_reconciliation: additive")
+    return f"{heading}\n{_join_sections({'grants': grants, 'default_privileges': defaults})}"
+
+
+def _join_sections(sections: Mapping[str, Sequence[str]]) -> str:
+    return "".join("\n  ".join([f"{title}:", *lines]) + "\n" for title, lines in sections.items() if lines)
 
 
 def to_yaml(value: Any) -> str:
@@ -120,11 +133,13 @@ def _lines(section: str, key: Tuple[str, str], values: Mapping[str, Any]) -> Lis
 # ---- privileges ------------------------------------------------------------------------------------------------------
 
 
-def _privileges(plan: Plan) -> Iterator[Tuple[int, Union[model.PrivilegeChange, model.DefaultChange], bool]]:
+def _privileges(
+    changes: Iterable[model.Change],
+) -> Iterator[Tuple[int, Union[model.PrivilegeChange, model.DefaultChange], bool]]:
     """Return the side that shows a change (0 is before the plan, 1 after it), the change, and whether with a grant
     option.
     """
-    for change in plan.changes:
+    for change in changes:
         if change.again:
             continue
         if isinstance(change, (model.Grant, model.GrantDefault)):
@@ -137,37 +152,58 @@ def _privileges(plan: Plan) -> Iterator[Tuple[int, Union[model.PrivilegeChange, 
                 yield 1, change, False
 
 
-def _grants(plan: Plan) -> Sides:
+def _count_objects(state: State) -> Totals:
+    totals: Counter[tuple[str, str]] = Counter()
+    for group in state.groups:
+        if group.schema is not None and group.column is None:
+            totals[group.kind, state.schemas[group.schema].name] += group.members.count
+    return totals
+
+
+def _grants(changes: Iterable[model.Change], totals: Totals, option_key: str) -> Sides:
+    """Return the lines for privileges on objects. ``option_key`` marks those that concern a grant option."""
     kinds = list(KINDS)
-    labels: Dict[Tuple[Any, ...], List[str]] = {}
-    for side, change, option in _privileges(plan):
+    labels: Dict[Tuple[Any, ...], set[str]] = {}
+    for side, change, option in _privileges(changes):
         if isinstance(change, (model.Grant, model.Revoke)):
             target = change.target
             privileges = sort_privileges(change.privileges, target.kind)
             about = change.grantee.name, kinds.index(target.kind), target.schema or "", privileges, target.columns
-            labels.setdefault((side, *about, option), []).extend(item.label for item in target.objects)
+            key = (side, change.database or "", *about, option)
+            labels.setdefault(key, set()).update(item.label for item in target.objects)
     sides: Sides = ([], [])
-    for (side, role, kind, schema, privileges, columns, option), names in sorted(labels.items()):
-        qualified = sorted(f"{schema}.{name}" if schema else name for name in names)
-        described = model.describe_objects(kinds[kind].replace("_", " "), schema, qualified)
-        values = {"role": role, "privileges": privileges, "object": described}
+    for (side, database, role, rank, schema, privileges, columns, option), names in sorted(labels.items()):
+        kind = kinds[rank]
+        # The totals are those of the connected database.
+        total = None if database else totals.get((kind, schema))
+        values = {"database": database} if database else {}
+        values.update(role=role, privileges=privileges, object=_describe_objects(kind, schema, names, total))
         if columns:
             values["columns"] = columns
-        sides[side].append(_write(values, option))
+        sides[side].append(_write(values, option_key, option))
     return sides
 
 
-def _defaults(plan: Plan) -> Sides:
+def _describe_objects(kind: str, schema: str, names: set[str], total: int | None) -> str:
+    """Name every object, unless there are more than a few and the schema has no others of their kind."""
+    noun = kind.replace("_", " ")
+    if len(names) == total and len(names) > model.FEW_OBJECTS:
+        return f"all {total} {noun}s in {schema}"
+    qualified = sorted(f"{schema}.{name}" if schema else name for name in names)
+    return f"{noun} {', '.join(qualified)}"
+
+
+def _defaults(changes: Iterable[model.Change], option_key: str) -> Sides:
     sides: Sides = ([], [])
-    for side, change, option in _privileges(plan):
+    for side, change, option in _privileges(changes):
         if isinstance(change, (model.GrantDefault, model.RevokeDefault)):
             where = {} if change.schema is None else {"schema": change.schema}
             privileges = sort_privileges(change.privileges, change.kind)
             what = {"role": change.grantee.name, "privileges": privileges, "on_type": change.kind}
-            line = _write({"owner": change.owner.name, **where, **what}, option)
+            line = _write({"owner": change.owner.name, **where, **what}, option_key, option)
             sides[side].append(line)
     return sorted(sides[0]), sorted(sides[1])
 
 
-def _write(values: Mapping[str, Any], option: bool) -> str:
-    return f"- {to_yaml({**values, 'with_grant_option': True} if option else values)}"
+def _write(values: Mapping[str, Any], option_key: str, option: bool) -> str:
+    return f"- {to_yaml({**values, option_key: True} if option else values)}"

@@ -10,10 +10,12 @@ from __future__ import annotations
 
 from itertools import groupby
 from operator import attrgetter
-from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple
 
 from ..catalog.state import Object
+from ..changes.filters import UNMANAGED_PRIVILEGE
 from ..changes.model import Change, Grant, GrantDefault, Revoke, RevokeDefault, Withheld
+from ..common.grouping import select
 from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import join_names
 from ..common.records import replace
@@ -21,6 +23,9 @@ from ..sql.order import write_sql
 from ..sql.statement import SHOWN
 
 _RANKS = {kind: rank for rank, kind in enumerate(KINDS)}
+
+#: Up to this number of unmanaged privileges, each object has an item of its own.
+_MOST_UNMANAGED = 200
 
 
 def describe_object(
@@ -98,21 +103,32 @@ class Items:
         return items[:most]
 
 
-def list_withheld(withheld: Iterable[Withheld], *, brief: bool) -> Items:
+def find_grouped_reasons(withheld: Iterable[Withheld]) -> set[str]:
+    """Return the reasons for which objects with the same difference share an item.
+
+    An extension can bring hundreds of objects, and an unmanaged schema thousands. They must not crowd the plan out of
+    the result.
+    """
+    unmanaged = [item.change for item in withheld if item.reason == UNMANAGED_PRIVILEGE]
+    count = sum(len(change.target.objects) for change in select(unmanaged, Revoke))
+    return {"extension", UNMANAGED_PRIVILEGE} if count > _MOST_UNMANAGED else {"extension"}
+
+
+def list_withheld(withheld: Sequence[Withheld], *, brief: bool) -> Items:
     """List the changes that a run does not make for other reasons."""
+    grouped = find_grouped_reasons(withheld)
 
     def make(part: _Part) -> Dict[str, Any]:
-        described = part.describe(brief=brief or part.reason == "extension")
+        described = part.describe(brief=brief or part.reason in grouped)
         if isinstance(part.change, (GrantDefault, RevokeDefault)):
             described["object"]["owner"] = part.change.owner.name
         return {"change": part.change.result_name, **described, "reason": part.reason}
 
-    # An extension can bring hundreds of objects, and all are left alone for the same reason.
     return Items(
         (
             part
             for item in withheld
-            for part in _split(item.change, brief=brief or item.reason == "extension", reason=item.reason)
+            for part in _split(item.change, brief=brief or item.reason in grouped, reason=item.reason)
         ),
         make,
     )

@@ -25,6 +25,7 @@ from ..manifest.policy import Loan
 from ..model.records import StoreStatus
 from ..model.state_changes import RecordUsage, SetExpiry
 from ..sql.digest import digest
+from .items import find_grouped_reasons, list_withheld
 from .run_result import RunResult
 from .state_changes import list_state_changes
 
@@ -231,12 +232,13 @@ def result_of(
         # Saves 3 ms without --diff.
         from .difftext import write_diff
 
-        common["diff"] = write_diff(plan, run.server.database, leaks, run.access)
+        common["diff"] = write_diff(plan, run.server.database, leaks, run.state)
     # Ansible puts the warnings into the result, each with some words of its own.
     largest = LARGEST - sum(len(text) + WARNED for text in list_warnings(run, ""))
     # To make all items takes long. That is not worth while if even the shortest possible ones are too many.
     least = sum(map(len, run.sql)) + SHORTEST["suppressed_revokes"] * _count(plan.suppressed)
-    least += SHORTEST["left_alone"] * _count(item.change for item in plan.withheld if item.reason != "extension")
+    grouped = find_grouped_reasons(plan.withheld)
+    least += SHORTEST["left_alone"] * _count(item.change for item in plan.withheld if item.reason not in grouped)
     result = {**common, **_lists(run, run.sql, brief=False)} if 2 * least <= largest else {}
     if not result or size(result) > largest:
         result = _shorten(run, common, largest)
@@ -265,9 +267,6 @@ def _lists(run: RunResult, sql: Iterable[str], *, brief: bool, largest: float = 
 
         lists["suppressed_revokes"] = list_backlog(plan.suppressed, run.after or run.state, run.usage, brief=brief)
     if plan.withheld:
-        # Saves 12 ms if the run leaves nothing alone.
-        from .items import list_withheld
-
         items = list_withheld(plan.withheld, brief=brief)
         number = len(items)
         while number > 1 and 2 * SHORTEST["left_alone"] * number > largest:

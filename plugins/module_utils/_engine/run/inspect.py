@@ -13,8 +13,10 @@ from typing import AbstractSet, Dict, FrozenSet, List, Mapping, NamedTuple, Opti
 from ..catalog.cluster import read_cluster, read_settings
 from ..catalog.objects import read_attributes, read_named, read_objects, read_routine_types, read_serials
 from ..catalog.state import State
+from ..catalog.uninspected import read_uninspected
 from ..changes.bound_rules import Lookups, qualify_type
 from ..changes.retirements import candidates
+from ..changes.roles import find_declared_roles
 from ..changes.scope import Scope, fill_schema_patterns, scope_of
 from ..changes.setting_checks import list_needed_settings
 from ..common.driver import Connection, psycopg
@@ -96,6 +98,14 @@ def inspect_objects(connection: Connection, policy: Policy, state: State, option
         serials=_look_up_serials(connection, policy, state),
     )
     return Inspected(state, scope, policy, lookups)
+
+
+def add_uninspected(connection: Connection, inspected: Inspected) -> Inspected:
+    """Add the other objects on which declared roles have privileges, so that the plan reports those privileges."""
+    state = inspected.state
+    roles = find_declared_roles(inspected.policy, state)
+    uninspected = read_uninspected(connection, state, roles, inspected.scope.inspected)
+    return inspected._replace(state=replace(state, uninspected=uninspected))
 
 
 def check_cluster(identifier: str, expected: Optional[str]) -> None:

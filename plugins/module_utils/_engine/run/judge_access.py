@@ -17,6 +17,7 @@ from ..changes.model import AddMember, DropRole, Plan, RemoveMember
 from ..changes.roles import apply_role_changes
 from ..checks.decision import Decision
 from ..checks.guards import Losses
+from ..checks.omitted_login import find_omitted_logins
 from ..checks.planned_access import PlannedAccess
 from ..checks.self_protection import find_disarmed_roles, find_lockout, find_login_problem
 from ..common.driver import Connection
@@ -52,7 +53,7 @@ def judge_access(
         lines = describe_login_changes(moved)
     lost = any(change.lost for change in access.changes)
     losses = Losses(access, plan, policy, *(read_role_usage(connection) if lost else ({}, {})))
-    guards = losses.find_guards() if options.guarded else []
+    guards = [*losses.find_guards(), *find_omitted_logins(plan)] if options.guarded else []
     return JudgedAccess((*losses.describe(), *lines), tuple(guards), tuple(problems), tuple(losses.warn()))
 
 

@@ -38,6 +38,7 @@ from ..changes.roles import (
 from ..changes.schemas import apply_schema_changes, find_schema_changes
 from ..changes.scope import Scope
 from ..changes.setting_checks import find_wrong_settings
+from ..changes.unmanaged import find_unmanaged_privileges
 from ..changes.warnings import few
 from ..checks.decision import Decision, Differences
 from ..checks.password_checks import password_problems
@@ -166,6 +167,7 @@ def find_differences(
     withheld += [item for item in skipped if not _ends_with_role(item.change, leaving)]
     privileges, waiting = wait_for_owner(privileges, moves)
     withheld += waiting
+    withheld += find_unmanaged_privileges(policy, after, scope, rules, leaving)
     privileges, suppressed = override(privileges, policy)
     return Differences(
         policy=policy,

@@ -45,7 +45,7 @@ from ..report.run_result import Progress, RunResult
 from ..report.usage import UsageReport
 from ..store.store import Store
 from .goals import Goal
-from .inspect import Inspected, inspect_objects, read_roles
+from .inspect import Inspected, add_uninspected, inspect_objects, read_roles
 from .judge_access import assess_scheduled_revokes, judge_access
 from .plan import make_plan
 from .usage import look_up_usage, plan_snapshot
@@ -132,6 +132,8 @@ def _read(
         raise as_failure([problem])
     state = state.with_fingerprints(records.fingerprints)
     inspected = inspect_objects(connection, goal.resolve(connection, state, records), state, options)
+    if not options.enforces_expiry:
+        inspected = add_uninspected(connection, inspected)
     state = assume_expired(assume_privilege_changes(inspected.state, assumed), assumed)
     return inspected._replace(state=state), records
 

@@ -408,7 +408,7 @@ RULES: List[Tuple[Dict[str, Any], str, str]] = [
     (
         grant(with_grant_option=True, state="absent"),
         "grants[0].with_grant_option",
-        "a line with state: absent gives nothing: leave it out",
+        "remove state and set with_grant_option: false",
     ),
     (
         grant(with_grant_option="True", state="absent", role="PUBLIC", columns=["a"]),
@@ -418,7 +418,7 @@ RULES: List[Tuple[Dict[str, Any], str, str]] = [
     (
         profile_grant(with_grant_option=True, state="absent"),
         "profiles.editor.grants[0].with_grant_option",
-        "a line with state: absent gives nothing",
+        "remove state and set with_grant_option: false",
     ),
     (
         default({"owner": "o"}, with_grant_option=True, role="PUBLIC"),
@@ -428,7 +428,7 @@ RULES: List[Tuple[Dict[str, Any], str, str]] = [
     (
         default({"owner": "o", "schema": "s"}, with_grant_option=True, state="absent"),
         "default_privileges[0].grant[0].with_grant_option",
-        "a line with state: absent gives nothing",
+        "remove state and set with_grant_option: false",
     ),
     # default privileges
     *(
@@ -704,8 +704,8 @@ def test_columns_that_cannot_be_used_do_not_become_the_whole_object() -> None:
         assert read_manifest(as_arguments(grant(columns=columns)), Secrets()).rules == []
 
 
-@pytest.mark.parametrize("text, value", [(True, True), ("True", True), (False, False), ("false", False), (None, False)])
-def test_grant_option_is_read_in_every_section(text: Any, value: bool) -> None:
+@pytest.mark.parametrize("text, value", [(True, True), ("True", True), (False, False), ("false", False), (None, None)])
+def test_grant_option_is_read_in_every_section(text: Any, value: bool | None) -> None:
     assert one_grant(with_grant_option=text).with_grant_option is value
     assert one_grant(with_grant_option=text, columns=["a"]).with_grant_option is value
     found = read(profile_grant(with_grant_option=text)).profiles["editor"].rules[0]

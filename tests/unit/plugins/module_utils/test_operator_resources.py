@@ -166,9 +166,10 @@ def test_a_secret_reference_means_login_and_the_password_comes_from_the_option(t
     assert (without.attributes, without.password) == ({"login": True}, None)
 
 
-def test_a_password_for_a_role_without_a_secret_reference_is_refused(tmp_path: Path) -> None:
-    found = only(tmp_path, [APP], passwords={"app": "correct horse"})
-    assert "the role 'app' (a.yml: spec) must say login: true" in found.message
+def test_a_password_for_a_role_without_a_secret_reference_is_ignored(tmp_path: Path) -> None:
+    found = policy(tmp_path, [APP], passwords={"app": "correct horse"})
+    assert (found.roles["app"].attributes, found.roles["app"].password) == ({}, None)
+    assert found.warnings == ("passwords.app is ignored, because a.yml: spec disables the login",)
 
 
 def test_memberships_are_exactly_what_both_lists_say(tmp_path: Path) -> None:

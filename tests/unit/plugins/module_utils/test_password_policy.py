@@ -87,7 +87,7 @@ def test_empty_password_is_refused() -> None:
     assert "empty" in problem({"roles": [{"name": "app", "login": True}], "passwords": {"app": ""}}).message
 
 
-def test_a_generated_role_can_get_a_password_where_its_profile_says_login() -> None:
+def test_a_generated_role_can_get_a_password() -> None:
     raw = {
         "profiles": {"ro": {"login": True, "grants": []}},
         "schemas": [{"name": "s", "profiles": ["ro"]}],
@@ -96,7 +96,13 @@ def test_a_generated_role_can_get_a_password_where_its_profile_says_login() -> N
     role = policy(raw).roles["s_ro"]
     assert role.password == Password(HUSH, "passwords.s_ro")
     del raw["profiles"]["ro"]["login"]  # type: ignore[index]
-    assert "must say login: true" in problem(raw).message
+    assert policy(raw).roles["s_ro"].attributes == {"login": True}
+
+
+def test_a_password_does_not_enable_a_disabled_login() -> None:
+    found = policy({"roles": [{"name": "app", "login": False}], "passwords": {"app": HUSH}})
+    assert (found.roles["app"].attributes, found.roles["app"].password) == ({"login": False}, None)
+    assert found.warnings == ("passwords.app is ignored, because roles[0] disables the login",)
 
 
 def test_no_representation_shows_a_password() -> None:
@@ -142,11 +148,9 @@ def test_what_no_server_or_not_every_server_would_take_as_meant_is_refused(text:
         ({"roles": [{"name": "apps", "login": True}]}, "declares no role 'app'; did you mean 'apps'?"),
         ({"roles": [{"name": "b"}]}, "declares no role 'app'"),
         ({"roles": [{"name": "app", "external": True}]}, "is external"),
-        ({"roles": [{"name": "app"}]}, "(roles[0]) must say login: true"),
-        ({"roles": [{"name": "app", "login": False}]}, "(roles[0]) must say login: true"),
     ],
 )
-def test_the_option_may_name_only_roles_that_keep_their_login_without_it(raw: Dict[str, Any], words: str) -> None:
+def test_the_option_may_name_only_managed_roles(raw: Dict[str, Any], words: str) -> None:
     found = problem({**raw, "passwords": {"app": HUSH}})
     assert words in found.message
     assert (found.path, found.role) == ("passwords.app", "app")

@@ -73,9 +73,7 @@ def test_attributes_settings_and_comments_come_back() -> None:
     world.role("a", login=True, connection_limit=5, valid_until=0, comment="old", config={"search_path": 'x, "Y z"'})
     world.setting("work_mem")
     world.setting("search_path")
-    manifest = {
-        "roles": [{"name": "a", "comment": "new", "connection_limit": 7, "login": False, "config": {"work_mem": "1MB"}}]
-    }
+    manifest = {"roles": [{"name": "a", "comment": "new", "connection_limit": 7, "config": {"work_mem": "1MB"}}]}
     assert back(world, manifest) == [
         "ALTER ROLE \"a\" LOGIN CONNECTION LIMIT 5 VALID UNTIL '1970-01-01 00:00:00+00'",
         'ALTER ROLE "a" RESET "work_mem"',

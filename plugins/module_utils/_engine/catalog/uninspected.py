@@ -1,0 +1,124 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Read the objects outside the inspected schemas on which certain roles have privileges.
+
+pg_shdepend has a row for each object and each role in its ACL, except for the owner. Objects on which these roles have
+no privileges are therefore never sent to the client.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from ..common.driver import Connection
+from ..common.privileges import KINDS
+from .queries import EXPLODED, Acls, fetch
+from .state import Group, Members, State, Uninspected
+
+# Kind, catalog, and the columns with name, owner and ACL. The bootstrap superuser owns all parameters.
+_OUTSIDE_SCHEMAS = (
+    ("language", "pg_language", "lanname", "lanowner", "lanacl"),
+    ("foreign_data_wrapper", "pg_foreign_data_wrapper", "fdwname", "fdwowner", "fdwacl"),
+    ("foreign_server", "pg_foreign_server", "srvname", "srvowner", "srvacl"),
+    ("tablespace", "pg_tablespace", "spcname", "spcowner", "spcacl"),
+    ("large_object", "pg_largeobject_metadata", "oid", "lomowner", "lomacl"),
+    ("parameter", "pg_parameter_acl", "parname", "10::oid", "paracl"),
+)
+
+_OUTSIDE_SCHEMA = """
+    UNION ALL
+    SELECT NULL, '{kind}', {owner}, NULL, {acl}, json_build_array(oid::int8, {name}::text)
+    FROM {catalog} WHERE oid IN (SELECT objid FROM granted WHERE classid = '{class_}'::regclass)
+"""
+
+_GROUPS = """
+WITH arguments(roles, schemas) AS (SELECT %s::oid[], %s::oid[]), granted AS (
+    SELECT classid, objid, objsubid FROM pg_shdepend
+    WHERE refclassid = 'pg_authid'::regclass AND refobjid IN (SELECT unnest(roles) FROM arguments) AND deptype = 'a'
+      AND dbid IN (0, %s::oid)
+), schemas AS (
+    SELECT unnest(schemas) FROM arguments
+), relations AS (
+    SELECT oid, relnamespace, relowner, relacl, relname,
+           CASE relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized_view' WHEN 'S' THEN 'sequence'
+                ELSE 'table' END AS kind
+    FROM pg_class
+    WHERE relnamespace IN (TABLE schemas) AND oid IN (SELECT objid FROM granted WHERE classid = 'pg_class'::regclass)
+), objects(nsp, kind, owner, col, acl, item) AS (
+    SELECT relnamespace, kind, relowner, NULL::name, relacl, json_build_array(oid::int8, relname)
+    FROM relations WHERE relacl IS NOT NULL
+    UNION ALL
+    SELECT r.relnamespace, r.kind, r.relowner, a.attname, a.attacl, json_build_array(r.oid::int8, r.relname)
+    FROM relations AS r JOIN pg_attribute AS a ON a.attrelid = r.oid
+    WHERE a.attacl IS NOT NULL AND NOT a.attisdropped
+    UNION ALL
+    SELECT pronamespace, 'function', proowner, NULL, proacl,
+           json_build_array(oid::int8, proname, oidvectortypes(proargtypes), EXISTS (
+               SELECT FROM pg_proc AS o WHERE o.proname = p.proname AND o.pronamespace = p.pronamespace
+                 AND o.oid <> p.oid))
+    FROM pg_proc AS p
+    WHERE pronamespace IN (TABLE schemas) AND oid IN (SELECT objid FROM granted WHERE classid = 'pg_proc'::regclass)
+    UNION ALL
+    SELECT typnamespace, 'type', typowner, NULL, typacl, json_build_array(oid::int8, typname)
+    FROM pg_type
+    WHERE typnamespace IN (TABLE schemas) AND oid IN (SELECT objid FROM granted WHERE classid = 'pg_type'::regclass)
+    {outside_schemas}
+), alike AS (
+    SELECT nsp, kind, owner, col, acl, count(*) AS objects, json_agg(item)::text AS items
+    FROM objects GROUP BY nsp, kind, owner, col, acl
+)
+SELECT nsp::int8, kind, owner::int8, col, objects, items, {exploded} FROM alike
+"""
+
+_OWNERS = """
+SELECT DISTINCT nsp::int8, owner::int8
+FROM (SELECT relnamespace, relowner FROM pg_class
+      UNION ALL SELECT pronamespace, proowner FROM pg_proc
+      UNION ALL SELECT typnamespace, typowner FROM pg_type) AS o(nsp, owner)
+WHERE owner = ANY(%s::oid[]) AND nsp = ANY(%s::oid[])
+"""
+
+
+def read_uninspected(
+    connection: Connection, state: State, roles: Collection[int], inspected: Collection[str]
+) -> Uninspected:
+    """Return the objects that ``state`` lacks and on which these roles have privileges, in one round trip.
+
+    Args:
+        connection: A connection with an open transaction.
+        state: The inspected state.
+        roles: The OIDs of the roles.
+        inspected: The names of the schemas whose objects the state has.
+    """
+    if not roles:
+        return Uninspected()
+    schemas = sorted(schema.oid for schema in state.schemas.values() if schema.name not in inspected)
+    arguments = (sorted(roles), schemas)
+    query = _compose_groups_query(state.server.version)
+    rows, owners = fetch(connection, [(query, (*arguments, state.server.database_oid)), (_OWNERS, arguments)])
+
+    named = {(group.kind, item.oid) for group in state.named for item in group.members.objects()}
+    acls = Acls()
+    groups = []
+    for schema, kind, owner, column, count, items, exploded in rows:
+        members = Members(count, items)
+        if schema is None:
+            members = Members.of(item for item in members.objects() if (kind, item.oid) not in named)
+        if members.count:
+            groups.append(Group(kind, schema, owner, acls(exploded), members, column=column))
+    return Uninspected(tuple(groups), frozenset((schema, owner) for schema, owner in owners))
+
+
+def _compose_groups_query(version: int) -> str:
+    parts = []
+    for kind, catalog, name, owner, acl in _OUTSIDE_SCHEMAS:
+        if KINDS[kind].since <= version:
+            class_ = "pg_largeobject" if kind == "large_object" else catalog
+            parts.append(
+                _OUTSIDE_SCHEMA.format(kind=kind, catalog=catalog, class_=class_, name=name, owner=owner, acl=acl)
+            )
+    return _GROUPS.format(outside_schemas="".join(parts), exploded=EXPLODED.format(acl="acl"))

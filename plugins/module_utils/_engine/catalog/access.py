@@ -132,11 +132,6 @@ class Roles:
             alike[key].append(role.oid)
         for members in alike.values():
             self._add_ways(members[0], sum(self.bits[role] for role in members))
-        #: Roles that a login is in, or can SET ROLE to.
-        self.with_logins: RoleSet = 0
-        for level in (HAS, AFTER_SET_ROLE):
-            for bit, reaching in self._reaching[level].items():
-                self.with_logins |= bit if reaching & self.logins & ~bit else 0
         self._reaching[HAS][EVERYBODY] = self.all
         for level in (AFTER_SET_ROLE, CAN_GET):
             self.superusers[level] |= self.superusers[level - 1]
@@ -181,10 +176,6 @@ class Roles:
     def find_setting(self, level: int, role: RoleSet) -> RoleSet:
         """Return a role and the roles that can SET ROLE to it through memberships, rather than as superusers."""
         return role | self._becoming[level].get(role, 0)
-
-    def find_without(self, roles: RoleSet, logins: RoleSet) -> RoleSet:
-        """Return those of the roles that none of these logins is in."""
-        return sum(1 << number for number in list_bits(roles) if not self.find_members(1 << number) & logins)
 
     def find_able(self, holders: RoleSet) -> Tuple[RoleSet, RoleSet]:
         """Return who has what these roles hold, and who has it at least after SET ROLE."""
@@ -240,14 +231,23 @@ class Conditions(NamedTuple):
 
 _UNCONDITIONAL = Conditions()
 
+#: By privilege, the roles that hold it, and those that hold its grant option.
+_Holders = Tuple[Mapping[str, RoleSet], Mapping[str, RoleSet]]
+
+_SYSTEM_COLUMNS = frozenset({"tableoid", "cmax", "xmax", "cmin", "xmin", "ctid"})
+
 
 class Alike(NamedTuple):
-    """Objects with the same owner, ACL and conditions. ``holders``: who holds each privilege itself."""
+    """Objects with the same owner, ACL and conditions.
+
+    ``holders`` has the roles that hold each privilege themselves, and ``grant_options`` those with its grant option.
+    """
 
     owner: RoleSet
     holders: Mapping[str, RoleSet]
     members: Members
     conditions: Conditions = _UNCONDITIONAL
+    grant_options: Mapping[str, RoleSet] = {}
 
 
 class Access:
@@ -259,7 +259,7 @@ class Access:
         self._version = state.server.version
         #: By kind and privilege, the predefined roles that have it on all objects.
         self.everywhere = {kind: self._find_everywhere(state, kind) for kind in KINDS}
-        self._holders: Dict[Tuple[str, Optional[str], int], Tuple[Acl, Mapping[str, RoleSet]]] = {}
+        self._holders: Dict[Tuple[str, Optional[str], int], Tuple[Acl, _Holders]] = {}
         self.objects: Dict[Key, List[Alike]] = defaultdict(list)
         #: By name.
         self.schemas: Dict[str, Alike] = {}
@@ -267,8 +267,8 @@ class Access:
         self._columns: Optional[Dict[Tuple[str, Optional[str]], Dict[int, Tuple[Alike, ...]]]] = None
         for group in (*shared_groups(state), *state.groups):
             schema = None if group.schema is None else state.schemas[group.schema].name
-            holders = self._find_holders(group.kind, group.column, group.acl)
-            alike = Alike(self.roles.bits.get(group.owner, 0), holders, group.members)
+            holders, options = self._find_holders(group.kind, group.column, group.acl)
+            alike = Alike(self.roles.bits.get(group.owner, 0), holders, group.members, grant_options=options)
             self.objects[group.kind, schema, group.column].append(alike)
             if group.kind == "schema":
                 self.schemas[group.members.objects()[0].name] = alike
@@ -352,15 +352,19 @@ class Access:
                         found[privilege] |= self.roles.bits[role]
         return found
 
-    def _find_holders(self, kind: str, column: Optional[str], acl: Acl) -> Mapping[str, RoleSet]:
+    def _find_holders(self, kind: str, column: Optional[str], acl: Acl) -> _Holders:
         """Return who holds each privilege, once for each ACL: groups of several schemas often share it."""
         key = kind, column, id(acl)
         if key not in self._holders:
             found: Dict[str, RoleSet] = {} if column else dict(self.everywhere[kind])
-            for grantee, privilege, _grantor in acl.entries:
-                found[privilege] = found.get(privilege, 0) | self.roles.bits.get(grantee, 0)
+            options: Dict[str, RoleSet] = {}
+            for (grantee, privilege, _grantor), has_option in acl.entries.items():
+                role = self.roles.bits.get(grantee, 0)
+                found[privilege] = found.get(privilege, 0) | role
+                if has_option:
+                    options[privilege] = options.get(privilege, 0) | role
             # The ACL is kept, so that no other one gets its id.
-            self._holders[key] = acl, found
+            self._holders[key] = acl, (found, options)
         return self._holders[key][1]
 
     def index(self, key: Key) -> Mapping[int, Alike]:
@@ -371,11 +375,11 @@ class Access:
         return self._indexes[key]
 
     def find_columns(self, kind: str, schema: Optional[str]) -> Mapping[int, Tuple[Alike, ...]]:
-        """Return the columns with an ACL, by the OIDs of their tables."""
+        """Return the user columns with an ACL, by the OIDs of their tables."""
         if self._columns is None:
             self._columns = defaultdict(lambda: defaultdict(tuple))
             for key, found in self.objects.items():
-                for alike in found if key[2] else ():
+                for alike in found if key[2] and key[2] not in _SYSTEM_COLUMNS else ():
                     for item in alike.members.objects():
                         self._columns[key[:2]][item.oid] += (alike,)
         return self._columns.get((kind, schema), {})

@@ -19,22 +19,32 @@ WITHOUT_SET_ROLE = 3
 #: The role could use whole tables, and now only some columns.
 ONLY_COLUMNS = 4
 
+#: The role keeps the privilege, but row security starts or stops hiding every row from it.
+ROWS = 5
+
+#: The role keeps the privilege and USAGE on the schema, but something that its statements need indirectly changes.
+INDIRECT = 6
+
+#: The role keeps EXECUTE on a function that stored expressions call, and only its USAGE on the schema changes.
+BY_NAME = 7
+
 #: What a member of a role can do: use its privileges, act as it, and with ADMIN OPTION add members to it.
 MEMBER, SET_ROLE, ADMIN = "MEMBER", "SET ROLE", "ADMIN"
 
 #: The key of attributes of roles, which are about no object.
 ATTRIBUTES: Key = ("", None, None)
 
-#: The most names of objects that a change has.
-MOST_NAMED = 20
+#: The ability of a login to connect at all, which CONNECTION LIMIT 0 removes.
+CONNECTION_LIMIT = "CONNECTION LIMIT"
 
 
 class AccessChange(NamedTuple):
     """What the same roles lose or gain on objects that are alike.
 
-    ``how``: HAS, AFTER_SET_ROLE, WITHOUT_SET_ROLE, ONLY_COLUMNS, or CAN_GET for SUPERUSER. ``names``: the first of the
+    ``how``: HAS, AFTER_SET_ROLE, one of the constants above, or CAN_GET for SUPERUSER. ``names``: the
     objects, without their schema. ``creator``: the change is about objects that this role will create.
     ``no_policy``: the roles gain these privileges on tables whose row security has no permissive policy for them.
+    ``grant_option``: the change is about the grant option of the privileges.
     """
 
     lost: bool
@@ -46,6 +56,7 @@ class AccessChange(NamedTuple):
     names: Tuple[str, ...]
     creator: Optional[str] = None
     no_policy: bool = False
+    grant_option: bool = False
 
 
 #: Who has a privilege, and who has it at least after SET ROLE.
@@ -67,11 +78,13 @@ class Found:
         ignored: RoleSet,
         wider: Sequence[Able] = (_NONE, _NONE),
         columns: RoleSet = 0,
+        indirect: RoleSet = 0,
+        by_name: RoleSet = 0,
     ) -> None:
         """Add the roles that are able to do something only before or only after, which are the two ``sides``.
 
         ``wider``: who is able by a privilege that includes this one, and has a line of its own. ``columns``: who can
-        still use some columns.
+        still use some columns. ``indirect`` and ``by_name``: the roles to which INDIRECT and BY_NAME apply.
         """
         for lost in (True, False):
             mine, my_wider, others, others_wider = sides[not lost], wider[not lost], sides[lost], wider[lost]
@@ -80,8 +93,10 @@ class Found:
             gone = has & ~other_able
             partly = gone & columns if lost else 0
             for how, roles in (
-                (HAS, gone & ~partly),
+                (HAS, gone & ~(partly | indirect | by_name)),
                 (ONLY_COLUMNS, partly),
+                (INDIRECT, gone & indirect & ~partly),
+                (BY_NAME, gone & by_name),
                 (AFTER_SET_ROLE, able & ~has & ~other_able),
                 (WITHOUT_SET_ROLE, has & other_able & ~other_has),
             ):
@@ -99,14 +114,17 @@ class Found:
 def find_ignored(before: Access, after: Access, sides: Sequence[Able]) -> RoleSet:
     """Return the roles that are not compared. Superusers can do everything, and have a change of their own.
 
-    New and dropped roles neither gain nor lose what everybody has.
+    A dropped role does not lose what PUBLIC had, and a new role does not gain what PUBLIC has all along.
     """
     ignored = after.roles.unseen
     for level in (HAS, AFTER_SET_ROLE):
         supers: List[RoleSet] = [access.roles.superusers[level] for access in (before, after)]
         ignored |= supers[0] | supers[1] if level == HAS else supers[0] ^ supers[1]
-    everybody = (sides[0][1] | sides[1][1]) & EVERYBODY
-    return ignored | (before.roles.all ^ after.roles.all if everybody else 0)
+    if sides[0][1] & EVERYBODY:
+        ignored |= before.roles.all & ~after.roles.all
+        if sides[1][1] & EVERYBODY:
+            ignored |= after.roles.all & ~before.roles.all
+    return ignored
 
 
 def _add(sets: Dict[RoleSet, Tuple[str, ...]], roles: RoleSet, privilege: str) -> None:

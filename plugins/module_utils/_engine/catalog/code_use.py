@@ -39,27 +39,32 @@ calls AS (
 )"""
 
 # The fourth to sixth columns use the bits of pg_relation_is_updatable(): UPDATE 4, INSERT 8, DELETE 16.
+# That function locks the view, so it is not called for a view that uses no relation.
 _VIEWS = """
 SELECT c.oid::int8, c.relnamespace::int8,
        EXISTS (SELECT FROM pg_options_to_table(c.reloptions) AS o
                WHERE o.option_name = 'security_invoker' AND o.option_value::bool),
-       pg_relation_is_updatable(c.oid, false), pg_relation_is_updatable(c.oid, true),
-       (SELECT coalesce(bit_or(event), 0) FROM (
-            SELECT (tgtype & 16) / 4 | (tgtype & 12) * 2 FROM pg_trigger WHERE tgrelid = c.oid AND tgtype & 64 <> 0
-            UNION ALL
-            SELECT 1 << ev_type::text::int FROM pg_rewrite WHERE ev_class = c.oid AND is_instead AND ev_type <> '1'
-        ) AS instead(event)),
+       CASE WHEN count(t.oid) > 0 THEN pg_relation_is_updatable(c.oid, false) ELSE i.events END,
+       CASE WHEN count(t.oid) > 0 THEN pg_relation_is_updatable(c.oid, true) ELSE i.events END,
+       i.events,
        json_agg(json_build_array(
            t.oid::int8, t.relnamespace::int8, a.attname,
-           r.ev_type = '1' AND (d.refobjsubid > 0 OR strpos(r.ev_action::text, ':relid ' || t.oid || ' ') > 0)
+           r.ev_type = '1' AND strpos(r.ev_action::text, ':relid ' || t.oid || ' ') > 0
        )) FILTER (WHERE t.oid >= 16384)::text
 FROM pg_class AS c
+CROSS JOIN LATERAL (
+    SELECT coalesce(bit_or(event), 0) AS events FROM (
+        SELECT (tgtype & 16) / 4 | (tgtype & 12) * 2 FROM pg_trigger WHERE tgrelid = c.oid AND tgtype & 64 <> 0
+        UNION ALL
+        SELECT 1 << ev_type::text::int FROM pg_rewrite WHERE ev_class = c.oid AND is_instead AND ev_type <> '1'
+    ) AS instead(event)
+) AS i
 JOIN pg_rewrite AS r ON r.ev_class = c.oid
 LEFT JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refobjid <> c.oid
 LEFT JOIN pg_class AS t ON d.refclassid = 'pg_class'::regclass AND t.oid = d.refobjid
 LEFT JOIN pg_attribute AS a ON a.attrelid = t.oid AND a.attnum = d.refobjsubid AND d.refobjsubid > 0
 WHERE c.relkind = 'v' AND c.oid >= 16384
-GROUP BY c.oid
+GROUP BY c.oid, i.events
 """
 
 # The functions that a statement on a relation calls, whatever the values. In a stored query, FROM and WHERE precede the

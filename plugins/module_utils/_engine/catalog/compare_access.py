@@ -12,7 +12,7 @@ from typing import Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequenc
 
 from ..common.privileges import KINDS
 from .access import AFTER_SET_ROLE, EVERYBODY, HAS, NO_EFFECT, OWNS, Access, Alike, Key, RoleSet
-from .access_change import MOST_NAMED, WITHOUT_SET_ROLE, Able, AccessChange, Found, find_ignored
+from .access_change import ROWS, WITHOUT_SET_ROLE, Able, AccessChange, Found, find_ignored
 from .compare_defaults import compare_defaults
 from .compare_roles import compare_roles
 from .state import Object
@@ -22,8 +22,8 @@ class _Pair(NamedTuple):
     """Objects that are alike before and after. None: they are not there then.
 
     For columns, ``tables`` are the tables, because a privilege on a table is one on its columns, too. For tables,
-    ``columns`` are their columns with an ACL, and ``column_count`` is the number of all their columns. ``first``: the
-    first of the objects.
+    ``columns`` are their columns with an ACL, and ``column_count`` is the number of all their columns. ``objects``
+    is empty if they are all the members of a side.
     """
 
     sides: Tuple[Optional[Alike], Optional[Alike]]
@@ -31,7 +31,7 @@ class _Pair(NamedTuple):
     columns: Tuple[Tuple[Alike, ...], Tuple[Alike, ...]]
     column_count: Optional[int]
     object_count: int
-    first: List[Object]
+    objects: List[Object]
 
 
 def compare(before: Access, after: Access) -> List[AccessChange]:
@@ -53,6 +53,8 @@ def compare(before: Access, after: Access) -> List[AccessChange]:
             if not (same_place and _is_same(*pair.sides, moved) and _is_same(*pair.tables, moved)):
                 for change in _compare_pair(before, after, key, pair):
                     changes += _split_by_policy(after, change, pair)
+                changes += _compare_grant_options(before, after, key, pair)
+                changes += _compare_visible_rows(before, after, key, pair)
     return [*changes, *compare_defaults(before, after)]
 
 
@@ -61,6 +63,8 @@ def _is_same(old: Optional[Alike], new: Optional[Alike], moved: RoleSet) -> bool
     if old is None or new is None:
         return old is new
     if (old.owner, old.holders, old.conditions) != (new.owner, new.holders, new.conditions):
+        return False
+    if old.grant_options != new.grant_options:
         return False
     return not (old.owner & moved or any(holders & moved for holders in old.holders.values()))
 
@@ -92,14 +96,15 @@ def _pair(before: Access, after: Access, key: Key) -> Iterable[_Pair]:
             *(id(one) for side in with_acl for one in side),
         )
         pair = found.get(number) or _Pair((was, will), (table_was, table_will), with_acl, count, 0, [])
-        if len(pair.first) < MOST_NAMED:
-            pair.first.append(item)
+        pair.objects.append(item)
         found[number] = pair._replace(object_count=pair.object_count + 1)
     yield from found.values()
 
 
 def _compare_pair(before: Access, after: Access, key: Key, pair: _Pair) -> Iterator[AccessChange]:
     found, kind = Found(), KINDS[key[0]]
+    # A view whose owner lacks a privilege fails even for superusers.
+    superusers = before.roles.superusers[HAS] & after.roles.superusers[HAS] if key[0] == "view" else 0
     for privilege in (*kind.privileges, *(() if key[2] else (OWNS,))):
         if privilege in NO_EFFECT.get(key[0], ()):
             continue
@@ -114,9 +119,65 @@ def _compare_pair(before: Access, after: Access, key: Key, pair: _Pair) -> Itera
         if any(pair.columns) and privilege in kind.column_privileges:
             some, _every = _find_column_users(after, key, pair.columns[1], privilege)
         if sides[0] != sides[1] or tables[0] != tables[1]:
-            found.add(privilege, sides, find_ignored(before, after, sides), tables, some)
-    first = pair.first or (pair.sides[0] or pair.sides[1] or after.objects[key][0]).members.objects()[:MOST_NAMED]
-    return found.list_changes(key, tuple(item.label for item in first), pair.object_count)
+            ignored = find_ignored(before, after, sides) & ~superusers
+            found.add(privilege, sides, ignored, tables, some, *_find_keeping(before, after, key, pair, privilege))
+    return found.list_changes(key, _list_names(pair), pair.object_count)
+
+
+def _find_keeping(before: Access, after: Access, key: Key, pair: _Pair, privilege: str) -> tuple[RoleSet, RoleSet]:
+    """Return the roles that hold a privilege before and after the plan: those for INDIRECT, and those for BY_NAME."""
+    old, new = pair.sides
+    kind, schema, _column = key
+    if old is None or new is None or schema is None:
+        return 0, 0
+    holding = before.find_granted(HAS, old, privilege) & after.find_granted(HAS, new, privilege)
+    had_usage, has_usage = before.find_schema_users(HAS, schema), after.find_schema_users(HAS, schema)
+    is_called = kind == "function" and privilege == "EXECUTE" and new.conditions.referenced
+    return holding & had_usage & has_usage, holding & (had_usage ^ has_usage) if is_called else 0
+
+
+def _list_names(pair: _Pair) -> tuple[str, ...]:
+    alike = pair.sides[0] or pair.sides[1]
+    objects = pair.objects or (alike.members.objects() if alike else [])
+    return tuple(item.label for item in objects)
+
+
+def _compare_grant_options(before: Access, after: Access, key: Key, pair: _Pair) -> Iterator[AccessChange]:
+    """Return who gains and loses grant options. Those of owners are implicit, and part of the owner's privileges."""
+    groups = [alike for alike in pair.sides if alike is not None]
+    privileges = sorted({privilege for alike in groups for privilege in alike.grant_options})
+    if not privileges:
+        return
+    found = Found()
+    for privilege in privileges:
+        sides = []
+        owners = []
+        for access, alike in zip((before, after), pair.sides):
+            sides.append(access.roles.find_able(alike.grant_options.get(privilege, 0) if alike else 0))
+            owners.append(access.roles.find_able(alike.owner if alike else 0))
+        found.add(privilege, sides, find_ignored(before, after, sides), owners)
+    for change in found.list_changes(key, _list_names(pair), pair.object_count):
+        yield change._replace(grant_option=True)
+
+
+def _compare_visible_rows(before: Access, after: Access, key: Key, pair: _Pair) -> Iterator[AccessChange]:
+    """Return who keeps a privilege on tables while row security starts or stops hiding every row from them."""
+    old, new = pair.sides
+    if old is None or new is None or not (old.conditions.no_policy or new.conditions.no_policy):
+        return
+    hidden_before, hidden_after = dict(old.conditions.no_policy), dict(new.conditions.no_policy)
+    created = after.roles.all & ~before.roles.all
+    for privilege in sorted({*hidden_before, *hidden_after}):
+        had = before.find_able(HAS, key, old, privilege)
+        was_hidden = hidden_before.get(privilege, 0)
+        # Until it is created, a role counts as PUBLIC.
+        had |= created if had & EVERYBODY else 0
+        was_hidden |= created if was_hidden & EVERYBODY else 0
+        keeping = had & after.find_able(HAS, key, new, privilege) & ~find_ignored(before, after, [(0, 0), (0, 0)])
+        is_hidden = hidden_after.get(privilege, 0)
+        for lost, roles in ((True, is_hidden & ~was_hidden), (False, was_hidden & ~is_hidden)):
+            if roles & keeping:
+                yield AccessChange(lost, ROWS, roles & keeping, (privilege,), key, pair.object_count, _list_names(pair))
 
 
 def _find_sides(

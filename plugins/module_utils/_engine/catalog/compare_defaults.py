@@ -11,9 +11,12 @@ from __future__ import annotations
 from typing import Dict, Iterator, Optional, Tuple
 
 from ..common.privileges import KINDS
-from .access import AFTER_SET_ROLE, EVERYBODY, HAS, Access
+from .access import AFTER_SET_ROLE, HAS, Access
 from .access_change import Able, AccessChange, Found, find_ignored
 from .acl import Acl, default_acl
+
+#: An OID that no role has.
+_NO_ROLE = 1
 
 #: Default privileges by the role that creates the objects, the schema, and the kind.
 _Layer = Tuple[str, Optional[str], str]
@@ -30,8 +33,8 @@ def compare_defaults(before: Access, after: Access) -> Iterator[AccessChange]:
             able = [_find_able(*side, (creator, schema, kind), privilege) for side in sides]
             # The same for all schemas has a change of its own.
             wider = [_find_able(*side, (creator, None, kind), privilege) if schema else (0, 0) for side in sides]
-            if before.state.role_oid(creator) is not None or not able[1][0] & EVERYBODY:
-                found.add(privilege, able, find_ignored(before, after, able), wider)
+            ignored = find_ignored(before, after, able)
+            found.add(privilege, able, ignored, wider)
         yield from found.list_changes((kind, schema, None), creator=creator)
 
 
@@ -48,10 +51,9 @@ def _find_able(access: Access, layers: Dict[_Layer, Acl], layer: _Layer, privile
     """Return who will have a privilege, in one schema or in all."""
     creator, schema, kind = layer
     owner, acl = access.state.role_oid(creator), layers.get(layer)
-    if owner is None:
-        return 0, 0
     if acl is None:
-        acl = Acl() if schema else default_acl(kind, owner, access.state.server.version)
+        # For a role that the plan creates, the built-in default is the baseline.
+        acl = Acl() if schema else default_acl(kind, owner or _NO_ROLE, access.state.server.version)
     holders = access.everywhere[kind].get(privilege, 0)
     for entry in acl.entries:
         if entry.privilege == privilege:

@@ -12,7 +12,7 @@ from collections import defaultdict
 from typing import Dict, Iterator, Optional, Sequence
 
 from .access import AFTER_SET_ROLE, CAN_GET, HAS, Access, RoleSet
-from .access_change import ADMIN, ATTRIBUTES, MEMBER, SET_ROLE, Able, AccessChange, Found
+from .access_change import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, MEMBER, SET_ROLE, Able, AccessChange, Found
 from .memberships import DATABASE_OWNER
 
 #: Attributes that a session has after SET ROLE to the role that has them, and those that only count for the login.
@@ -30,15 +30,22 @@ def compare_roles(before: Access, after: Access, moved: RoleSet) -> Iterator[Acc
     was, will = _find_attributes(before), _find_attributes(after)
     for name in (*_BY_LOGIN, *_BY_SET_ROLE):
         yield from _compare(name.upper(), (was[name], will[name]), 0 if name == "login" else ignored)
+    logins = was["login"][0] & will["login"][0]
+    connecting = [access.roles.logins & logins for access in (before, after)]
+    yield from _compare(CONNECTION_LIMIT, [(roles, roles) for roles in connecting], 0)
+
     admins = _find_admins(before), _find_admins(after)
-    for role in before.state.roles.values():
-        if after.state.role_oid(role.name) is None or role.name == DATABASE_OWNER:
+    bits = {**before.roles.bits, **after.roles.bits}
+    for role in {**before.state.roles, **after.state.roles}.values():
+        if role.name == DATABASE_OWNER:
             continue
-        bit = before.roles.bits[role.oid]
+        bit = bits[role.oid]
         for privilege, holders in ((MEMBER, (bit, bit)), (ADMIN, (admins[0].get(bit, 0), admins[1].get(bit, 0)))):
             if holders[0] != holders[1] or holders[0] & moved:
                 sides = [access.roles.find_able(held) for access, held in zip((before, after), holders)]
-                yield from _compare(privilege, sides, ignored, role.name)
+                yield from _compare(privilege, sides, ignored | bit, role.name)
+        if role.oid not in before.state.roles or role.oid not in after.state.roles:
+            continue
         became, becomes = (access.roles.find_becoming(AFTER_SET_ROLE, role.oid) for access in (before, after))
         if became != becomes:
             # All others have another change.

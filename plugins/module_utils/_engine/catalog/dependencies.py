@@ -41,7 +41,7 @@ class Dependency:
     """Objects of one catalog and one database that depend on a role in the same way (``deptype``).
 
     ``database`` is None for shared objects. In other databases than the connected one there is only a ``count``.
-    ``objects``: OIDs and column numbers. ``labels``: descriptions of the first of them.
+    ``objects``: OIDs and column numbers. ``labels``: their descriptions.
     """
 
     role: int
@@ -74,8 +74,8 @@ def by_role(dependencies: Iterable[Dependency]) -> DefaultDict[int, List[Depende
 
 
 def destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool) -> Tuple[Tuple[str, ...], int, str]:
-    """Return what DROP OWNED destroys of a role's objects in one database: the first names, the number, and a hash of
-    all objects if they are too many to be named.
+    """Return what DROP OWNED destroys of a role's objects in one database: the names, the number, and a hash of
+    all objects if they are too many for a comment in the statement.
 
     ``reassigned``: REASSIGN OWNED runs first, which leaves only user mappings.
     """
@@ -90,7 +90,7 @@ def destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool) -> T
     objects = [described for dependency in destroyed for described in dependency.describe()]
     addresses = sorted(address for address, _label in objects)
     mark = hashlib.sha256(repr(addresses).encode()).hexdigest()[:12] if len(objects) > NAMED else ""
-    return tuple(label for _address, label in objects[:NAMED]), len(objects), mark
+    return tuple(label for _address, label in objects), len(objects), mark
 
 
 class AclGroup(NamedTuple):

@@ -24,9 +24,6 @@ from .dependencies import AclGroup, Belongings, DefaultAclKey, Dependency, Serve
 from .owner_code import code_of, code_query
 from .queries import EXPLODED, SESSION, Acls, Query, fetch
 
-#: How many objects of one dependency are described. Of those with privileges the plan may revoke the first ones.
-_LABELS, _LABELS_OF_ACLS = NAMED, 1000
-
 #: ACL, owner and catalog of the objects that pg_shdepend knows by these catalogs.
 _ACLS = {
     "pg_class": ("relacl", "relowner", "pg_class"),
@@ -80,8 +77,7 @@ _GROUPED = f"""{_DEPENDENCIES}, numbered AS (
 )
 SELECT role::int8, deptype, classid::regclass::text, datname, count(*),
        json_agg(json_build_array(objid::int8, objsubid) ORDER BY number) FILTER (WHERE visible),
-       array_agg(pg_describe_object(classid, objid, objsubid) ORDER BY number)
-           FILTER (WHERE visible AND number <= CASE deptype WHEN 'a' THEN {_LABELS_OF_ACLS} ELSE {_LABELS} END)
+       array_agg(pg_describe_object(classid, objid, objsubid) ORDER BY number) FILTER (WHERE visible)
 FROM numbered
 LEFT JOIN pg_database AS d ON d.oid = dbid
 GROUP BY role, deptype, classid, datname

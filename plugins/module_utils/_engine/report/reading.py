@@ -11,9 +11,11 @@ from __future__ import annotations
 from typing import Sequence
 
 from ..catalog.code_use import read_code_use
+from ..catalog.memberships import Memberships
 from ..catalog.objects import count_columns, read_all_named, read_objects
 from ..catalog.state import State
-from ..changes.model import Change, Grant
+from ..catalog.uninspected import read_uninspected
+from ..changes.model import AddMember, Change, Grant, RemoveMember
 from ..changes.scope import Scope
 from ..common.driver import Connection
 from ..common.privileges import is_system_schema
@@ -44,10 +46,23 @@ def with_everything(
     for change in changes:
         if isinstance(change, Grant) and change.target.columns:
             tables |= {item.oid for item in change.target.objects}
+    state = replace(state, groups=everything, named=(*state.named, *more))
     return replace(
-        state,
-        groups=everything,
-        named=(*state.named, *more),
+        _add_objects_of_groups(connection, state, scope, changes),
         code_use=read_code_use(connection, optional=views_optional),
         column_counts=count_columns(connection, tables) if tables else {},
     )
+
+
+def _add_objects_of_groups(connection: Connection, state: State, scope: Scope, changes: Sequence[Change]) -> State:
+    """Add the system objects and large objects that are granted to groups whose members change."""
+    changed = {change.group.oid for change in changes if isinstance(change, (AddMember, RemoveMember))}
+    if not changed:
+        return state
+    memberships = Memberships(state)
+    groups = {oid for group in changed & state.roles.keys() for oid in memberships.find_groups(group)}
+    known = {schema.name for schema in state.schemas.values() if not is_system_schema(schema.name)}
+    found = read_uninspected(connection, state, groups, {*known, *scope.inspected}).groups
+    in_schemas = [group for group in found if group.schema is not None]
+    outside_schemas = [group for group in found if group.schema is None]
+    return replace(state, groups=(*state.groups, *in_schemas), named=(*state.named, *outside_schemas))

@@ -128,7 +128,8 @@ def test_supported_postgresql_versions() -> None:
     supported = f"PostgreSQL {SUPPORTED_SERVERS[0]} to {SUPPORTED_SERVERS[-1]}"
     for module in ("pg_role_reconcile", "pg_role_export"):
         assert supported in _read_constant(module, "DOCUMENTATION")["requirements"]
-    assert f"- {supported}\n" in (ROOT / "README.md").read_text(encoding="utf-8")
+    readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    assert f"Requires PostgreSQL {SUPPORTED_SERVERS[0]}\N{EN DASH}{SUPPORTED_SERVERS[-1]}," in readme
     page = (ROOT / "docs/security.md").read_text(encoding="utf-8")
     assert f"| PostgreSQL | {', '.join(map(str, SUPPORTED_SERVERS))} |" in page
 
@@ -189,6 +190,7 @@ def test_error_codes() -> None:
         "owned",
         "reassign_owned_to",
         "unmanaged_privilege",
+        "no_policy",
     }  # other constants
     assert codes - ERROR_CODES.keys() == set(), "not explained"
     assert {code for code in ERROR_CODES if source.count(f'"{code}"') < 2} == set(), "nothing fails with it"

@@ -19,6 +19,7 @@ FOLDERS = (
     "catalog",
     "changes",
     "sql",
+    "summary",
     "db",
     "store",
     "expiry",

@@ -43,12 +43,6 @@ class Moved(NamedTuple):
     joined: bool
     groups: Tuple[str, ...]
 
-    def describe(self) -> str:
-        """Return what the login will do, after "will"."""
-        return (
-            f"{'' if self.joined else 'no longer '}log in as pg_hba.conf says for members of {', '.join(self.groups)}"
-        )
-
 
 def read_login_rules(connection: Connection) -> Optional[List[LoginRule]]:
     """Return the lines of pg_hba.conf in their order, or None if the login cannot read them.

@@ -738,8 +738,8 @@ class DropOwned(_Retirement):
     """Revoke all privileges and default privileges of a role, and drop its user mappings and what it still owns.
 
     ``policies``: row-level security policies that only apply to this role and are dropped too (``name on
-    schema.table``). ``destroyed``: the first objects that the role owns and that have no heir; ``destroyed_count``: the
-    number of all; ``destroyed_mark``: a hash of those without a name here.
+    schema.table``). ``destroyed``: the objects that the role owns and that have no heir; ``destroyed_count``: the
+    number of all; ``destroyed_mark``: a hash of them, if the statement names only some.
     """
 
     role: RoleRef
@@ -772,9 +772,7 @@ class DropOwned(_Retirement):
         return f"the privileges of role {self.role.name}{self._where()}, and those it granted, are gone{also}"
 
     def diff(self) -> Sides:
-        more = self.destroyed_count - len(self.destroyed)
-        objects = [*self.destroyed, f"and {more} more"] if more > 0 else self.destroyed
-        lost = {"policies": self.policies, "objects": objects if self.destroyed_count else ()}
+        lost = {"policies": self.policies, "objects": self.destroyed}
         return {name: value for name, value in lost.items() if value} or None, None
 
 

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Guards: stop an apply by which logins lose access that they may need, unless the plan is approved."""
+"""Guards: stop an apply that revokes access which a role may need, unless the plan is approved."""
 
 from __future__ import annotations
 
@@ -12,17 +12,23 @@ from collections import defaultdict
 from typing import Callable, Collection, Dict, Iterable, List, Mapping, Optional, Set, Tuple
 
 from ..catalog.access import AFTER_SET_ROLE, EVERYBODY, Access, Key, RoleSet, list_bits
-from ..catalog.access_change import ATTRIBUTES, AccessChange
-from ..catalog.access_text import AccessLine, describe
-from ..changes.filters import is_undeclared
+from ..catalog.access_change import ATTRIBUTES, CONNECTION_LIMIT, AccessChange
+from ..changes.filters import is_ignored, is_undeclared
 from ..changes.model import AlterRole, AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
 from ..common.grouping import select
+from ..common.patterns import matches
 from ..common.privileges import KINDS, PUBLIC_OID
 from ..common.problems import Problem, join_names
 from ..manifest.policy import Policy
+from ..summary.effective import list_effective_facts, list_role_names
+from ..summary.grouping import Inventory, merge_facts
+from ..summary.impact import RoleMarks, mark_connected
+from ..summary.lines import PrivilegeLine
+from ..summary.names import join_roles, quote_name, quote_role
+from ..summary.wording import describe
 from .planned_access import PlannedAccess
 
-_APPROVE = "or approve the plan (option plan)"
+_APPROVE = "or approve the plan with the plan option"
 
 
 class Losses:
@@ -58,20 +64,26 @@ class Losses:
         over = unite(change.member.oid for change in select(plan.changes, RemoveMember) if change.expired)
         over |= unite(change.grantee.oid for change in select(plan.changes, Revoke) if change.expired)
         over |= unite(state.role_oid(name) for name, role in policy.roles.items() if role.ended)
-        self._undeclared &= ~(roles.unseen | over)
-        self._additive = unite(state.role_oid(role.name) for role in policy.roles.values() if role.additive)
+        retired = unite(change.role.oid for change in select(plan.changes, DropRole))
+        self._undeclared &= ~(roles.unseen | over | retired)
+        patterns = [pattern for pattern in policy.ignore_roles if "*" in pattern and pattern.strip("*")]
+        self._patterns = tuple(sorted(patterns))
+        self._short_lived = _find_short_lived_logins(access.before, policy, self._patterns)
         self._code = {state.ref(oid).name: name for oid, name in code.items()}
-        self._keys = {(state.ref(owner).name, schema): unite([owner]) for owner, schema in keys}
+        #: By schema, the owners of tables that foreign keys refer to.
+        self._key_owners: Dict[str, RoleSet] = defaultdict(int)
+        for owner, schema in keys:
+            self._key_owners[schema] |= unite([owner])
         self._users_after = _find_users(access.after)
         self._owners = unite(code)
-        #: Roles whose losses are told although they have no login.
-        self._named = self._owners | unite(owner for owner, _schema in keys)
         #: Hundreds of logins that only could connect, and never do, do not count.
         self._needing = _find_users(access.before) & roles.logins | self._owners
-        self._may_need = self._needing | self._here
         #: Roles that go, and those that run the plan, which self-protection covers.
         going = [change.role.oid for change in select(plan.changes, DropRole)] + [*state.running_as]
         self._going = unite([*going, *(state.role_oid(name) for name in policy.leaving)])
+        #: For each role that logins reach by SET ROLE, these logins. It is a user in its own right, as with PostgREST.
+        self._switching = _find_switching_logins(access, self._going)
+        self._may_need = self._needing | self._here | sum(self._switching)
         #: People who change their groups. That happens every day, also while they are connected.
         self._moving = unite(_find_moving(plan, policy))
         #: What the manifest takes by name: for each key and role, the objects by privilege.
@@ -81,68 +93,89 @@ class Losses:
         for change in plan.changes:
             if change.ended:
                 continue  # A date can be mistyped, so it does not show that the loss is intended.
-            if isinstance(change, Revoke) and change.explicit:
+            if isinstance(change, Revoke) and change.explicit and not change.option_only:
                 for column in change.target.columns or (None,):
                     meant = self._meant[change.target.kind, change.target.schema, column][unite([change.grantee.oid])]
                     for privilege in change.privileges:
                         meant[privilege].update(item.label for item in change.target.objects)
             elif isinstance(change, AlterRole):
-                # A connection limit of 0 is as good as NOLOGIN.
-                for name in change.attributes.keys() - change.omitted:
-                    attribute = "LOGIN" if name == "connection_limit" else name.upper()
+                named = change.attributes.keys() - change.omitted
+                if change.removes_login_by_omission:
+                    named.add("login")  # This loss has its own guard: see find_omitted_logins.
+                for name in named:
+                    attribute = CONNECTION_LIMIT if name == "connection_limit" else name.upper()
                     self._meant[ATTRIBUTES][unite([change.role.oid])][attribute].add("")
         self._past_until = {name for name, role in policy.roles.items() if role.ended}
         self._past_until.update(member for _group, member in policy.ended_edges)
         self._past_until.update(name for rule in policy.rules if rule.ended for name in rule.roles)
         #: What keeps LOGIN, by role.
         self._login_keys = {change.role.name: change.login_key for change in select(plan.changes, AlterRole)}
+        self._used_by_sessions = sum(role for role, logins in self._switching.items() if logins & self._here)
 
-    def describe(self) -> List[AccessLine]:
-        """Return who loses and gains what, in words."""
-        access = self._access
-        undeclared = self._undeclared & access.before.roles.logins
-        return describe(
-            access.before,
-            access.after,
-            access.changes,
-            connected=(self._here, self._connected),
-            undeclared=undeclared,
-            needing=self._undeclared & self._needing,
-        )
+    def get_marks(self) -> RoleMarks:
+        """Return the facts about roles that the summary and the digest use."""
+        in_use = self._undeclared & self._needing
+        return RoleMarks(self._undeclared, in_use, self._here, self._connected, self._short_lived, self._patterns)
 
     def find_guards(self) -> List[Problem]:
-        """Return why the plan needs an approval."""
-        problems: List[Problem] = []
-        for line in self._describe(self._find_undeclared):
-            why = f", and the manifest does not name {'it' if len(line.roles) == 1 else 'them'}"
-            why += self._describe_code(line)
-            hint = f"Declare {_name_needed(line)}, {_APPROVE}."
-            problems.append(_make_problem(line, why, hint))
-        for line in self._describe(self._find_connected):
-            problems.append(_make_problem(line, self._describe_code(line), self._advise(line)))
-        for line in self._describe(self._find_shut_out):
-            problems.append(_make_problem(line, ", where privileges remain", self._advise(line)))
+        """Return why the plan needs approval."""
+        return [
+            *self._report(self._find_undeclared, "", "undeclared roles will lose access"),
+            *self._report(self._find_connected, "", "roles that are in use will lose access"),
+            *self._report(
+                self._find_shut_out, ", while other privileges remain", "roles with privileges will be locked out"
+            ),
+        ]
+
+    def _report(self, find: Callable[[AccessChange], RoleSet], reason: str, headline: str) -> List[Problem]:
+        """Return a problem for each loss of the roles that ``find`` selects."""
+        lines = self._list_losses(find)
+        dependents = [self._describe_dependents(line) for line in lines]
+        roles = sorted({name for line in lines for name in line.roles})
+        notes = dict.fromkeys(note for found in dependents for note in found)
+        brief = "; ".join([f"{headline}: {join_roles(roles)}", *notes])
+        problems = []
+        for line, found in zip(lines, dependents):
+            message = "; ".join([describe(line) + reason, *found])
+            role = line.roles[0] if len(line.roles) == 1 else None
+            hint = self._advise(line)
+            problems.append(Problem(role=role, roles=line.roles, message=message, hint=hint, code="guard", brief=brief))
         return problems
 
-    def _describe_code(self, line: AccessLine) -> str:
-        """Return which code can need what the roles lose."""
-        if line.kind == "schema" and any(
-            (role, schema) in self._keys for role in line.roles for schema in line.objects
-        ):
-            return ". Foreign keys to its tables need that"
-        owners = [name for name in line.roles if name in self._code]
-        return f". {owners[0]} owns {self._code[owners[0]]}, which runs with its rights" if owners else ""
+    def _describe_dependents(self, line: PrivilegeLine) -> List[str]:
+        """Return what depends on the lost access, apart from the roles' own sessions."""
+        roles, state = self._access.before.roles, self._access.before.state
+        schemas = line.objects[0].names if line.form.kind == "schema" and "USAGE" in line.privileges else ()
+        notes = []
+        for name in line.roles:
+            bit = roles.bits[state.role_oid(name) or PUBLIC_OID]
+            role = quote_role(name)
+            for schema in schemas:
+                if self._key_owners.get(schema, 0) & bit:
+                    notes.append(
+                        f"foreign key checks on the tables of {role} need USAGE on schema {quote_name(schema)}"
+                    )
+            if name in self._code:
+                notes.append(f"{self._code[name]} runs with the privileges of {role}")
+            if bit in self._switching:
+                logins = [quote_role(login) for login in sorted(list_role_names(roles, self._switching[bit]))]
+                notes.append(f"{join_names(logins, most=3)} can SET ROLE to {role}")
+        return notes
 
-    def _advise(self, line: AccessLine) -> str:
-        """Return how a declared role keeps its access."""
+    def _advise(self, line: PrivilegeLine) -> str:
+        """Return how the roles can keep their access."""
         if self._past_until.intersection(line.roles):
-            return f"Correct the until date that has passed, declare what is needed, {_APPROVE}."
+            return f"Correct the until date that has passed, declare the required privileges, {_APPROVE}."
+        if "CONNECT" in line.privileges:
+            return f"Declare CONNECT on the database, {_APPROVE}."
+        if line.form.kind == "view":
+            return f"Declare the required privileges, including those of the view's owner, {_APPROVE}."
         if "LOGIN" not in line.privileges:
-            return f"Declare {_name_needed(line)}, {_APPROVE}."
+            return f"Declare the required privileges, {_APPROVE}."
         key = self._login_keys.get(line.roles[0], "login")
         if key != "login":
             return f"Give it a {key} to keep it, {_APPROVE}."
-        return f"Write login: true to keep it, login: false to say that it is meant, {_APPROVE}."
+        return f"Set login: true to keep it or login: false to remove it, {_APPROVE}."
 
     def warn(self) -> List[str]:
         """Return a warning about useless privileges."""
@@ -161,24 +194,34 @@ class Losses:
         closed = roles & after.roles.logins & ~after.find_connecting() & ~EVERYBODY
         return sorted(after.roles.names[number] for number in list_bits(closed))
 
-    def _describe(self, find: Callable[[AccessChange], RoleSet]) -> List[AccessLine]:
-        """Describe what the roles lose that ``find`` returns for a change."""
-        access = self._access
-        # Objects that do not exist yet are not needed now.
-        found = [change._replace(roles=find(change)) for change in access.changes if change.lost and not change.creator]
-        changes = [change for change in found if change.roles]
-        connected = self._here, self._connected
-        return describe(access.before, access.after, changes, connected=connected, named=self._named)
+    def _list_losses(self, find: Callable[[AccessChange], RoleSet]) -> List[PrivilegeLine]:
+        """Return the lines about what the roles lose that ``find`` selects for each change."""
+        before, after = self._access.before, self._access.after
+        logins = before.roles.logins | after.roles.logins
+        # A login that cannot connect has no use for privileges. If the plan causes that, the loss of CONNECT counts.
+        connecting = ~logins | before.find_connecting() & after.find_connecting()
+        changes = []
+        for change in self._access.changes:
+            if not change.lost or change.creator or change.grant_option:
+                continue  # No query depends on future objects or on a grant option.
+            roles = find(change) & ~EVERYBODY
+            if change.key[0] in KINDS:
+                roles &= logins if "CONNECT" in change.privileges else connecting
+            if roles:
+                changes.append(change._replace(roles=roles))
+        if not changes:
+            return []
+        lines = merge_facts(list_effective_facts(changes, after.roles, self._undeclared), Inventory(before.state))
+        return mark_connected(lines, after, self.get_marks())
 
     def _find_undeclared(self, change: AccessChange) -> RoleSet:
         """Return undeclared roles that may need what they lose."""
         return change.roles & self._undeclared & (self._may_need | self._find_key_owners(change)) & ~self._going
 
     def _find_connected(self, change: AccessChange) -> RoleSet:
-        """Return declared roles that are connected, or own code, and from which the manifest does not take it by
-        name.
-        """
+        """Return declared roles that sessions or code use, unless the manifest explicitly revokes the access."""
         connected = (self._here if change.key[0] in KINDS else self._connected) & ~self._moving
+        connected |= self._used_by_sessions
         connected |= (self._owners if change.key[0] in KINDS else 0) | self._find_key_owners(change)
         return change.roles & connected & ~self._undeclared & ~self._find_meant(change)
 
@@ -186,8 +229,8 @@ class Losses:
         """Return the owners without whose USAGE on a schema foreign keys to its tables fail."""
         found: RoleSet = 0
         if change.key[0] == "schema" and "USAGE" in change.privileges:
-            for (_owner, schema), role in self._keys.items():
-                found |= role if schema in change.names else 0
+            for schema in change.names:
+                found |= self._key_owners.get(schema, 0)
         return found
 
     def _find_shut_out(self, change: AccessChange) -> RoleSet:
@@ -243,12 +286,24 @@ def _find_users(access: Access) -> RoleSet:
     return access.roles.reach(AFTER_SET_ROLE, holders & ~EVERYBODY)
 
 
-def _name_needed(line: AccessLine) -> str:
-    if "CONNECT" in line.privileges:
-        return "CONNECT on the database"
-    return "what is needed, also by the view's owner" if line.kind == "view" else "what is needed"
+def _find_switching_logins(access: PlannedAccess, excluded: RoleSet) -> Dict[RoleSet, RoleSet]:
+    """Return the logins that can SET ROLE to each role, both before and after the plan. Superusers do not count."""
+    before, after = access.before, access.after
+    logins = before.roles.logins & before.find_connecting() & ~before.roles.superusers[AFTER_SET_ROLE] & ~excluded
+    switching = {}
+    for oid in {row.group for row in before.state.memberships} & after.state.roles.keys():
+        role = before.roles.bits[oid]
+        found = before.roles.find_becoming(AFTER_SET_ROLE, oid) & after.roles.find_becoming(AFTER_SET_ROLE, oid)
+        if found & logins & ~role:
+            switching[role] = found & logins & ~role
+    return switching
 
 
-def _make_problem(line: AccessLine, why: str, hint: str) -> Problem:
-    role = line.roles[0] if len(line.roles) == 1 else None
-    return Problem(role=role, message=f"{line.text}{why}", hint=hint, code="guard")
+def _find_short_lived_logins(access: Access, policy: Policy, patterns: Collection[str]) -> Dict[str, str]:
+    """Return the logins that match one of these ``ignore_roles`` patterns, each with its first pattern."""
+    logins = {}
+    for role in access.state.roles.values() if patterns else ():
+        matching = [pattern for pattern in patterns if matches(role.name, pattern)]
+        if role.login and matching and is_ignored(role.name, policy):
+            logins[role.name] = matching[0]
+    return logins

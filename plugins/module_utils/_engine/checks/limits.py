@@ -20,9 +20,6 @@ from ..manifest.policy import Policy
 #: How many members a group can lose in a run, if the task does not say it. So few can be all of its members.
 MOST_LEAVING, _FEW = 10, 2
 
-#: Half an answer of a directory hits all groups. Those that lose the most are named.
-_MOST_GROUPS = 5
-
 
 def find_exceeded_limits(plan: Plan, max_revokes: Optional[int]) -> List[Problem]:
     """Return a problem if the plan revokes too many privileges. A new or earlier expiry counts as a revoke."""
@@ -61,7 +58,7 @@ def find_shrinking_groups(plan: Plan, state: State, policy: Policy, most: Option
             message = f"{name} would lose {lost_part if total > 1 else 'its only member'}"
             hint = f"If the list of members is right, approve the plan, or set max_leaving to {count}."
             problems.append(Problem(path="max_leaving", role=name, message=message, hint=hint, code="plan_too_large"))
-    return problems[:_MOST_GROUPS]
+    return problems
 
 
 def _list_rows(state: State) -> List[Membership]:

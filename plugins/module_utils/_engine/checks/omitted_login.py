@@ -14,7 +14,7 @@ from ..common.problems import Problem
 
 _HINT = (
     "Add its password to the passwords option or set login: true to keep it. "
-    "Set login: false or approve the plan (option plan) to remove it."
+    "Set login: false or approve the plan with the plan option to remove it."
 )
 
 
@@ -27,6 +27,6 @@ def find_omitted_logins(plan: Plan) -> list[Problem]:
     for change in select(plan.changes, AlterRole):
         if change.removes_login_by_omission:
             name = change.role.name
-            message = f'role "{name}" would lose LOGIN, because it has neither login: true nor an entry in passwords'
+            message = f'role "{name}" will lose LOGIN, because it has neither login: true nor an entry in passwords'
             problems.append(Problem(path=change.source, role=name, message=message, hint=_HINT, code="guard"))
     return problems

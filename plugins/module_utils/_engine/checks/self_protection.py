@@ -201,7 +201,9 @@ def find_login_problem(moved: Mapping[str, Moved], state: State) -> List[Problem
     if login.name not in moved:
         return []
     groups = ", ".join(moved[login.name].groups)
-    message = f"{login.name}, which this run logs in as, will {moved[login.name].describe()}"
+    verb = "become" if moved[login.name].joined else "no longer be"
+    rules = f"the pg_hba.conf rules for members of {groups}"
+    message = f"{login.name}, which this run logs in as, will {verb} subject to {rules}"
     hint = "Keep its memberships as they are, or run as another login."
     return [Problem(role=login.name, object=f"role {groups}", message=message, hint=hint, code=CODE)]
 

@@ -33,7 +33,8 @@ class Problem:
 
     ``path`` leads to the entry in the manifest, as in ``grants[3].object.type``. In a file it begins with the file's
     name (``access.yml: grants[3].object.type``), ``file`` is the full path of that file, and ``line`` a line in it.
-    ``declare`` has sections of the manifest, each with an entry that keeps what the hint grants.
+    ``declare`` has sections of the manifest, each with an entry that keeps what the hint grants. ``brief`` replaces
+    the message in a plan summary, which already lists the details. Problems with the same ``brief`` share a line.
     """
 
     path: Optional[str] = None
@@ -45,6 +46,9 @@ class Problem:
     code: str = MANIFEST_INVALID
     declare: Tuple[Tuple[str, str], ...] = ()
     line: Optional[int] = None
+    brief: Optional[str] = None
+    #: The roles concerned, if there can be several.
+    roles: Tuple[str, ...] = ()
 
     @property
     def text(self) -> str:

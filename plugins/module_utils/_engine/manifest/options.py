@@ -84,7 +84,7 @@ class RunOptions:
     ``assumed``: in check mode, the revocations that an apply would commit before it plans. ``blocker_poll``: seconds
     between two checks for blocking sessions.
 
-    ``approved``: the plan that a person has approved, empty if there is none; None if the run needs no approval.
+    ``approved``: the saved plans, one of which must match; None if the run needs no approval.
     ``strict``: a check run fails if its plan could not be approved. ``preparing``: this check run is the first step of
     an apply, and fails whenever that would. ``only_own``: leave out what all databases share, because the run for
     another database changes it.
@@ -98,7 +98,7 @@ class RunOptions:
     policy_options: PolicyOptions = field(default_factory=PolicyOptions)
     passwords: PasswordOptions = field(default_factory=PasswordOptions)
     expected_system_identifier: Optional[str] = None
-    approved: Optional[Mapping[str, Any]] = None
+    approved: Optional[Tuple[Mapping[str, Any], ...]] = None
     strict: bool = False
     preparing: bool = False
     only_own: bool = False

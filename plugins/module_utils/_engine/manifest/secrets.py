@@ -257,6 +257,8 @@ def distinctive(raw: Mapping[str, Any], result: Mapping[str, Any]) -> Set[str]:
     names = "\0".join(open_names(raw)) if found else ""
     if found and not {"sql", "error_code"}.isdisjoint(result):
         names += "\0" + "\0".join(leaves(result, keys=True))
+        # The summary is printed as one text, in which a secret could span several lines.
+        names += "\0" + "\n".join(result.get("summary", ())) + "\n"
     return {text for text in found if text not in names}
 
 

@@ -833,10 +833,13 @@ RUN_OPTIONS: Options = {
         "type": "raw",
         "in_effect": "a run applies its own plan",
         "description": [
-            "Apply only an approved plan. The option is a file, or what a check run left as the artifact"
-            " C(pg_access_plan).",
-            "With a file, a check run writes its plan there. The next run without check mode applies exactly that, and"
-            " removes it from the file. If something has changed in between, the run says what, and stops.",
+            "Apply only an approved plan. The value is the path of a plan file on the controller, or the"
+            " C(pg_access_plan) artifact of a run in check mode.",
+            "Check mode saves the plan to the file. The next apply runs that plan and removes it from the file. If the"
+            " plan is stale, the apply fails and lists the differences.",
+            "One file holds the plans of all hosts, tasks and loop items. If several databases share new roles or"
+            " memberships, use O(databases), because applying one task's plan would make the others stale.",
+            "Approval overrides the guards. Check mode still lists their findings in the summary.",
             "No approval is needed to change a password, or to enforce an expiry that an earlier apply recorded."
             " Adding, moving or removing an expiry needs approval, as does creating the state store.",
         ],

@@ -87,6 +87,7 @@ summary { cursor: pointer; padding: 0.45rem 0.75rem; }
 details[open] > summary { border-bottom: 1px solid var(--line); margin-bottom: 0.5rem; }
 .role { content-visibility: auto; contain-intrinsic-size: auto 2.6rem; }
 .role > summary bdi { font-weight: 600; }
+ul.changes { list-style: none; padding-left: 0; }
 .changes th[scope=row] { min-width: 9rem; }
 .changes td { min-width: 7rem; }
 .changes td:empty::after { content: "·"; color: var(--soft); }

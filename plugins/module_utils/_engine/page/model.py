@@ -23,7 +23,7 @@ from ..report.answers import (
 from ..report.matrix import EVERYWHERE, REACHES
 
 #: The format of the data, as the module counts it.
-FORMAT = 3
+FORMAT = 4
 
 PUBLIC = "PUBLIC"
 

@@ -82,7 +82,7 @@ def _hashed(text: str) -> str:
 
 
 _PARTS: Sequence[Tuple[str, str]] = (
-    ("c", "Who gains and who loses"),
+    ("c", "Plan summary"),
     ("p", "Plan"),
     ("g", "Roles and groups"),
     ("m", "Access matrix"),
@@ -119,7 +119,7 @@ def _database(access: Access, ident: str) -> str:
         f" {named(data['server']['executor'])} · mode {escaped(data['options']['mode'])}"
     )
     contents: Dict[str, str] = {
-        "c": sections.changes(access, links),
+        "c": sections.changes(access),
         "g": _graph(access, drawn.svg, drawn.left_out, links, len(drawn.nodes)),
         "m": matrix(access, ident, links),
         "p": sections.plan(access),
@@ -141,11 +141,11 @@ def _database(access: Access, ident: str) -> str:
 
 def _tiles(access: Access) -> str:
     data = access.data
-    lost = sum(change["lost"] for change in data["access_changes"])
+    signs = [sign for sign, _text in data["plan_lines"]]
     numbers: List[Tuple[int, str, str]] = [
         (int(data["counts"]["statements"]), "statement", "statements"),
-        (lost, "loss of access", "losses of access"),
-        (len(data["access_changes"]) - lost, "gain of access", "gains of access"),
+        (signs.count("!") + signs.count("-"), "loss of access", "losses of access"),
+        (signs.count("+"), "gain of access", "gains of access"),
         (sum(data["backlog"].values()), "undeclared privilege kept", "undeclared privileges kept"),
         (int(data["counts"]["withheld"]), "other difference left", "other differences left"),
         (len(access.roles) - any(role["name"] == "PUBLIC" for role in access.roles), "role", "roles"),

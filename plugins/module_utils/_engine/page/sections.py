@@ -35,7 +35,9 @@ from .model import PUBLIC, Access, Edge, Item, Row, Way
 from .text import MINUS, code, counted, escaped, few, more, named
 
 #: The most rows: of what a role holds itself, of what one way brings, the ways, and the statements and items of a list.
-OWN, BROUGHT, WAYS, STATEMENTS, ITEMS, AFFECTED = 60, 12, 12, 500, 100, 400
+OWN, BROUGHT, WAYS, STATEMENTS, ITEMS = 60, 12, 12, 500, 100
+
+_SIGN_STYLES = {"!": f"tag {LOST}", "-": f"tag {LOST}", "+": f"tag {GAINED}"}
 
 #: Statements that are shown at once; more of them are behind a click.
 OPEN = 20
@@ -255,25 +257,16 @@ def memberships(edges: Sequence[Edge], links: Mapping[str, str]) -> str:
 # ---- who gains and who loses
 
 
-def changes(access: Access, links: Mapping[str, str]) -> str:
-    """Who loses and gains what, and which roles the plan alters."""
-    lines = []
-    for change in access.data["access_changes"]:
-        sign, kind = (MINUS, LOST) if change["lost"] else ("+", GAINED)
-        note = ' <span class="soft">(not declared)</span>' if change["undeclared"] else ""
-        lines.append((change["roles"], f'<span class="tag {kind}">{sign}</span> {escaped(change["text"])}{note}'))
-    for item in access.data["altered"]:
-        words = [word for word in ("created", "dropped") if item[word]]
-        words += [f"password {item['password']}"] if item["password"] else []
-        words += [f"altered: {', '.join(item['altered'])}"] if item["altered"] else []
-        if words:
-            lines.append(([item["role"]], f"{_linked(item['role'], links)}: {escaped(', '.join(words))}"))
-    if not lines:
+def changes(access: Access) -> str:
+    """The complete plan summary. Unlike the other sections, it is never shortened."""
+    items = []
+    for sign, text in access.data["plan_lines"]:
+        style = _SIGN_STYLES.get(sign, "tag")
+        tag = f'<span class="{style}">{escaped(sign)}</span> ' if sign else ""
+        items.append(f'<li data-name="{escaped(text.lower())}">{tag}{escaped(text)}</li>')
+    if not items:
         return '<p class="soft">The plan changes no access.</p>'
-    items = "".join(
-        f'<li data-name="{escaped(" ".join(roles).lower())}">{text}</li>' for roles, text in lines[:AFFECTED]
-    )
-    return f'<ul class="changes">{items}</ul>{more(len(lines) - AFFECTED, "line")}'
+    return f'<ul class="changes">{"".join(items)}</ul>'
 
 
 # ---- plan and backlog ------------------------------------------------------------------------------------------------

@@ -17,7 +17,7 @@ from ..manifest.options import PolicyOptions, RunOptions
 from ..manifest.policy import Policy
 from ..manifest.secrets import MASK
 from ..scripts.psql_script import list_reasons
-from .altered_roles import list_altered_roles
+from ..summary.output import Row
 from .answers import GAINED, LOST, ROLE, UNCHANGED, Explained
 from .backlog import list_backlog
 from .explain import MOST_TOLD, Asked, Survey, WayThrough
@@ -27,7 +27,7 @@ from .result import count_suppressed, list_warnings, summary
 from .run_result import RunResult
 
 #: What the filter on the controller has to know. Counts up when older data can no longer be read.
-FORMAT = 3
+FORMAT = 4
 
 #: The most items of each list; how many more there are is told. A page for people shows far less.
 MOST = {
@@ -50,14 +50,16 @@ _WORDS = ("superuser", "createdb", "createrole", "replication", "bypassrls", "lo
 Item = Dict[str, Any]
 
 
-def describe_access(run: RunResult, options: PolicyOptions, policy: Policy, settings: RunOptions) -> str:
-    """Return the data for the page as JSON. ``run`` has a survey."""
-    data = collect_report(run, options, policy, check_mode=settings.check_mode, where=settings.where)
+def describe_access(
+    run: RunResult, options: PolicyOptions, policy: Policy, settings: RunOptions, rows: Sequence[Row]
+) -> str:
+    """Return the data for the page as JSON. ``run`` has a survey, and ``rows`` are the complete summary."""
+    data = collect_report(run, options, policy, rows, check_mode=settings.check_mode, where=settings.where)
     return json.dumps(without_leaks(data, settings), ensure_ascii=True, separators=(",", ":"))
 
 
 def collect_report(
-    run: RunResult, options: PolicyOptions, policy: Policy, *, check_mode: bool, where: str
+    run: RunResult, options: PolicyOptions, policy: Policy, rows: Sequence[Row], *, check_mode: bool, where: str
 ) -> Dict[str, Any]:
     """Return everything that a report says, in a stable order and without the time. ``run`` has a survey."""
     survey, plan, server = run.survey, run.plan, run.server
@@ -90,8 +92,7 @@ def collect_report(
         "summary": {name: value for name, value in summary(plan).items() if name != "managed"},
         "backlog": count_suppressed(plan.suppressed),
         "warnings": list_warnings(run, where),
-        "access_changes": [line.as_dict() for line in run.access],
-        "altered": list_altered_roles(plan.changes),
+        "plan_lines": [list(row) for row in rows],
         "roles": [_role(asked, run, survey, policy) for asked in survey.roles],
         # Sets of roles as hexadecimal numbers, with a bit for each name.
         "names": list(survey.names),

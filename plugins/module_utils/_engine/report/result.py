@@ -25,12 +25,24 @@ from ..manifest.policy import Loan
 from ..model.records import StoreStatus
 from ..model.state_changes import RecordUsage, SetExpiry
 from ..sql.digest import digest
+from ..summary.events import list_other_losses
+from ..summary.lines import PlanLine
+from ..summary.output import make_item, rank_importance, shorten_item
+from ..summary.wording import describe
+from .altered_roles import find_temporary, list_altered_roles
+from .difftext import write_diff
 from .items import find_grouped_reasons, list_withheld
 from .run_result import RunResult
 from .state_changes import list_state_changes
 
 #: The most characters that Ansible and the address add to a warning.
 WARNED = 400
+
+#: The most characters of the parts of a summary that are not plan lines, and of the keys around the facts.
+_FRAME = 2_000
+
+#: The most characters of the plan lines in a summary.
+LONGEST_SUMMARY = 150_000
 
 #: The keys that the facts repeat.
 FACTS = ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count")
@@ -164,40 +176,34 @@ def list_warnings(run: RunResult, where: str) -> List[str]:
     return [f"{where}: {text}" for text in texts]
 
 
-def list_changes(run: RunResult) -> Dict[str, Any]:
-    """Return the parts of the result that the summary's lines about changes come from."""
-    changes = run.plan.changes
-    # Without changes here, what another database's plan does to shared roles can change access.
-    access = [line.as_dict() for line in run.access]
-    if not changes:
-        return {
-            "access_changes": access,
-            "state_changes": list_state_changes(run.plan.state_changes),
-            "altered_roles": [],
-            "new_schemas": [],
-            "temporary": {},
-            "other_losses": [],
-        }
-    # Saves 3 ms if there is nothing to do.
-    from .altered_roles import describe_other_losses, find_temporary, list_altered_roles
-
+def _list_changes(runs: Sequence[RunResult], lines: Sequence[PlanLine], applied: bool) -> Dict[str, Any]:
+    """Return the parts of the result that describe the changes of a database's transactions."""
+    changes = [change for run in runs for change in run.plan.changes]
+    other_losses = [line for run in runs for line in list_other_losses(run.plan.changes, run.state)]
+    expiring = find_temporary(runs[-1].plan.changes, runs[-1].ends)
     return {
-        "access_changes": access,
-        "state_changes": list_state_changes(run.plan.state_changes),
+        "access_changes": [make_item(line, applied=applied) for line in lines],
+        "state_changes": list_all_state_changes(runs),
         "altered_roles": list_altered_roles(changes),
-        "new_schemas": [change.name for change in changes if isinstance(change, model.CreateSchema)],
-        "temporary": {name: instant(end) for name, end in find_temporary(changes, run.ends).items()},
-        "other_losses": list(describe_other_losses(changes, run.state)),
+        "new_schemas": [change.name for change in select(changes, model.CreateSchema)],
+        "temporary": {name: instant(end) for name, end in expiring.items()},
+        "other_losses": [describe(line, applied=applied) for line in other_losses],
     }
 
 
-def list_all_changes(runs: Sequence[RunResult], *, brief: bool = False) -> Dict[str, Any]:
-    """Return the changes and statements of several runs, with none left out. ``brief``: shorten each statement."""
-    parts = [{**list_changes(run), "sql": _list_brief(run) if brief else run.sql} for run in runs]
-    joined = {name: [item for part in parts for item in part[name]] for name in parts[0] if name != "temporary"}
-    for item, line in zip(joined["access_changes"], (line for run in runs for line in run.access)):
-        item["roles"] = line.roles
-    return {**parts[-1], **joined}
+def list_all_state_changes(runs: Sequence[RunResult]) -> List[Dict[str, object]]:
+    """Return the items of ``state_changes`` for several transactions."""
+    return [item for run in runs for item in list_state_changes(run.plan.state_changes)]
+
+
+def _count_changes(runs: Sequence[RunResult]) -> Dict[str, Any]:
+    """Return the counts of the last transaction, plus what the earlier ones change."""
+    counts = summary(runs[-1].plan)
+    for run in runs[:-1]:
+        for section, numbers in summary(run.plan).items():
+            if section not in ("managed", "suppressed_revokes"):
+                counts[section] = {name: number + counts[section][name] for name, number in numbers.items()}
+    return counts
 
 
 def result_of(
@@ -207,41 +213,56 @@ def result_of(
     facts: bool,
     diff: bool,
     leaks: Callable[[str], bool] = lambda _text: False,
+    earlier: Sequence[RunResult] = (),
+    lines: Sequence[PlanLine] = (),
+    applied: bool = False,
+    summary_size: int = 0,
 ) -> Dict[str, Any]:
-    """Return the module's result. If it would be too large, its lists are shortened, but not its counts.
+    """Return the module's result without the summary. If it is too large, its lists are shortened, but not its counts.
 
-    ``leaks``: whether a text from the database contains a secret.
+    Args:
+        run: The main transaction.
+        options: The policy options.
+        facts: Whether to include ``ansible_facts``.
+        diff: Whether to include ``diff``.
+        leaks: Returns whether a text from the database contains a secret.
+        earlier: The transactions before the main one, which revoke expired access.
+        lines: The plan lines of all these transactions.
+        applied: Whether the plan has been applied.
+        summary_size: The number of characters to reserve for the summary.
     """
-    plan, counts = run.plan, summary(run.plan)
+    runs = [*earlier, run]
+    plan, counts = run.plan, _count_changes(runs)
     common: Dict[str, Any] = {
-        "changed": run.changed,
+        "changed": any(each.changed for each in runs),
+        "check_mode": not applied,
         "suppressed_revoke_count": sum(counts["suppressed_revokes"].values()),
         "unneeded_overrides": list(plan.ready),
         "usage_since": _find_usage_since(run),
-        **list_changes(run),
+        **_list_changes(runs, lines, applied),
         "counts": counts,
         "lent": list_loans(run.loans),
         "ended": list(run.ended),
         "next_end": _find_next_end(run),
-        "plan_digest": digest(run.server, options, run.sql, run.behind, run.access, plan.state_changes),
+        "plan_digest": digest(run.server, options, run.sql, run.behind, run.impact.digest, plan.state_changes),
         "server": get_server_facts(run.state),
         "state_store": _describe_store(run.records.status),
         "timings": dict(run.timings),
     }
     if diff:
-        # Saves 3 ms without --diff.
-        from .difftext import write_diff
-
-        common["diff"] = write_diff(plan, run.server.database, leaks, run.state)
-    # Ansible puts the warnings into the result, each with some words of its own.
-    largest = LARGEST - sum(len(text) + WARNED for text in list_warnings(run, ""))
+        common["diff"] = [
+            item for each in runs for item in write_diff(each.plan, each.server.database, leaks, each.state)
+        ]
+    # Ansible puts the warnings into the result, each with some words of its own. The AWX artifact repeats the summary.
+    largest = LARGEST - sum(len(text) + WARNED for text in list_warnings(run, "")) - 2 * summary_size
     # To make all items takes long. That is not worth while if even the shortest possible ones are too many.
-    least = sum(map(len, run.sql)) + SHORTEST["suppressed_revokes"] * _count(plan.suppressed)
+    sql = [text for each in runs for text in each.sql]
+    least = sum(map(len, sql)) + SHORTEST["suppressed_revokes"] * _count(plan.suppressed)
     grouped = find_grouped_reasons(plan.withheld)
     least += SHORTEST["left_alone"] * _count(item.change for item in plan.withheld if item.reason not in grouped)
-    result = {**common, **_lists(run, run.sql, brief=False)} if 2 * least <= largest else {}
+    result = {**common, **_lists(run, sql, brief=False)} if 2 * least <= largest else {}
     if not result or size(result) > largest:
-        result = _shorten(run, common, largest)
+        result = _shorten(runs, common, rank_importance(lines), largest)
     if facts:
         result["ansible_facts"] = {"pg_role_reconcile": {name: result[name] for name in FACTS}}
     return result
@@ -276,10 +297,9 @@ def _lists(run: RunResult, sql: Iterable[str], *, brief: bool, largest: float = 
 
 
 def size(result: Mapping[str, Any]) -> int:
-    """Return the most characters that a result has as JSON. The facts repeat most of it, but not ``explain``."""
-    explained = {name: value for name, value in result.items() if name == "explain"}
-    others = {name: value for name, value in result.items() if name != "explain"}
-    return 2 * len(json.dumps(others, ensure_ascii=False)) + len(json.dumps(explained, ensure_ascii=False))
+    """Return the most characters that a result has as JSON, including the keys that the facts repeat."""
+    repeated = {name: value for name, value in result.items() if name in FACTS}
+    return len(json.dumps(result, ensure_ascii=False)) + len(json.dumps(repeated, ensure_ascii=False)) + _FRAME
 
 
 def _list_brief(run: RunResult) -> List[str]:
@@ -289,9 +309,17 @@ def _list_brief(run: RunResult) -> List[str]:
     return [*committed, *(statement.brief for statement in run.behind)]
 
 
-def _shorten(run: RunResult, common: Mapping[str, Any], largest: int) -> Dict[str, Any]:
-    """Return a result with short statements and items, and halve its longest lists until it fits."""
-    result = {**common, **_lists(run, _list_brief(run), brief=True, largest=largest), "truncated": True}
+def _shorten(runs: Sequence[RunResult], common: Mapping[str, Any], ranks: List[int], largest: int) -> Dict[str, Any]:
+    """Return a result with short statements and items, and halve its longest lists until it fits.
+
+    ``ranks`` has the importance of each item of ``access_changes``.
+    """
+    sql = [text for run in runs for text in _list_brief(run)]
+    result = {**common, **_lists(runs[-1], sql, brief=True, largest=largest), "truncated": True}
+    items = common["access_changes"]
+    if len(json.dumps(items)) > largest // 4:
+        by_importance = sorted(range(len(items)), key=ranks.__getitem__)
+        result["access_changes"] = [shorten_item(items[position]) for position in by_importance]
     managed = common["counts"]["managed"]
     lists = {name: value for name, value in result.items() if isinstance(value, list)}
     lists["managed"] = list(managed.items())

@@ -19,9 +19,10 @@ from ..common.problems import Problem
 from ..common.records import dataclass, field
 from ..manifest.policy import Loan
 from ..model.records import Records
+from ..summary.impact import Impact
+from ..summary.lines import EventLine
 
 if TYPE_CHECKING:
-    from ..catalog.access_text import AccessLine
     from ..sql.statement import Statement
     from .answers import Explained
     from .explain import Survey
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
 class RunResult:
     """What a run did or would do. ``own``: whether it changes the connected database. ``explained``: the answer to the
     option ``explain``. ``survey`` and ``behind``: the access of all roles, and the statements with their changes, for
-    ``report_file``. ``access``: who loses and gains what. ``guards``: why the plan needs an approval. ``ended``: lines
+    ``report_file``. ``impact``: who loses and gains what. ``guards``: why the plan needs an approval. ``ended``: lines
     whose time is over. ``ends``: when other lines end. ``after``: the state with the plan's roles and schemas.
     ``usage``: what statements have used, if an override keeps anything. ``loans``: what is lent, or was until now.
     ``records``: the state store before the plan. ``unended``: why the task fails although the plan is committed.
@@ -49,7 +50,7 @@ class RunResult:
     explained: Optional[Tuple[Explained, ...]] = None
     survey: Optional[Survey] = None
     behind: Tuple[Statement, ...] = ()
-    access: Tuple[AccessLine, ...] = ()
+    impact: Impact = field(default_factory=Impact)
     guards: Tuple[Problem, ...] = ()
     ended: Tuple[str, ...] = ()
     ends: Mapping[str, int] = field(default_factory=dict)
@@ -58,6 +59,8 @@ class RunResult:
     loans: Tuple[Loan, ...] = ()
     records: Records = field(default_factory=Records)
     unended: Tuple[Problem, ...] = ()
+    #: In check mode, the guards that the plan triggers, and what would make an apply fail.
+    findings: Tuple[EventLine, ...] = ()
 
     @property
     def changed(self) -> bool:

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
 from ..common.grouping import group_by, select
 from ..common.privileges import PUBLIC, STORE_SCHEMA, sort_privileges
-from ..common.problems import join_names
 from ..common.timestamps import instant
 from ..model.records import MEMBERSHIP, ROLE, Subject
 from ..model.state_changes import (
@@ -30,27 +30,62 @@ from ..model.state_changes import (
     ShortenTemporaryAccess,
     StateChange,
 )
+from ..summary.lines import Action, EventLine, Tenses
+from ..summary.names import join_roles, quote_name, quote_role
 
-#: The table, the roles and the text of one item.
-_Item = tuple[str, Sequence[str], str]
+_PAST_TENSE = {
+    "close": "closed",
+    "convert": "converted",
+    "create": "created",
+    "delete": "deleted",
+    "expire": "set an expiry on",
+    "extend": "extended",
+    "make": "made",
+    "record": "recorded",
+    "shorten": "shortened",
+}
+
+
+class _Item(NamedTuple):
+    """One state change: the table that is written, the roles concerned, and a verb with the rest of its sentence."""
+
+    table: str
+    roles: Sequence[str]
+    verb: str
+    rest: str
+
+    @property
+    def text(self) -> str:
+        return f"{self.verb} {self.rest}"
 
 
 def list_state_changes(changes: Sequence[StateChange]) -> list[dict[str, object]]:
     """Return the items of ``state_changes``: the ``table`` that is written, the ``roles`` concerned and a ``text``."""
-    return [{"table": table, "roles": list(roles), "text": text} for table, roles, text in _describe(changes)]
+    return [{"table": item.table, "roles": list(item.roles), "text": item.text} for item in _describe(changes)]
 
 
 def describe_state_changes(changes: Sequence[StateChange]) -> list[str]:
     """Return only the texts of ``list_state_changes``."""
-    return [text for _table, _roles, text in _describe(changes)]
+    return [item.text for item in _describe(changes)]
+
+
+def list_state_lines(changes: Sequence[StateChange]) -> list[EventLine]:
+    """Return the state changes as lines of the summary."""
+    lines = []
+    for item in _describe(changes):
+        verb = "set an expiry on" if item.verb == "expire" else item.verb
+        predicate = Tenses(f"will {verb} {item.rest}", f"{_PAST_TENSE[item.verb]} {item.rest}")
+        roles = tuple(PUBLIC if role == "PUBLIC" else role for role in item.roles)
+        lines.append(EventLine(Action.RECORD, "the run", predicate, roles))
+    return lines
 
 
 def _describe(changes: Sequence[StateChange]) -> Iterator[_Item]:
     for creation in select(changes, CreateStore):
-        text = f"create the state store: schema {STORE_SCHEMA} in database {creation.database}"
+        text = f"the state store: schema {STORE_SCHEMA} in database {creation.database}"
         if creation.publications:
             text += f", published by {', '.join(creation.publications)}"
-        yield "schema_version", [], text
+        yield _Item("schema_version", [], "create", text)
     yield from _describe_expiries(changes)
     yield from _describe_temporary_access(changes)
     yield from _describe_directory_users(changes)
@@ -59,32 +94,33 @@ def _describe(changes: Sequence[StateChange]) -> Iterator[_Item]:
         ("delete", [change.role for change in select(changes, DeleteFingerprint)]),
     ):
         if roles:
-            yield "password_fingerprint", roles, f"{verb} the password fingerprint of {', '.join(roles)}"
+            yield _Item("password_fingerprint", roles, verb, f"the password fingerprint of {join_roles(roles)}")
     for usage in select(changes, RecordUsage):
-        yield "privilege_usage", [], f"record a usage snapshot (tracked since {instant(usage.snapshot.since)[:16]} UTC)"
+        since = instant(usage.snapshot.since)[:16]
+        yield _Item("privilege_usage", [], "record", f"a usage snapshot (tracked since {since} UTC)")
 
 
 def _describe_expiries(changes: Sequence[StateChange]) -> Iterator[_Item]:
     expiries = select(changes, SetExpiry)
     totals = {(change.subject.kind, change.subject.schema): change.objects_in_schema for change in expiries}
-    for template, same in sorted(group_by(expiries, _choose_template).items()):
+    for (verb, template), same in sorted(group_by(expiries, _choose_template).items()):
         for roles, access in _describe_subjects([change.subject for change in same], totals):
-            yield "entry_expiry", roles, template.format(access)
+            yield _Item("entry_expiry", roles, verb, template.format(access))
 
     closed = [change.record for change in select(changes, CloseExpiry)]
     for (until, orphaned), records in sorted(group_by(closed, lambda record: (record.until, record.orphaned)).items()):
         note = "; a role no longer exists under that name" if orphaned else ""
         for roles, access in _describe_subjects([record.subject for record in records], None):
-            yield "entry_expiry", roles, f"close the record of {access} (expired {instant(until)}{note})"
+            yield _Item("entry_expiry", roles, "close", f"the record of {access} (expired {instant(until)}{note})")
 
 
-def _choose_template(change: SetExpiry) -> str:
+def _choose_template(change: SetExpiry) -> tuple[str, str]:
     if change.until is None:
-        return f"make {{}} permanent (was until {instant(change.before or 0)})"
+        return "make", f"{{}} permanent (was until {instant(change.before or 0)})"
     if change.before is None or change.before == change.until:
-        return f"expire {{}} at {instant(change.until)}"
+        return "expire", f"{{}} at {instant(change.until)}"
     verb = "shorten" if change.shortens else "extend"
-    return f"{verb} {{}} from {instant(change.before)} to {instant(change.until)}"
+    return verb, f"{{}} from {instant(change.before)} to {instant(change.until)}"
 
 
 def _describe_subjects(
@@ -92,7 +128,7 @@ def _describe_subjects(
 ) -> Iterator[tuple[list[str], str]]:
     """Merge subjects into phrases, each with its roles.
 
-    ``totals`` has the number of objects by type and schema. Without it, long lists of objects are only counted.
+    ``totals`` has the number of objects by type and schema. Without it, every object is named.
     """
     names: dict[Subject, set[str]] = defaultdict(set)
     for subject in subjects:
@@ -111,53 +147,54 @@ def _describe_subjects(
             prefix = f"membership in {objects} for"
         else:
             prefix = f"{', '.join(sort_privileges(frozenset(held), kind))} on {objects} for"
-        holders[prefix].append("PUBLIC" if role == PUBLIC else role)
+        holders[prefix].append(role)
     for prefix, roles in holders.items():
-        yield roles, f"{prefix} {', '.join(roles)}"
+        yield ["PUBLIC" if role == PUBLIC else role for role in roles], f"{prefix} {join_roles(roles)}"
 
 
 def _describe_objects(subject: Subject, names: list[str], totals: dict[tuple[str, str], int] | None) -> str:
     if not subject.is_privilege:
-        return ", ".join(names)
+        return join_roles(names)
     kind = subject.kind.replace("_", " ")
+    names = [quote_name(name, subject.kind) for name in names]
     if subject.schema:
-        names = [f"{subject.schema}.{name}" for name in names]
+        names = [f"{quote_name(subject.schema)}.{name}" for name in names]
     if len(names) == 1:
         objects = f"{kind} {names[0]}"
-    elif totals is None:
-        objects = f"{kind}s {join_names(names)}"
-    elif totals[subject.kind, subject.schema] == len(names):
-        objects = f"all {len(names)} {kind}s in {subject.schema}"
+    elif totals is not None and totals[subject.kind, subject.schema] == len(names):
+        objects = f"all {len(names)} {kind}s in {quote_name(subject.schema)}"
     else:
         objects = f"{kind}s {', '.join(names)}"
     if subject.column:
-        return f"column {subject.column} of {objects}"
+        return f"column {quote_name(subject.column)} of {objects}"
     return objects
 
 
 def _describe_temporary_access(changes: Sequence[StateChange]) -> Iterator[_Item]:
     for grant in select(changes, OpenTemporaryAccess):
-        text = f"expire temporary membership in {grant.group} for {grant.member} at {instant(grant.until)}"
-        yield "temporary_access", [grant.member], f"{text} ({grant.reason})"
+        group, member = quote_role(grant.group), quote_role(grant.member)
+        text = f"temporary membership in {group} for {member} at {instant(grant.until)}"
+        yield _Item("temporary_access", [grant.member], "expire", f"{text} ({grant.reason})")
     for change in changes:
         if not isinstance(change, (ShortenTemporaryAccess, CloseTemporaryAccess)):
             continue
         record = change.record
-        access = f"temporary membership in {record.group} for {record.member}"
+        access = f"temporary membership in {quote_role(record.group)} for {quote_role(record.member)}"
         if isinstance(change, ShortenTemporaryAccess):
-            text = f"shorten {access} from {instant(record.until)} to {instant(change.until)}"
+            verb, text = "shorten", f"{access} from {instant(record.until)} to {instant(change.until)}"
         elif change.declared:
-            text = f"convert {access} to a declared membership, which no longer expires at {instant(record.until)}"
+            verb = "convert"
+            text = f"{access} to a declared membership, which no longer expires at {instant(record.until)}"
         else:
-            text = f"close the record of {access}"
-        yield "temporary_access", [record.member], text
+            verb, text = "close", f"the record of {access}"
+        yield _Item("temporary_access", [record.member], verb, text)
 
 
 def _describe_directory_users(changes: Sequence[StateChange]) -> Iterator[_Item]:
     members: dict[str, list[str]] = defaultdict(list)
     for added in select(changes, AddDirectoryUser):
-        members[f"record directory users in {added.group}"].append(added.member)
+        members[f"directory users in {quote_role(added.group)}"].append(added.member)
     for removed in select(changes, RemoveDirectoryUser):
-        members[f"record directory users as removed from {removed.record.group}"].append(removed.record.member)
+        members[f"directory users as removed from {quote_role(removed.record.group)}"].append(removed.record.member)
     for action, names in members.items():
-        yield "directory_user", names, f"{action}: {', '.join(names)}"
+        yield _Item("directory_user", names, "record", f"{action}: {join_roles(names)}")

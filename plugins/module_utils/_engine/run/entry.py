@@ -29,13 +29,14 @@ from ..manifest.secrets import leaves
 from ..manifest.spec import CONNECTION_OPTIONS, MANIFEST_OPTIONS, RUN_OPTIONS, Options
 from ..model.records import Expiry
 from ..model.state_changes import CreateStore
-from ..report.ended import add_ends
-from ..report.result import FACTS, list_all_changes, list_warnings, names_of, result_of
+from ..report.result import FACTS, LONGEST_SUMMARY, list_all_state_changes, list_warnings, names_of, result_of
 from ..report.run_result import RunResult
-from ..report.summary import summarize
+from ..report.summary import collect_lines, list_rows, list_temporary_access, write_header
 from ..sql.digest import list_state_to_approve, list_to_approve
 from ..sql.order import compose_statements
 from ..store.store import Store
+from ..summary.impact import Impact
+from ..summary.output import Row, render
 from .expire import ExpiryPass, without_approval
 from .goals import ApplyManifest, DisableRemovedUsers, Goal
 from .inspect import check_cluster
@@ -78,7 +79,7 @@ def reconcile_access(task: Task, signals: Signals) -> Dict[str, Any]:
         committed = [earlier for run in runs for earlier in run.unreported if earlier.changed]
         if task.check_mode or not committed:
             raise failed from None
-        task.done = {**task.done, "changed": True, "state_changes": list_all_changes(committed)["state_changes"]}
+        task.done = {**task.done, "changed": True, "state_changes": list_all_state_changes(committed)}
         raise failed.after_ends([text for earlier in committed for text in earlier.sql]) from None
     problems = [problem for run in runs for problem in run.problems]
     if problems and not task.check_mode:
@@ -195,6 +196,7 @@ class _DatabaseRun:
         #: The creation of the state store, if the latest plan includes it.
         self.store_creation: List[CreateStore] = []
         self._expiry_done = False
+        self._prepared_impact = Impact()
         self._planned: Optional[Dict[str, List[str]]] = None
 
     def revoke_expired(self) -> None:
@@ -229,6 +231,7 @@ class _DatabaseRun:
             options = replace(options, plan_file=None, undo_file=None, page_file=None, explain=None)
             run = reconcile(connection, store, ApplyManifest(self._policy, self.cutoff), options)
         self.store_creation = select(run.plan.state_changes, CreateStore)
+        self._prepared_impact = run.impact
         self._planned = {
             "sql": list_to_approve(run.sql, run.behind),
             "state": list_state_to_approve(run.plan.state_changes),
@@ -251,6 +254,9 @@ class _DatabaseRun:
                 self.problems += failure.as_problems()
         if self.problems and options.check_mode:
             options.warn(f"an apply would fail here: {as_failure(self.problems).text}")
+        if self.options.only_own and self._planned and self._planned["sql"] == list_to_approve(run.sql, run.behind):
+            # The first database has changed the shared roles since, so only the earlier plan shows their effect here.
+            run = replace(run, impact=self._prepared_impact)
         self.store_creation = select(run.plan.state_changes, CreateStore)
         return self._make_result(run, options, history)
 
@@ -266,7 +272,7 @@ class _DatabaseRun:
             return GrantTemporaryAccess(self._policy, self._request, options), options
         if self._planned is not None:
             # What the databases share has changed since, so only the statements and the state changes count.
-            approved = None if options.approved is None else self._planned
+            approved = None if options.approved is None else (self._planned,)
             options = replace(options, approved=approved, only_own=False)
         return ApplyManifest(self._policy, self.cutoff), options
 
@@ -322,24 +328,49 @@ class _DatabaseRun:
         has_other_purpose = options.explain or options.records_usage or self._request is not None
         if policy.empty and not has_other_purpose and options.policy_options.mode != "ends_only":
             options.warn(_NOTHING)
-        result = result_of(run, options.policy_options, facts=task.params["facts"], diff=task.diff, leaks=task.leaks)
-        earlier_runs = [earlier for earlier in self.unreported if earlier.changed]
+        earlier = [each for each in self.unreported if each.changed]
         self.unreported = []
-        for earlier in reversed(earlier_runs):
-            add_ends(result, result_of(earlier, options.policy_options, facts=False, diff=task.diff, leaks=task.leaks))
-        result["check_mode"] = task.check_mode
-        whole = {**result, **list_all_changes([*earlier_runs, run], brief="truncated" in result)}
-        lends = self._request is not None and self._request.hours > 0
-        address = options.where.rpartition("@")[2]
-        result["summary"] = [] if policy.empty and options.explain else summarize(whole, address, lends=lends)
+        applied = not task.check_mode
+        # These can quote the server, which may repeat a secret.
+        failures = [] if applied else [replace(each, brief=task.mask_leaks(each.text)) for each in self.problems]
+        lines = collect_lines([*earlier, run], failures)
+        schemas = {schema.name for schema in (run.after or run.state).schemas.values()}
+        body = render(lines, schemas, applied=applied, limit=LONGEST_SUMMARY)
+        result = result_of(
+            run,
+            options.policy_options,
+            facts=task.params["facts"],
+            diff=task.diff,
+            leaks=task.leaks,
+            earlier=earlier,
+            lines=lines,
+            applied=applied,
+            summary_size=body.size,
+        )
+        if body.notice is not None:
+            result["truncated"] = True
+            options.warn(f"the summary is {body.notice}")
+
+        statement_count = sum(len(each.sql) for each in (*earlier, run))
+        header = write_header(result, options.where.rpartition("@")[2], statement_count)
+        # A mask must never hide part of the plan. Its only free text is also in the SQL, where a secret fails the run.
+        exempt = [header, *map(str, list_rows(result, body))]
+        plan_data = [result[name] for name in ("access_changes", "other_losses", "plan_digest", "server")]
+        task.allow_in_output(lambda: [*exempt, *leaves(plan_data, keys=True)])
+
+        grants_temporary_access = self._request is not None and self._request.hours > 0
+        temporary_access = [] if grants_temporary_access else list_temporary_access(result)
+        result["summary"] = [header, *map(str, list_rows(result, body, temporary_access))]
         if options.explain:
             # Saves 5 ms without explain.
             from ..report.explanation import describe_answers
 
-            result["summary"] += describe_answers(result["explain"], options.explain, reasons=not policy.empty)
-        task.allow_in_output(lambda: leaves({name: result[name] for name in ("plan_digest", "server")}))
+            answers = describe_answers(result["explain"], options.explain, reasons=not policy.empty)
+            result["summary"] = answers if policy.empty else [*result["summary"], *answers]
         if options.page_file:
-            result["summary"] += self._write_page(run, result, options, history)
+            rows = list_rows(result, render(lines, schemas, applied=applied))
+            task.allow_in_output(lambda: [row.text for row in rows])
+            result["summary"] += self._write_page(run, result, [*rows, *temporary_access], options, history)
         return result
 
     @contextmanager
@@ -382,11 +413,12 @@ class _DatabaseRun:
         )
 
     def _write_page(
-        self, run: RunResult, result: Mapping[str, Any], options: RunOptions, history: Sequence[Any]
+        self, run: RunResult, result: Mapping[str, Any], rows: List[Row], options: RunOptions, history: Sequence[Any]
     ) -> List[str]:
         """Write the page about everybody's access and the files for a review. Return lines for the summary.
 
-        ``history``: what was lent. A failure is only a warning, because the run is over.
+        ``rows`` are the complete summary, and ``history`` lists temporary memberships. A failure is only a warning,
+        because the run is over.
         """
         # Saves 90 ms without output_dir.
         from ..page.page import page
@@ -395,7 +427,7 @@ class _DatabaseRun:
         from .write_review import write_review
 
         try:
-            text = describe_access(run, options.policy_options, self._policy, options)
+            text = describe_access(run, options.policy_options, self._policy, options, rows)
             write("output_dir", str(options.page_file), page(text))
             return write_review(run, result["suppressed_revokes"], options, self._policy, history)
         except Failure as failure:

@@ -17,7 +17,7 @@ from ..catalog.loans import read_used_roles
 from ..catalog.objects import is_used
 from ..catalog.state import State
 from ..changes.model import Plan, select_sent_passwords
-from ..changes.warnings import empty_handed
+from ..changes.warnings import empty_handed, few
 from ..checks.decision import Decision
 from ..checks.full_acls import named_if_full
 from ..checks.hints import add_declarations
@@ -48,6 +48,8 @@ from ..sql.order import compose_statements
 from ..sql.privileges import count_inventory
 from ..sql.statement import Statement
 from ..store.store import Store
+from ..summary.events import WOULD_FAIL, list_findings
+from ..summary.lines import Action
 from .approval import check_approval
 from .ask_server import find_missing_characters, find_refused_values
 from .commit_plan import commit_plan
@@ -88,7 +90,7 @@ def execute(
     # What earlier attempts have committed in other databases belongs to the plan, too.
     plan = replace(run.plan, changes=(*progress.changes, *run.plan.changes))
     sql = progress.plan = [*progress.sql, *(statement.text for statement in statements)]
-    plan_digest = digest(state.server, policy_options, sql, statements, run.access, plan.state_changes)
+    plan_digest = digest(state.server, policy_options, sql, statements, run.impact.digest, plan.state_changes)
     state_lines = describe_state_changes(plan.state_changes)
     scripts = Scripts(connection, options, decision, policy_options, state, statements, plan_digest, state_lines)
     has_work = bool(sql or state_lines)
@@ -113,14 +115,12 @@ def execute(
     warnings += _warn_about_database(connection, policy, plan, state)
     if has_work and state.server.synchronous and not read_synchronous(connection):
         warnings.append(ALONE)
-    guards = [*run.guards, *find_exceeded_limits(plan, options.max_revokes)]
+    overridable = list(run.guards)
+    if options.guarded or (options.check_mode and not options.enforces_expiry):
+        overridable += [*_find_changed_people(connection, plan, policy, state, options), *find_publication_guards(plan)]
+    guards = list(find_exceeded_limits(plan, options.max_revokes))
     if options.guarded:
-        guards += [*_find_changed_people(connection, plan, policy, state, options), *find_publication_guards(plan)]
-    elif options.check_mode:
-        doubts = find_publication_guards(plan)
-        if policy.people:
-            doubts += _find_changed_people(connection, plan, policy, state, options)
-        warnings += [f"check this before you approve: {problem.message}" for problem in doubts]
+        guards, overridable = [*overridable, *guards], []
     if has_work and state.server.in_recovery:
         guards.append(Problem(message=STANDBY, code="read_only_server"))
 
@@ -128,15 +128,13 @@ def execute(
     scripts.write_plan(guards)
     if guards and (options.strict or options.preparing or not options.check_mode):
         raise as_failure(guards, plan=sql)
-    if problems:
-        login = state.roles[state.server.current_user]
-        reason = " ".join(summary(problems, state.server.database))
-        if not (login.superuser or login.createrole):
-            reason = f"{login.name} lacks rights for {len(problems)} changes. Apply the plan with an admin login"
-        warnings.append(f"an apply would fail here: {reason}")
     if options.check_mode:
         scripts.write_undo()
-        warnings += [f"an apply would fail here: {problem.text}" for problem in guards]
+        failures = [*_summarize_missing_privileges(problems, state), *guards]
+        findings = list_findings(Action.FAILURE, WOULD_FAIL, failures)
+        findings += list_findings(Action.GUARD, "Approval overrides a guard:", overridable)
+        run = replace(run, findings=tuple(findings))
+        warnings += few([f"an apply would fail here: {problem.text}" for problem in failures], "reasons")
         warnings += _warn_about_removed_users(guards, policy, state, options)
     elif not own:
         scripts.write_undo()
@@ -152,6 +150,17 @@ def execute(
         warnings += notices
         run = replace(run, unended=(*run.unended, *unconfirmed))
     return replace(run, plan=plan, sql=tuple(sql), own=bool(own), warnings=tuple(warnings), behind=tuple(statements))
+
+
+def _summarize_missing_privileges(problems: Sequence[Problem], state: State) -> List[Problem]:
+    """Return one problem for all privileges that the login of a check run lacks, if it lacks any."""
+    if not problems:
+        return []
+    login = state.roles[state.server.current_user]
+    if login.superuser or login.createrole:
+        return [Problem(message=" ".join(summary(problems, state.server.database)))]
+    message = f"{login.name} lacks the privileges for {len(problems)} changes. Apply the plan with an admin login"
+    return [Problem(message=message)]
 
 
 def _apply(
@@ -247,9 +256,8 @@ def _check_secrets(plan: Plan, sql: Sequence[str], run: RunResult, options: RunO
     The mask would hide that part from the person who approves the plan, and a password can be chosen to be a statement.
     The failure does confirm a correct guess: see "Password guesses" in docs/security.md.
     """
-    diff = [text for side in write_diff(plan, "", options.leaks) for text in side.values()]
-    about = [*(line.text for line in run.access), *(problem.message for problem in run.guards)]
-    if options.leaks("\0".join([*sql, *diff, *run.warnings, *about])):
+    diff = [text for side in write_diff(plan, run.server.database, options.leaks, run.state) for text in side.values()]
+    if options.leaks("\0".join([*sql, *diff, *run.warnings])):
         hint = "Remove it from comments and settings, or choose another password."
         raise as_failure([Problem(message="a password or key of this run is part of the plan's text", hint=hint)])
 

@@ -4,16 +4,16 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Tell who loses and gains access by a plan, and whether that needs an approval."""
+"""Assess how a plan changes effective access, and whether that requires approval."""
 
 from __future__ import annotations
 
-from typing import List, NamedTuple, Tuple
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
-from ..catalog.access_text import AccessLine, describe_login_changes
-from ..catalog.login_rules import find_login_changes, read_login_rules
+from ..catalog.login_rules import Moved, find_login_changes, read_login_rules
 from ..catalog.objects import read_role_usage
-from ..changes.model import AddMember, DropRole, Plan, RemoveMember
+from ..changes.model import AddMember, Change, DropRole, Plan, RemoveMember
 from ..changes.roles import apply_role_changes
 from ..checks.decision import Decision
 from ..checks.guards import Losses
@@ -21,28 +21,39 @@ from ..checks.omitted_login import find_omitted_logins
 from ..checks.planned_access import PlannedAccess
 from ..checks.self_protection import find_disarmed_roles, find_lockout, find_login_problem
 from ..common.driver import Connection
+from ..common.privileges import KINDS
 from ..common.problems import Problem
 from ..common.records import replace
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
+from ..summary.impact import Impact, RoleMarks, assess_impact
 
 
 class JudgedAccess(NamedTuple):
-    """``lines``: who loses and gains what. ``guards``: why a plan needs an approval, ``problems``: what forbids it."""
+    """The assessment of a plan.
 
-    lines: Tuple[AccessLine, ...] = ()
-    guards: Tuple[Problem, ...] = ()
-    problems: Tuple[Problem, ...] = ()
-    warnings: Tuple[str, ...] = ()
+    Attributes:
+        guards: Why the plan requires approval.
+        problems: Why the plan must not run at all.
+        warnings: Warnings for the result.
+        marks: Facts about the affected roles.
+        authentication: The logins that ``pg_hba.conf`` will treat differently.
+    """
+
+    guards: tuple[Problem, ...] = ()
+    problems: tuple[Problem, ...] = ()
+    warnings: tuple[str, ...] = ()
+    marks: RoleMarks = RoleMarks()
+    authentication: Mapping[str, Moved] = {}
 
 
 def judge_access(
     connection: Connection, access: PlannedAccess, plan: Plan, policy: Policy, options: RunOptions
 ) -> JudgedAccess:
-    """Judge what a plan changes."""
+    """Assess a plan. The guards are evaluated even if the plan is approved, so that check mode can show them."""
     everything = access.before.state
     problems = find_lockout(access)
-    lines: List[AccessLine] = []
+    moved: Mapping[str, Moved] = {}
     if any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes):
         after = access.after.state
         logins = [
@@ -50,11 +61,29 @@ def judge_access(
         ]
         moved = find_login_changes(read_login_rules(connection), everything, after, logins)
         problems += find_login_problem(moved, everything)
-        lines = describe_login_changes(moved)
     lost = any(change.lost for change in access.changes)
     losses = Losses(access, plan, policy, *(read_role_usage(connection) if lost else ({}, {})))
-    guards = [*losses.find_guards(), *find_omitted_logins(plan)] if options.guarded else []
-    return JudgedAccess((*losses.describe(), *lines), tuple(guards), tuple(problems), tuple(losses.warn()))
+    marks = losses.get_marks()
+    if options.enforces_expiry:
+        # The policy comes from the state store rather than from a manifest, so it does not declare other roles.
+        marks = RoleMarks(connected_here=marks.connected_here, connected=marks.connected)
+        return JudgedAccess((), tuple(problems), tuple(losses.warn()), marks, moved)
+    guards = [*losses.find_guards(), *find_omitted_logins(plan)]
+    return JudgedAccess(tuple(guards), tuple(problems), tuple(losses.warn()), marks, moved)
+
+
+def summarize_access(
+    access: PlannedAccess, judged: JudgedAccess, changes: Sequence[Change], *, only_own: bool
+) -> Impact:
+    """Return the privilege lines for the changes.
+
+    With ``only_own``, role attributes and memberships are omitted, because the plan of another database lists them.
+    """
+    access_changes, authentication = access.changes, judged.authentication
+    if only_own:
+        access_changes = [change for change in access_changes if change.key[0] in KINDS]
+        authentication = {}
+    return assess_impact(changes, (access.before, access.after), access_changes, judged.marks, authentication)
 
 
 def assess_scheduled_revokes(
@@ -71,9 +100,11 @@ def assess_scheduled_revokes(
     assessed = judge_access(connection, later, scheduled, policy, options)
 
     def at_expiry(problem: Problem, hint: str) -> Problem:
-        return replace(problem, message=f"once the new expiry passes, {problem.message}", hint=hint)
+        return replace(problem, message=f"once the new expiry passes, {problem.message}", hint=hint, brief=None)
 
-    guards = [at_expiry(guard, "Check the date, then approve the plan (option plan).") for guard in assessed.guards]
+    guards = [
+        at_expiry(guard, "Check the date, then approve the plan with the plan option.") for guard in assessed.guards
+    ]
     refused = [*find_disarmed_roles(scheduled.changes, (), before, after), *assessed.problems]
     problems = [at_expiry(problem, "Remove until, or connect as another role.") for problem in refused]
     return JudgedAccess(guards=tuple(guards), problems=tuple(problems))

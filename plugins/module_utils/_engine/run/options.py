@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import os
-from typing import Any, List, Mapping, Tuple
+from typing import Any, List, Mapping, Optional, Tuple
 
 from ..common.failure import as_failure
 from ..common.problems import Problem
@@ -65,13 +65,18 @@ def read_options(task: Task) -> Tuple[RunOptions, List[Problem]]:
     return options, problems
 
 
-def find_approved(task: Task, database: str) -> Any:
-    """Return the approved plan of a database, an empty one if there is none, or None if no approval is needed."""
-    plan = task.params["plan"]
-    if plan is None or task.params["reconciliation_mode"] == "ends_only":
+def find_approved(task: Task, database: str) -> Optional[Tuple[Mapping[str, Any], ...]]:
+    """Return the approved plans for databases of this name, or None if no approval is needed."""
+    plans = task.params["plan"]
+    if plans is None or task.params["reconciliation_mode"] == "ends_only":
         return None
-    found = plan.get(database)
-    return found if isinstance(found, Mapping) and isinstance(found.get("digest"), str) else {}
+    approved = []
+    for key, plan in plans.items():
+        is_plan = isinstance(plan, Mapping) and isinstance(plan.get("digest"), str)
+        # AWX turns names that look like a number into one.
+        if is_plan and str(plan.get("database", key)) == database:
+            approved.append(plan)
+    return tuple(approved)
 
 
 def for_database(path: str, database: str) -> str:

@@ -46,7 +46,7 @@ from ..report.usage import UsageReport
 from ..store.store import Store
 from .goals import Goal
 from .inspect import Inspected, add_uninspected, inspect_objects, read_roles
-from .judge_access import assess_scheduled_revokes, judge_access
+from .judge_access import assess_scheduled_revokes, judge_access, summarize_access
 from .plan import make_plan
 from .usage import look_up_usage, plan_snapshot
 
@@ -183,6 +183,7 @@ def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptio
     run = replace(run, loans=list_lasting(policy, decision.plan), unended=decision.unended, records=records)
     if usage is not None:
         run = replace(run, usage=UsageReport(usage, state))
+    own = _select_own_changes(decision.plan.changes) if options.only_own else decision.plan.changes
     explains = options.explain is not None or options.page_file is not None or bool(policy.guarantees)
     if explains or ((plan.changes or plan.scheduled_revokes) and not impossible):
         progress.start("access")
@@ -194,7 +195,8 @@ def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptio
         if access is not None and decision.plan.changes:
             judged = judge_access(connection, access, decision.plan, policy, options)
             decision = replace(decision, problems=(*decision.problems, *judged.problems))
-            run = replace(run, access=judged.lines, guards=judged.guards, warnings=(*run.warnings, *judged.warnings))
+            impact = summarize_access(access, judged, own, only_own=options.only_own)
+            run = replace(run, impact=impact, guards=judged.guards, warnings=(*run.warnings, *judged.warnings))
         if access is not None and plan.scheduled_revokes:
             scheduled = assess_scheduled_revokes(connection, access, plan, policy, options)
             decision = replace(decision, problems=(*decision.problems, *scheduled.problems))
@@ -219,17 +221,20 @@ def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptio
             run = replace(run, survey=survey(decision.policy, access, decision, lookups))
 
     if options.only_own:
-        swept = {change.role.oid for change in select(decision.plan.changes, DropOwned)}
-        own = [change for change in decision.plan.changes if not _is_of_cluster(change, swept)]
-        lines = [line for line in run.access if line.kind != "role" and (line.kind or line.object_count)]
-        decision = replace(decision, plan=replace(decision.plan, changes=tuple(own)))
-        run = replace(run, plan=decision.plan, access=tuple(lines))
-    if run.access or run.guards or _is_something_to_do(options, progress, decision):
+        decision = replace(decision, plan=replace(decision.plan, changes=own))
+        run = replace(run, plan=decision.plan)
+    if run.impact.lines or run.guards or _is_something_to_do(options, progress, decision):
         # Saves 80 ms if there is nothing to do.
         from .execute import execute
 
         run = execute(connection, store, policy, options, progress, decision, run)
     return run
+
+
+def _select_own_changes(changes: Sequence[Change]) -> tuple[Change, ...]:
+    """Return the changes that the run for the first of several databases does not make."""
+    swept = {change.role.oid for change in select(changes, DropOwned)}
+    return tuple(change for change in changes if not _is_of_cluster(change, swept))
 
 
 def _is_of_cluster(change: Change, swept: Collection[int]) -> bool:

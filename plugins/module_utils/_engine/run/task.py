@@ -83,9 +83,13 @@ class Task:
 
     def warn(self, text: str) -> None:
         """Add a warning to the result, without the secrets that leaked into it."""
-        text = visible(self.secrets.mask(text, self._find_leaked(self.secrets.within(text))))
+        text = visible(self.mask_leaks(text))
         if text not in self.warnings:
             self.warnings.append(text)
+
+    def mask_leaks(self, text: str) -> str:
+        """Return a text without the secrets that are not in it by chance."""
+        return self.secrets.mask(text, self._find_leaked(self.secrets.within(text)))
 
     def allow_in_output(self, texts: Callable[[], Iterable[str]]) -> None:
         """Allow names in the output although they contain a secret. They are only asked for if one is found."""
@@ -109,7 +113,8 @@ class Task:
         if not leaked:
             return frozenset()
         names = "\0".join([*open_names(self.raw), *(name for texts in self._allowed for name in texts())])
-        return frozenset(secret for secret in leaked if secret not in names)
+        # Masking replaces every quoted spelling of a secret, so each of them has to count here as well.
+        return frozenset(leaked) - self.secrets.within(names)
 
     def run(self, work: Callable[[Task, Signals], Dict[str, Any]]) -> Dict[str, Any]:
         """Do the work, and return the task's result. A failure is a result, too."""

@@ -18,7 +18,6 @@ from ..manifest.options import PolicyOptions
 from ..model.state_changes import StateChange
 
 if TYPE_CHECKING:
-    from ..catalog.access_text import AccessLine
     from .statement import Statement
 
 #: Part of the digest, so that it never equals that of another release's plan.
@@ -30,17 +29,15 @@ def digest(
     options: PolicyOptions,
     sql: Sequence[str],
     statements: Iterable[Statement] = (),
-    access: Iterable[AccessLine] = (),
+    access: str = "",
     state_changes: Iterable[StateChange] = (),
 ) -> str:
     """Return a digest of where a plan belongs, its options, its statements in their order, who loses and gains
     what, and the state changes that need approval.
 
-    ``sql`` and ``statements``: see ``list_to_approve``. ``access``: whether the roles in it are connected does not
-    matter.
+    ``sql`` and ``statements``: see ``list_to_approve``. ``access``: see ``Impact.digest``.
     """
     statements = list(statements)
-    changed = sorted(str((*line[1:9], line.needing)) for line in access)
     reached = {
         (change.target.kind, change.target.schema, item.label)
         for change in behind_schemas(statements)
@@ -48,7 +45,7 @@ def digest(
     }
     where = [DIGEST_VERSION, server.system_identifier, server.database]
     how = [options.mode, options.adopt_schema_owners]
-    what = [*where, *how, list_to_approve(sql, statements), *([sorted(reached)] if reached else []), changed]
+    what = [*where, *how, list_to_approve(sql, statements), *([sorted(reached)] if reached else []), access]
     what += list_state_to_approve(state_changes)
     return "sha256:" + hashlib.sha256(json.dumps(what, ensure_ascii=True).encode()).hexdigest()
 

@@ -16,9 +16,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manife
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.access import collect_report
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.explain import survey
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.run_result import RunResult
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.summary import collect_lines
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.privileges import count_inventory
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import assess_impact
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.output import render
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, declared, rule
 
 #: Names that try to be more than names: markup, quotes, text that turns direction, symbols, and as long as can be.
@@ -47,12 +50,15 @@ def data_of(world: World, raw: Dict[str, Any], *, database: str = "", **options:
         state.server,
         state,
         warnings=outcome.plan.warnings,
-        access=tuple(losses.describe()),
+        impact=assess_impact(
+            outcome.plan.changes, (access.before, access.after), access.changes, losses.get_marks(), {}
+        ),
         survey=survey(policy, access, outcome, Lookups()),
         behind=tuple(composed),
     )
     name = database or state.server.database
-    data = collect_report(run, chosen, policy, check_mode=True, where=f"{name}@db.example.com:5432")
+    rows = render(collect_lines([run]), (), applied=False).changes
+    data = collect_report(run, chosen, policy, rows, check_mode=True, where=f"{name}@db.example.com:5432")
     data["server"]["database"] = name
     return data
 

@@ -15,8 +15,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalo
     list_bits,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.access_change import WITHOUT_SET_ROLE
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.access_text import describe
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.compare_access import compare
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import RoleMarks, assess_impact
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.wording import describe
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 
 #: Whether it is lost, the roles, their privileges, the number of objects, and the column.
@@ -122,43 +123,60 @@ def build_office(**options: Any) -> World:
     return world
 
 
+def describe_changes(old: World, new: World) -> List[str]:
+    before = Access(old.state)
+    after = Access(new.state, before.roles.names)
+    return [
+        describe(line) for line in assess_impact((), (before, after), compare(before, after), RoleMarks(), {}).lines
+    ]
+
+
 @pytest.mark.parametrize(
     ("after", "lines"),
     [
-        ({"without": "connect"}, ["etl, exporter can no longer connect to app"]),
+        (
+            {"without": "connect"},
+            ["PUBLIC will lose CONNECT on database app", "etl, exporter will lose CONNECT on database app"],
+        ),
         (
             {"without": "membership"},
             [
-                "ann, bob are no longer members of readers",
-                "ann, bob can no longer read sales.lines, sales.orders",
-                "ann, bob can no longer read and write billing.bills",
+                "ann, bob will lose membership in readers",
+                "ann, bob will lose USAGE on schema billing",
+                "ann, bob will lose SELECT, INSERT, UPDATE, DELETE on billing.bills",
+                "ann, bob will lose SELECT on sales.lines, sales.orders",
             ],
         ),
-        ({"without": "usage"}, ["ann, bob can no longer read and write billing.bills"]),
+        (
+            {"without": "usage"},
+            [
+                "ann, bob, readers will lose USAGE on schema billing",
+                "ann, bob, readers will lose SELECT, INSERT, UPDATE, DELETE on billing.bills",
+            ],
+        ),
         (
             {"without": "inherit"},
             [
-                "bob can no longer use the privileges of readers without SET ROLE",
-                "bob can no longer read sales.lines, sales.orders without SET ROLE",
-                "bob can no longer read and write billing.bills without SET ROLE",
+                "bob will lose membership in readers (except through SET ROLE)",
+                "bob will lose USAGE on schema billing (except through SET ROLE)",
+                "bob will lose SELECT, INSERT, UPDATE, DELETE on billing.bills (except through SET ROLE)",
+                "bob will lose SELECT on sales.lines, sales.orders (except through SET ROLE)",
             ],
         ),
-        ({"without": "set"}, ["bob can no longer SET ROLE to readers"]),
-        ({"superuser": "etl"}, ["etl can now do everything as superuser"]),
-        ({"public": True}, ["everybody can now call function sales.total(integer)"]),
+        ({"without": "set"}, ["bob will lose the SET option on readers"]),
+        ({"superuser": "etl"}, ["etl will gain SUPERUSER"]),
+        ({"public": True}, ["PUBLIC will gain EXECUTE on sales.total(integer)"]),
         ({}, []),
     ],
 )
 def test_changes_are_described_in_words(after: Any, lines: List[str]) -> None:
-    old = Access(build_office().state)
-    new = Access(build_office(**after).state, old.roles.names)
-    assert sorted(line.text for line in describe(old, new, compare(old, new))) == sorted(lines)
-    # The other way round, the same is gained.
-    again = describe(new, old, compare(new, old))
-    assert len(again) == len(lines)
+    assert describe_changes(build_office(), build_office(**after)) == lines
+    regained = describe_changes(build_office(**after), build_office())
+    assert bool(regained) == bool(lines)
+    assert {" will gain " in line for line in regained} == {" will lose " in line for line in lines}
 
 
-def test_many_lines_of_one_kind_become_one() -> None:
+def test_roles_with_different_losses_never_share_a_line() -> None:
     old, new = World(), World()
     for world in (old, new):
         world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
@@ -168,44 +186,4 @@ def test_many_lines_of_one_kind_become_one() -> None:
             held = [(f"login{number:02}", "SELECT", "postgres")] if world is old else []
             world.schema(f"s{number}", "postgres", ("PUBLIC", "USAGE", "postgres"))
             world.table(f"s{number}", "t", "postgres", *held)
-    before = Access(old.state)
-    after = Access(new.state, before.roles.names)
-    (line,) = describe(before, after, compare(before, after))
-    assert line.text == (
-        "login00, login01, login02 and 9 more can no longer read 12 tables in 12 schemas (each some of them)"
-    )
-    assert (line.lost, len(line.roles), line.privileges, line.object_count) == (True, 12, ("SELECT",), 12)
-    assert line.as_dict()["schemas"][:2] == ["s0", "s1"]
-
-
-def test_names_that_mislead_have_quotes() -> None:
-    old, new = World(), World()
-    for world in (old, new):
-        for name in ("ann, bob", "eve.smith"):
-            world.role(name, login=True)
-        held = [(name, "SELECT", "postgres") for name in ("ann, bob", "eve.smith")] if world is old else []
-        world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
-        world.schema("s", "postgres", ("PUBLIC", "USAGE", "postgres"))
-        world.table("s", "a.b", "postgres", *held)
-    before = Access(old.state)
-    after = Access(new.state, before.roles.names)
-    (line,) = describe(before, after, compare(before, after))
-    assert line.text == '"ann, bob", eve.smith can no longer read s."a.b"'
-
-
-def test_only_who_loses_more_than_connect_is_said_to() -> None:
-    old, new = World(), World()
-    for world in (old, new):
-        for name in ("ann", "etl"):
-            world.role(name, login=True)
-        held = [("PUBLIC", "CONNECT", "postgres")] if world is old else []
-        world.database("app", "postgres", *held)
-        world.schema("s", "postgres", ("PUBLIC", "USAGE", "postgres"))
-        world.table("s", "t", "postgres", *([("ann", "SELECT", "postgres")] if world is old else []))
-    before = Access(old.state)
-    after = Access(new.state, before.roles.names)
-    lines = describe(before, after, compare(before, after), undeclared=before.roles.bits[old.oid("ann")])
-    assert [line.text for line in lines] == [
-        "ann can no longer connect to app, and loses other access there",
-        "etl can no longer connect to app",
-    ]
+    assert describe_changes(old, new) == [f"login{number:02} will lose SELECT on s{number}.t" for number in range(12)]

@@ -60,12 +60,12 @@ def test_only_the_approved_expiry_is_accepted() -> None:
     planned = SetExpiry(APP, until=2_000_000, before=1_000_000)
     approval = {"digest": digest(state.server, PolicyOptions(), [], state_changes=[planned])}
 
-    def check(change: SetExpiry, approved: dict[str, str]) -> list[str]:
+    def check(change: SetExpiry, *approved: dict[str, str]) -> list[str]:
         run = RunResult(Plan(state_changes=(change,)), (), state.server, state)
         return [problem.code for problem in check_approval(RunOptions(approved=approved), run, [], [])]
 
     assert check(planned, approval) == []
-    assert check(planned, {}) == ["not_approved"]
+    assert check(planned) == ["not_approved"]
     for other in (
         replace(planned, until=3_000_000),
         replace(planned, until=None),

@@ -49,16 +49,16 @@ def guards(world: World, raw: Dict[str, Any], *connected: str, **more: Any) -> L
 
 
 def test_an_undeclared_login_is_guarded_whether_connected_or_not() -> None:
-    message = "old can no longer read s.t, and the manifest does not name it"
+    message = "old (undeclared) will lose SELECT on s.t"
     assert guards(build("old"), manifest(READ)) == [message]
-    assert guards(build("old"), manifest(READ), "old") == [message.replace("old", "old (connected)", 1)]
+    assert guards(build("old"), manifest(READ), "old") == [message.replace("undeclared", "undeclared, connected")]
 
 
 def test_a_declared_login_is_guarded_while_it_is_connected() -> None:
     raw = manifest(READ, "old")
     assert guards(build("old"), raw) == []
     assert guards(build("old"), raw, elsewhere=["old"]) == []
-    assert guards(build("old"), raw, "old") == ["old (connected) can no longer read s.t"]
+    assert guards(build("old"), raw, "old") == ["old (connected) will lose SELECT on s.t"]
 
 
 def test_what_the_manifest_revokes_by_name_is_meant() -> None:
@@ -80,18 +80,22 @@ def test_only_what_is_revoked_by_name_is_meant() -> None:
     world.table("s", "t", "postgres", ("old", "SELECT", "postgres"))
     usage = rule("old", "USAGE", "schema", name="s", state="absent")
     assert guards(world, manifest([usage], "old"), "old") == []
-    assert guards(world, manifest([], "old"), "old") == ["old (connected) can no longer read s.t"]
+    assert guards(world, manifest([], "old"), "old") == ["old (connected) will lose SELECT on s.t"]
 
 
 def test_access_by_a_group_is_access() -> None:
     world = build("readers")
     world.member("old", "readers")
     raw = manifest(READ)
-    assert guards(world, raw) == ["old can no longer read s.t, and the manifest does not name it"]
-    # The same access remains.
+    switches = "old can SET ROLE to readers"
+    assert guards(world, raw) == [f"old (undeclared), readers (undeclared) will lose SELECT on s.t; {switches}"]
+    # The login keeps its access, but not while it acts as the group.
     world = build("readers", "old")
     world.member("old", "readers")
     raw = manifest([*READ, rule("old", "SELECT", "table", "s", "*")], "old")
+    assert guards(world, raw, "old") == [f"readers (undeclared) will lose SELECT on s.t; {switches}"]
+    world = build("readers", "old")
+    world.member("old", "readers", set=False)
     assert guards(world, raw, "old") == []
 
 
@@ -99,54 +103,45 @@ def test_logins_that_only_could_connect_do_not_stop_a_run() -> None:
     raw = manifest([*READ, *CLOSED])
     world = build()
     assert guards(world, raw) == []
-    assert guards(world, raw, "idle") == [
-        "idle (connected) can no longer connect to app, and the manifest does not name it"
-    ]
+    assert guards(world, raw, "idle") == ["idle (undeclared, connected) will lose CONNECT, TEMPORARY on database app"]
     # PostgreSQL's own groups give access that no ACL shows.
     world.member("etl", "pg_monitor")
-    assert guards(world, raw) == ["etl can no longer connect to app, and the manifest does not name it"]
+    assert guards(world, raw) == ["etl (undeclared) will lose CONNECT, TEMPORARY on database app"]
 
 
 def test_a_declared_login_that_keeps_privileges_has_to_connect() -> None:
     raw = manifest([*READ, *CLOSED, rule("etl", "SELECT", "table", "s", "*")], "etl", "idle", "old")
-    assert guards(build("etl"), raw) == ["etl can no longer connect to app, where privileges remain"]
+    assert guards(build("etl"), raw) == [
+        "etl will lose CONNECT, TEMPORARY on database app, while other privileges remain"
+    ]
 
 
-def test_a_login_that_only_leaves_out_login_is_guarded_while_it_is_connected() -> None:
-    world = build()
-    left_out = {"roles": declared("etl"), "schemas": []}
-    assert guards(world, left_out) == []
-    assert guards(world, left_out, elsewhere=["etl"]) == ["etl (connected) can no longer log in"]
-    assert guards(world, {**left_out, "roles": declared("etl", login=False)}, "etl") == []
-
-
-def test_a_login_that_keeps_privileges_has_to_log_in() -> None:
+def test_an_omitted_login_is_left_to_its_own_guard() -> None:
+    """tests/server/test_guards.py covers that guard."""
     raw = manifest([*READ, rule("etl", "SELECT", "table", "s", "*")])
-    raw["roles"] += [{"name": "etl"}, {"name": "idle", "connection_limit": 0}]
-    assert guards(build("etl"), raw) == ["etl can no longer log in, where privileges remain"]
-    raw["roles"][-2]["login"] = False
-    assert guards(build("etl"), raw) == []
+    raw["roles"] += [{"name": "etl"}, {"name": "idle", "login": True, "connection_limit": 0}]
+    assert guards(build("etl"), raw, "etl", "idle") == []
 
 
 def test_owners_of_definer_functions_count_without_a_login() -> None:
     world = build("api")
     assert guards(world, manifest(READ)) == []
     (message,) = guards(world, manifest(READ), code={"api": "s.f()"})
-    assert message.startswith("api can no longer read s.t, and") and "s.f()" in message
+    assert message.startswith("api (undeclared) will lose SELECT on s.t;") and "s.f()" in message
 
 
 def test_declared_owners_of_definer_functions_count_too() -> None:
     (message,) = guards(build("old"), manifest(READ, "old"), code={"old": "s.f()"})
-    assert message == "old can no longer read s.t. old owns s.f(), which runs with its rights"
+    assert message == "old will lose SELECT on s.t; s.f() runs with the privileges of old"
 
 
 def test_who_needs_access_is_part_of_the_plan() -> None:
     raw = manifest([*READ, *CLOSED])
     world = build()
-    before = world.losses(raw).describe()
-    assert world.losses(raw, "idle").describe()[0].needing == before[0].needing == ()
+    assert world.losses(raw, "idle").get_marks().in_use == world.losses(raw).get_marks().in_use
+    before = world.losses(raw).get_marks().in_use
     world.member("idle", "pg_monitor")
-    assert world.losses(raw).describe()[0].needing == ("idle",)
+    assert world.losses(raw).get_marks().in_use != before
 
 
 def test_a_plan_beyond_its_limit_stops_the_apply() -> None:

@@ -238,10 +238,12 @@ def read_changes(text: str) -> List[str]:
 def test_who_loses_access_comes_first(shop: Dict[str, Any]) -> None:
     text = made(shop)
     lines = read_changes(text)
-    lost = [line for line in lines if line.startswith(sections.MINUS)]
-    assert lines[: len(lost)] == lost and f"{sections.MINUS} intern_2019 is no longer a member of shop_owner" in lost
-    assert "+ anna, ben can now read and write sales.customers, sales.invoices, and later ones" in lines
-    assert "sales_editor : created" in lines
+    lost = [line for line in lines if line.startswith(("!", "-"))]
+    assert lines[: len(lost)] == lost and "! intern_2019 (undeclared) will lose membership in shop_owner" in lost
+    assert any(
+        line.endswith("gain SELECT, INSERT, UPDATE, DELETE on sales.customers, sales.invoices") for line in lines
+    )
+    assert any("sales_editor" in line and line.endswith(" will be created") for line in lines)
     assert text.index('id="d0-c"') < text.index('id="d0-p"') < text.index('id="d0-g"') < text.index('id="d0-m"')
 
 
@@ -250,7 +252,7 @@ def test_what_else_changes_about_a_role_is_told() -> None:
     world.role("app", login=True)
     raw = {"roles": [{"name": "app", "login": True, "connection_limit": 5}]}
     text = made(reports.data_of(world, raw))
-    assert read_changes(text) == ["app : altered: CONNECTION LIMIT 5"]
+    assert read_changes(text) == ["~ app: CONNECTION LIMIT will change from -1 to 5"]
     assert "0 gains of access" in Document(text).text
 
 

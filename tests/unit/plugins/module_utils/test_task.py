@@ -115,9 +115,9 @@ def test_defaults(server: Server) -> None:
         ({"explain": "app"}, "explain", ("app",)),
         ({"expected_system_identifier": 7412}, "expected_system_identifier", "7412"),
         ({"session_role": ""}, "session_role", None),
-        ({"plan": {"app": {"digest": "sha256:1"}}}, "approved", {"digest": "sha256:1"}),
-        ({"plan": {"other": {"digest": "sha256:1"}}}, "approved", {}),
-        ({"plan": {"app": {"digest": 7}}}, "approved", {}),
+        ({"plan": {"app": {"digest": "sha256:1"}}}, "approved", ({"digest": "sha256:1"},)),
+        ({"plan": {"other": {"digest": "sha256:1"}}}, "approved", ()),
+        ({"plan": {"app": {"digest": 7}}}, "approved", ()),
     ],
 )
 def test_options_reach_the_run(server: Server, given: Dict[str, Any], field: str, value: Any) -> None:

@@ -19,9 +19,11 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from ansible import constants
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as ModuleAction
 from ansible.utils.display import Display
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils import plans
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.manifest_files import load_manifest_files
 
 try:
@@ -44,6 +46,18 @@ def _build_worker_environment(task_environment: dict[str, Any]) -> dict[str, str
 def _to_text(value: Any) -> str:
     """Return a value that JSON does not have: a date, or before ansible-core 2.19 a vaulted value."""
     return str(value.isoformat() if hasattr(value, "isoformat") else value)
+
+
+def _name_inventory_host(result: dict[str, Any], host: str) -> None:
+    """Begin the summary of each database with the inventory host, which the module does not know."""
+    if host in constants.LOCALHOST:
+        return
+    databases = result.get("databases")
+    for each in [result] if databases is None else databases.values():
+        if each["summary"]:
+            each["summary"] = [f"[{host}] {each['summary'][0]}", *each["summary"][1:]]
+    if databases is not None:
+        result["summary"] = [line for each in databases.values() for line in each["summary"]]
 
 
 class ActionModule(ModuleAction):  # type: ignore[misc]
@@ -101,20 +115,14 @@ class ActionModule(ModuleAction):  # type: ignore[misc]
         return options
 
     def _read_plan(self, plan: Any, host: str) -> dict[str, Any]:
-        from ansible_collections.pg_access.reconcile.plugins.plugin_utils.plans import (
-            check_writable,
-            find_plan,
-            read_plan,
-        )
-
         if plan == "":
             raise AnsibleActionFail("plan is an empty path. Name a file, or remove the option.")
         try:
             if not isinstance(plan, str):
-                return find_plan(plan, host)
+                return plans.find_plan(plan, host)
             path = self._loader.path_dwim(plan)
-            check_writable(path)
-            return read_plan(path, host)
+            plans.check_writable(path)
+            return plans.read_plan(path, host)
         except (OSError, ValueError) as error:
             raise AnsibleActionFail(f"The option plan cannot be used: {error}") from None
 
@@ -176,6 +184,7 @@ class ActionModule(ModuleAction):  # type: ignore[misc]
 
     def _finish(self, result: dict[str, Any], plan: Any, host: str) -> None:
         """Print the summary, and save the plan of a check run."""
+        _name_inventory_host(result, host)
         if not self._task.no_log:
             Display().display("\n".join(result["summary"]))
             # Ansible shows a diff only if the task has changed something.
@@ -183,22 +192,19 @@ class ActionModule(ModuleAction):  # type: ignore[misc]
                 if "suppressed" in diff:
                     Display().display(diff["suppressed"])
         is_export = "manifest" in result
-        failed = result.get("failed", False)
-        if is_export or (failed and self._task.check_mode) or not (self._task.check_mode or isinstance(plan, str)):
+        if is_export or (result.get("failed") and self._task.check_mode):
             return
-        from ansible_collections.pg_access.reconcile.plugins.plugin_utils.plans import (
-            make_plans,
-            remove_plans,
-            update_plan,
-        )
-
+        path = self._loader.path_dwim(plan) if isinstance(plan, str) else None
+        task = os.path.basename(self._task.get_path())
         if self._task.check_mode:
-            plans = make_plans(result)
-            # An artifact in AWX, which a workflow hands on.
-            result["ansible_stats"] = {"data": {"pg_access_plan": {host: plans}}, "per_host": False, "aggregate": True}
-            if isinstance(plan, str):
-                update_plan(self._loader.path_dwim(plan), lambda saved: saved.update({host: plans}))
-        elif os.path.exists(self._loader.path_dwim(plan)):
-            # An approval counts once. If a database failed, its approval stays, and those of the databases before go.
-            applied = result["databases"] if failed else None
-            update_plan(self._loader.path_dwim(plan), lambda saved: remove_plans(saved, host, applied))
+            saved = plans.make_plans(result, task)
+            # Ansible creates this directory for each run, and removes it afterward.
+            run = plans.RunCounter(os.path.join(constants.DEFAULT_LOCAL_TMP, f"pg_access_plans-{os.getppid()}.json"))
+            # AWX passes the artifact on to the later jobs of a workflow.
+            artifact = {"pg_access_plan": plans.make_artifact(host, saved, run)}
+            result["ansible_stats"] = {"data": artifact, "per_host": False, "aggregate": True}
+            if path is not None:
+                plans.save_plans(path, host, saved, run)
+        elif path is not None and os.path.exists(path):
+            # After a failure, the result has only the databases that were applied.
+            plans.remove_plans(path, host, plans.make_plans(result, task))

@@ -12,44 +12,66 @@ from typing import Any
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.plans import (
     MOST_CHARACTERS,
+    RunCounter,
     find_plan,
+    make_artifact,
     make_plans,
     read_plan,
     remove_plans,
-    update_plan,
+    save_plans,
 )
 
 RESULT = {
-    "server": {"database": "shop"},
+    "changed": True,
+    "server": {"database": "shop", "system_identifier": "7"},
     "plan_digest": "sha256:1",
-    "summary": ["shop on db: 1 statement to run", "  ! old can no longer read t", "  = x keeps 2", "  plan sha256:1"],
+    "summary": ["Plan for shop", "  - old will lose SELECT on s.t", "  = x keeps 2", "  Plan digest: sha256:1"],
+    "access_changes": [{"text": "old will lose SELECT on s.t"}],
     "sql": ["REVOKE SELECT ON t FROM old"],
 }
 
 
-def test_plan_has_what_an_approver_reads() -> None:
-    access = ["! old can no longer read t"]
-    assert make_plans(RESULT) == {"shop": {"digest": "sha256:1", "access": access, "sql": RESULT["sql"]}}
-    assert list(make_plans({"databases": {"a": RESULT, "b": RESULT}})) == ["a", "b"]
-    assert make_plans({**RESULT, "sql": ["x" * MOST_CHARACTERS]}) == {"shop": {"digest": "sha256:1"}}
+def make_plan(digest: str, database: str = "shop", cluster: str = "7") -> list[dict[str, Any]]:
+    return make_plans({**RESULT, "plan_digest": digest, "server": {"database": database, "system_identifier": cluster}})
 
 
-def test_plans_of_several_hosts_share_a_file(tmp_path: Path) -> None:
-    path = str(tmp_path / "shop.plan")
-    assert read_plan(path, "db1") == {}
-    for host in ("db1", "db2"):
-        update_plan(path, lambda saved, host=host: saved.update({host: {"shop": {"digest": host}}}))  # type: ignore[misc]
-    assert read_plan(path, "db2") == {"shop": {"digest": "db2"}}
-    update_plan(path, lambda saved: saved.pop("db2"))
-    assert (read_plan(path, "db1"), read_plan(path, "db2")) == ({"shop": {"digest": "db1"}}, {})
+def list_digests(path: Path, host: str) -> dict[str, str]:
+    return {key: plan["digest"] for key, plan in read_plan(str(path), host).items()}
 
 
-def test_approvals_of_databases_that_were_applied_are_removed() -> None:
-    saved = {"db1": {"a": {"digest": "1"}, "b": {"digest": "2"}}, "db2": {}}
-    remove_plans(saved, "db1", {"a": "result"})
-    assert saved == {"db1": {"b": {"digest": "2"}}, "db2": {}}
-    remove_plans(saved, "db1", None)
-    assert saved == {"db2": {}}
+def test_artifact_omits_details_but_no_line_of_the_summary(tmp_path: Path) -> None:
+    run = RunCounter(str(tmp_path / "run"))
+    small = make_artifact("db1", make_plans(RESULT), run)["db1"]["shop"]
+    assert small["access"] == [line.strip() for line in RESULT["summary"]]  # type: ignore[attr-defined]
+    assert (small["sql"], small["access_changes"]) == (RESULT["sql"], RESULT["access_changes"])
+    large = make_artifact("db1", make_plans({**RESULT, "sql": ["x" * MOST_CHARACTERS]}), run)["db1"]["shop (2)"]
+    assert (large["access"], large["omitted"]) == (small["access"], ["access_changes", "sql"])
+    assert "sql" not in large
+
+
+def test_a_run_replaces_only_the_plans_that_it_checks_again(tmp_path: Path) -> None:
+    path = tmp_path / "shop.plan"
+    first, second = RunCounter(str(tmp_path / "first")), RunCounter(str(tmp_path / "second"))
+    save_plans(str(path), "db2", make_plan("other host"), first)
+    for plans in (make_plan("a"), make_plan("b"), make_plan("other cluster", cluster="8"), make_plan("c", "billing")):
+        save_plans(str(path), "db1", plans, first)
+    assert list_digests(path, "db1") == {"shop": "a", "shop (2)": "b", "shop (3)": "other cluster", "billing": "c"}
+    save_plans(str(path), "db1", make_plan("d"), second)
+    assert list_digests(path, "db1") == {"shop": "other cluster", "billing": "c", "shop (2)": "d"}
+    assert list_digests(path, "db2") == {"shop": "other host"}
+
+
+def test_each_approval_counts_once(tmp_path: Path) -> None:
+    path = tmp_path / "shop.plan"
+    run = RunCounter(str(tmp_path / "run"))
+    for digest in ("a", "b", "b", "c"):
+        save_plans(str(path), "db1", make_plan(digest), run)
+    remove_plans(str(path), "db1", make_plan("b"))
+    assert list(list_digests(path, "db1").values()) == ["a", "c"]
+    remove_plans(str(path), "db1", [{**make_plan("nothing to do")[0], "task": "another.yml:3"}])
+    assert list(list_digests(path, "db1").values()) == ["a", "c"]
+    remove_plans(str(path), "db1", make_plan("nothing to do"))
+    assert list(list_digests(path, "db1").values()) == ["c"]
 
 
 def test_names_that_awx_made_numbers_of_are_found() -> None:

@@ -659,9 +659,28 @@ run/execute.py:
     tests: tests/server/test_load.py::test_only_changes_of_others_are_a_collision
   - fault: An approved plan that empties other databases is refused as another one
     in: execute
-    replace: digest(state.server, policy_options, sql, statements, run.access, plan.state_changes)
-    with: digest(state.server, policy_options, own, statements, run.access, plan.state_changes)
+    replace: digest(state.server, policy_options, sql, statements, run.impact.digest, plan.state_changes)
+    with: digest(state.server, policy_options, own, statements, run.impact.digest, plan.state_changes)
     tests: tests/server/test_retirements_in_all_databases.py::test_approved_plan_covers_other_databases
+
+summary/impact.py:
+  - fault: A statement that the access model considers harmless is missing from the summary
+    in: assess_impact
+    replace: '[*effective, *unreported]'
+    with: effective
+    tests: tests/server/test_summary.py::test_statements_without_effect_are_listed
+  - fault: A pattern that is added to ignore_roles after the approval hides a login from the digest
+    in: _compute_digest
+    replace: '[marks.patterns, keys]'
+    with: keys
+    tests: tests/server/test_summary_attacks.py::test_pattern_added_after_the_approval_makes_the_plan_stale
+
+summary/grouping.py:
+  - fault: The summary says "all tables" although some are missing
+    in: Inventory.find_exceptions
+    replace: tuple(sorted(existing - names))
+    with: ()
+    tests: tests/server/test_summary.py::test_objects_are_abbreviated_only_without_loss
 
 run/verify.py:
   - fault: A view that appears while the plan runs is opened to whoever may read all tables
@@ -809,20 +828,20 @@ run/fingerprint_key.py:
 run/options.py:
   - fault: A run with the option plan applies what nobody approved
     in: find_approved
-    replace: 'else {}'
-    with: 'else None'
+    replace: return tuple(approved)
+    with: return tuple(approved) or None
     tests: tests/unit/plugins/module_utils/test_task.py::test_options_reach_the_run
 
 run/approval.py:
   - fault: Another plan is applied than the approved one
     in: check_approval
-    replace: approved["digest"] == actual
-    with: approved["digest"]
+    replace: plan.get("digest") == actual
+    with: plan.get("digest")
     tests: tests/server/test_unattended.py::test_approved_plan_is_applied
   - fault: A plan with only state changes needs no approval
     in: check_approval
-    replace: run.access or list_state_to_approve(state_changes)
-    with: run.access
+    replace: run.impact.digest or list_state_to_approve(state_changes)
+    with: run.impact.digest
     tests: tests/unit/plugins/module_utils/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
 run/inspect.py:

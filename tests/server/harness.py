@@ -31,6 +31,7 @@ CHECKOUT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(CHECKOUT / "tools"))
 
 import companions
+import plan_coverage
 import side_effects
 import tree
 from servers import PASSWORD, VERSIONS, Server, install_psql
@@ -351,6 +352,8 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
             isinstance(value, int) and not isinstance(value, bool) for value in result.counts[section].values()
         ), result.counts
     assert "managed" in result.counts
+    if not result.get("truncated"):
+        plan_coverage.check_statements_are_listed(result)
     assert set(result.server) >= {"version", "database", "system_identifier", "in_recovery", "executor"}
     for change in result.left_alone:
         assert change.get("reason") in REASONS, change
@@ -980,7 +983,9 @@ class Database:
         if not result.get("truncated"):
             side_effects.check_state_changes(before, after, result)
         for process in sessions - self._find_sessions():
-            assert any("- terminate " in line for line in predicted.summary), "the plan terminates no session"
+            assert any(item["action"] == "terminate" for item in predicted.access_changes), (
+                "the plan terminates no session"
+            )
             assert any(f"terminated session {process} " in text for text in result.warnings), result.warnings
         if result.sql == [] and after == before:
             # Both runs saw this state and left it alone. A third would learn nothing new.

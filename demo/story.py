@@ -221,26 +221,27 @@ def tell_story(shop: Shop) -> None:
     print_chapter(
         "1. The problem: adopt revokes the privileges of the legacy login",
         f"{LOADER} is declared with external: true, so the run does not create, alter or drop it. It does manage its",
-        "privileges. This is a check run: look at who can no longer do what.",
+        "privileges. This run uses check mode. Look at the losses, which start with ! or -.",
     )
     problem = shop.run("1-external", "--check")
     check("the check run succeeded and would change something", holds=problem.status == 0 and problem.changed == 1)
     undeclared = len(managed) - 1  # USAGE on staging comes with what is declared there
     check(
-        f"{LOADER} could no longer write orders",
-        holds=f"- {LOADER} can no longer read and write orders" in problem.text,
+        f"{LOADER} would lose its privileges on the tables in orders",
+        holds=f"- {LOADER} will lose SELECT, INSERT, UPDATE, DELETE on orders." in problem.text,
     )
     check("the catalog is unchanged", holds=shop.fetch(PRIVILEGES, LOADER) == before)
 
     print_chapter(
         "2. The override: one line for one role",
-        "Now it keeps what it has, and the last line counts that. The rest of the plan is the same. --diff shows it in",
-        "the words of the manifest.",
+        "Now it keeps its undeclared privileges, and a line that starts with = counts them. --diff shows the plan in",
+        "the manifest's notation.",
     )
     show_difference("1-external", "2-override")
     planned = shop.run("2-override", "--check", "--diff")
     check(f"the backlog is {undeclared}", holds=planned.status == 0 and planned.backlog == undeclared)
-    check("intern_2019 would still lose its access", holds="! intern_2019 can no longer read orders" in planned.text)
+    intern_loss = "! intern_2019 (undeclared) will lose SELECT on orders."
+    check("intern_2019 would still lose its access", holds=intern_loss in planned.text)
 
     print_chapter(
         "3. Apply, and run again",

@@ -76,9 +76,13 @@ options:
     default: false
   plan:
     description:
-      - Apply only an approved plan. The option is a file, or what a check run left as the artifact C(pg_access_plan).
-      - With a file, a check run writes its plan there. The next run without check mode applies exactly that, and removes
-        it from the file. If something has changed in between, the run says what, and stops.
+      - Apply only an approved plan. The value is the path of a plan file on the controller, or the C(pg_access_plan) artifact
+        of a run in check mode.
+      - Check mode saves the plan to the file. The next apply runs that plan and removes it from the file. If the plan is
+        stale, the apply fails and lists the differences.
+      - One file holds the plans of all hosts, tasks and loop items. If several databases share new roles or memberships,
+        use O(databases), because applying one task's plan would make the others stale.
+      - Approval overrides the guards. Check mode still lists their findings in the summary.
       - No approval is needed to change a password, or to enforce an expiry that an earlier apply recorded. Adding, moving
         or removing an expiry needs approval, as does creating the state store.
       - 'In effect when omitted: a run applies its own plan.'
@@ -439,86 +443,121 @@ left_alone:
       type: str
       sample: mode
 access_changes:
-  description: Who can do what after the plan, and could not before, or the other way round. Losses come first.
+  description:
+    - The plan as structured data, with an item for each change and finding in RV(summary). Losses come first.
+    - An item applies to every combination of its roles, privileges and objects. Its lists name every role and object, even
+      where the summary abbreviates them or folds several tenants into one line.
+    - If RV(truncated) is true, items may be reordered by importance or omitted, and their lists may be cut to 20 entries.
   returned: success
   type: list
   elements: dict
   contains:
     text:
-      description: The line in words.
+      description: The line as a sentence, in the future tense in check mode. Use the other keys instead of parsing it.
       type: str
-      sample: etl, exporter can no longer connect to shop
+      sample: app will lose TRUNCATE on sales.orders
+    action:
+      description:
+        - What the item reports.
+        - V(lose) and V(gain) are changes in effective access.
+        - V(revoke) and V(grant) are statements that no change in the grantee's effective access accounts for.
+        - V(hold) is a privilege that the run grants and then revokes before it commits.
+        - V(create), V(alter) and V(drop) are other changes to roles, schemas, owned objects and temporary memberships.
+        - V(terminate) reports terminated sessions, and V(record) a change to the state store.
+        - In check mode, V(failure) is a reason why an apply would fail, and V(guard) is a guard finding that approval
+          overrides.
+      type: str
+      sample: lose
     lost:
-      description: Whether access is lost. Otherwise it is gained.
+      description: Whether the item reports a loss, which includes dropped roles and objects and terminated sessions.
       type: bool
       sample: true
-    set_role:
-      description:
-        - V(needed) if the roles have or had the access only after C(SET ROLE). V(changed) if that is new, or no longer
-          needed. Null for other access.
-      type: str
-      sample:
-    roles:
-      description: The first 1,000 roles. V(PUBLIC) means everybody.
-      type: list
-      elements: str
-      sample: [etl, exporter]
-    role_count:
-      description: The number of roles.
-      type: int
-      sample: 2
-    connected:
-      description: The logins among them that lose access and are connected.
-      type: list
-      elements: str
-      sample: [exporter]
-    undeclared:
-      description: The logins among them that lose access and are not declared in the manifest.
-      type: list
-      elements: str
-      sample: [exporter]
-    privileges:
-      description:
-        - The privileges that give the access. V(OWNER) is everything that an owner can do. With V(ALL), a former owner can
-          do nothing with the objects any more.
-        - V(MEMBER), V(SET ROLE) and V(ADMIN) are those of a membership, with the type V(role). Attributes of roles, such as
-          V(SUPERUSER) and V(LOGIN), have no type.
-      type: list
-      elements: str
-      sample: [CONNECT]
-    type:
-      description: The type of object, as in the manifest. Null if an owner has objects of several types.
-      type: str
-      sample: database
-    schemas:
-      description: The first 20 schemas of the objects.
-      type: list
-      elements: str
-      sample: []
-    objects:
-      description: The first 20 objects, with their schema.
-      type: list
-      elements: str
-      sample: [shop]
-    object_count:
-      description: The number of objects.
-      type: int
-      sample: 1
-    column:
-      description: The column that the access is about, null for whole objects.
-      type: str
-      sample:
-    only_columns:
-      description: Whether the roles keep the access to some columns. They lose it to the others.
+    redundant:
+      description: For V(revoke) and V(grant), whether the roles hold the privileges both before and after the plan.
       type: bool
       sample: false
-    later_objects_of:
-      description: The access is also, or only, about objects that these roles will create.
+    roles:
+      description: The affected roles. V(PUBLIC) is the pseudo-role; a role that has that name appears in double quotes.
+      type: list
+      elements: str
+      sample: [app]
+    role_count:
+      description: The number of affected roles, even if the list is shortened.
+      type: int
+      sample: 1
+    connected:
+      description: The roles that lose access while they have an open session.
       type: list
       elements: str
       sample: []
+    undeclared:
+      description: The roles that lose access and are not declared in the manifest.
+      type: list
+      elements: str
+      sample: []
+    privileges:
+      description:
+        - The privileges, or role attributes such as V(SUPERUSER) and V(LOGIN). V(OWNER) stands for an owner's privileges,
+          and V(CONNECTION LIMIT) for the ability to open connections.
+        - For memberships, V(MEMBER) is the membership itself, and V(ADMIN), V(INHERIT) and V(SET ROLE) are its options.
+        - Empty unless the action is V(lose), V(gain), V(revoke), V(grant) or V(hold).
+      type: list
+      elements: str
+      sample: [TRUNCATE]
+    grant_option:
+      description: Whether the item is about the grant option for the privileges, rather than the privileges themselves.
+      type: bool
+      sample: false
+    set_role:
+      description:
+        - V(needed) if the access that is gained or lost requires C(SET ROLE).
+        - V(changed) if the roles keep the access, but start or stop needing C(SET ROLE) for it. Otherwise null.
+      type: str
+      sample:
+    type:
+      description:
+        - The object type, such as V(table), V(view), V(materialized_view) or V(schema). It is V(role) for memberships, and
+          null for role attributes and other items without objects.
+      type: str
+      sample: table
+    schemas:
+      description: The schemas that contain the objects. V(*) stands for default privileges that are not limited to a schema.
+      type: list
+      elements: str
+      sample: [sales]
+    objects:
+      description: The objects, qualified with their schemas. For memberships, these are the groups. Empty for future objects.
+      type: list
+      elements: str
+      sample: [sales.orders]
+    object_count:
+      description: The number of objects, even if the list is shortened.
+      type: int
+      sample: 1
+    columns:
+      description: The columns of each object, if the change is limited to columns.
+      type: list
+      elements: str
+      sample: []
+    only_columns:
+      description: Whether the roles lose the privileges on the table but keep them on columns that have their own grants.
+      type: bool
+      sample: false
+    no_policy:
+      description: Whether the roles will see no rows, because row security is enabled and no policy applies to them.
+      type: bool
+      sample: false
+    future_objects_of:
+      description: For default privileges, the roles whose future objects are affected.
+      type: list
+      elements: str
+      sample: []
+    database:
+      description: The database in which a retirement makes the change, or null for the connected database.
+      type: str
+      sample:
 altered_roles:
-  description: The roles that the run creates, alters or drops, by name. Who gains and loses access is in RV(access_changes).
+  description: The roles that the run creates, alters or drops, by name. See RV(access_changes) for the effect on access.
   returned: success
   type: list
   elements: dict
@@ -573,7 +612,7 @@ state_changes:
       elements: str
       sample: [maria]
     text:
-      description: The change as the summary shows it.
+      description: A description of the change.
       type: str
       sample: expire SELECT on table sales.orders for maria at 2027-01-31 23:00:00+00
 state_store:
@@ -590,24 +629,30 @@ state_store:
       type: str
       sample: role "access_reader" cannot read the state store in database "postgres"
 other_losses:
-  description: Losses that RV(access_changes) does not have. They are about sessions, loans, grant options, types, languages,
-    and other databases that a dropped role leaves.
+  description:
+    - The lines of the plan about terminated sessions, revoked temporary memberships, and the objects and privileges of
+      retired roles in any database. Each is also an item of RV(access_changes).
   returned: success
   type: list
   elements: str
-  sample: ["in billing: intern loses its privileges on table invoices.invoice"]
+  sample: [objects owned by intern_2019 will be reassigned to app_owner]
 summary:
   description:
-    - The lines that people read, and that the task prints. Losses come first.
-    - V(!) marks a role that the manifest does not name and that loses access, V(-) another loss, V(+) a gain, V(*) something
-      else about a role or the state store, and V(=) what stays although it differs.
+    - The plan as the task prints it, from the header to the digest. It accounts for every statement and lists losses first.
+      Check mode uses the future tense, and adds guard findings and the reasons why an apply would fail.
+    - V(!) marks a loss for an undeclared role, V(-) any other loss, V(+) a gain, V(~) any other change, and V(=) a difference
+      that the run leaves in place.
+    - Above 150,000 characters, the summary is cut and marked INCOMPLETE. The HTML report in O(output_dir) has all of its lines.
+    - The wording can change between releases. In scripts, use RV(access_changes).
   returned: success
   type: list
   elements: str
   sample:
-    - "shop on db1 as access_admin: 2 statements to run"
-    - "  ! old_dev can no longer read inventory.items"
-    - "  plan sha256:2d71..."
+    - "Plan for shop on localhost as postgres: 3 statements to run"
+    - "  + login maria will be created"
+    - "  + maria will gain USAGE on schema inventory"
+    - "  + maria will gain SELECT on inventory.products"
+    - "  Plan digest: sha256:9307ee76a35c73b3657fb9075f12e8004fb0f53a6c4aa0e1c1da755b7a84685a"
 counts:
   description: The plan in numbers. Privileges count once per object.
   returned: success
@@ -647,8 +692,13 @@ counts:
       sample:
         schema inventory: ["schemas[0]"]
 plan_digest:
-  description: Identifies the plan by where it runs, the policy options, RV(sql) and RV(state_changes). Passwords, their
-    fingerprints, usage snapshots and the enforcement of recorded expiries are not covered.
+  description:
+    - Identifies the plan for approval. It covers the cluster and database, O(reconciliation_mode), O(adopt_schema_owners),
+      the statements, their effect on access, and RV(state_changes).
+    - It does not cover new passwords, their fingerprints, usage snapshots, the enforcement of recorded expiries, or which
+      roles are connected.
+    - Logins that are affected only through a group and match a wildcard pattern in C(ignore_roles), other than V(*) alone,
+      count by that pattern instead of by name.
   returned: success
   type: str
   sample: sha256:2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881
@@ -800,8 +850,10 @@ explain:
       sample: inventory.orders_2026
 truncated:
   description:
-    - True when the result would be too large, so that lists in it are shortened, and RV(counts.managed) with them. Counts and
-      the digest are exact. In a failure RV(plan) and RV(problems) are what is shortened.
+    - True if RV(summary) was cut, or if lists such as RV(sql), RV(access_changes) and RV(counts.managed) were shortened to keep
+      the result under 500,000 characters. After a failure, the shortened lists are RV(plan) and RV(problems).
+    - The numbers in RV(counts) and RV(plan_digest) still cover the whole plan. Set O(output_dir) to get all of it as an HTML
+      report and a SQL script.
   returned: when the result was shortened
   type: bool
   sample: true

@@ -34,10 +34,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     cases_by_test: dict[tuple[str, int | None], list[pytest.Item]] = defaultdict(list)
     deselected = []
     for item in items:
-        slow = item.get_closest_marker("slow")
-        if slow is None:
+        marks = list(item.iter_markers("slow"))
+        if not marks:
             continue
-        if not slow.kwargs.get("ci", True):
+        if not all(mark.kwargs.get("ci", True) for mark in marks):
             deselected.append(item)
             continue
         function_id = item.nodeid.partition("[")[0]

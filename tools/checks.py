@@ -452,15 +452,16 @@ def list_parts(options: argparse.Namespace) -> list[Part]:
     """Return all parts of `make test` or `make test-all`."""
     newest = servers.SUPPORTED[-1]
     cores = list_cores()
+    benchmark_tests = "tests/bench" if options.all else "tests/bench/test_round_trips.py"
     common = [
-        Part("units", 100, run_unit_tests),
+        Part("units", 50, run_unit_tests),
         Part("awx", 260, create_folder_check("tests/awx", newest)),
-        Part("runner", 180, create_folder_check("tests/runner", newest)),
+        Part("runner", 80, create_folder_check("tests/runner", newest)),
         Part("docs", 60, build_docs),
         Part("lint", 60, lint),
         Part("package", 130, check_package),
         Part("fuzz", 60, create_folder_check("tests/fuzz")),
-        Part("bench", 60, create_folder_check("tests/bench", servers.SUPPORTED[0], newest)),
+        Part("bench", 60, create_folder_check(benchmark_tests, servers.SUPPORTED[0], newest)),
         Part("browser", 60, create_folder_check("tests/browser")),
     ]
     if options.all:
@@ -475,10 +476,10 @@ def list_parts(options: argparse.Namespace) -> list[Part]:
         ]
     return [
         *common,
-        *(Part(f"server-{version}", 200, create_server_check(version, "--share")) for version in servers.SUPPORTED),
+        *(Part(f"server-{version}", 300, create_server_check(version, "--share")) for version in servers.SUPPORTED),
         *(Part(f"edge-{core.minor}", 30, create_edge_check(core, python)) for core, python in cores[:1]),
         Part("sanity", 100, check_sanity),
-        Part("playbooks", 195, lambda job: run_playbooks(job, *(options.targets or CI_TARGETS))),
+        Part("playbooks", 60, lambda job: run_playbooks(job, *(options.targets or CI_TARGETS))),
     ]
 
 

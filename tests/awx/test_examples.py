@@ -53,7 +53,7 @@ def test_every_example_is_tested() -> None:
     assert set(EXAMPLES) == {*PLAYS, *TASKS, *PROJECT, *others}
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("name", PLAYS)
 def test_the_role_is_called_as_shown(name: str, playbooks: Playbooks, tmp_path: Path) -> None:
     (tmp_path / "ca.pem").write_text(CERTIFICATE)
@@ -154,7 +154,7 @@ def test_project_is_planned_and_applied(playbooks: Playbooks, newest: int, tmp_p
         assert code == 2 and "There is no approved plan for shop" in output, output
         code, changed, output = launch("plan")
         assert (code, changed) == (0, True), output
-        assert "+ new role: shop_reader" in output
+        assert "+ role shop_reader will be created" in output
         code, changed, output = run("site.yml", "-e", "database=shop")
         assert (code, changed) == (0, True), output
         code, changed, output = launch("apply")

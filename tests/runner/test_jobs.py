@@ -55,7 +55,7 @@ def test_approved_plan_is_applied_without_leaks(
     planned = either_way.run(planning)
     assert (planned.status, read_roles(db)) == ("successful", set()), planned.output
     # What an approver reads is in the output and in the artifact.
-    line = "! intern can no longer read inventory.item"
+    line = "! intern (undeclared) will lose SELECT on inventory.item"
     assert line in planned.text
     assert line in planned.artifacts["pg_access_plan"]["localhost"][db.name]["access"]
 
@@ -89,7 +89,7 @@ def test_only_the_approved_plan_is_applied(controller: Controller, db: Database,
         {},
         "",
         {"elsewhere": {db.name: plan}},
-        {"localhost": {"other": plan}},
+        {"localhost": {"other": {**plan, "database": "other"}}},
         {"localhost": {db.name: {**plan, "digest": None}}},
         {"localhost": {db.name: {**plan, "digest": "sha256:" + "0" * 64}}},
     ):
@@ -98,7 +98,7 @@ def test_only_the_approved_plan_is_applied(controller: Controller, db: Database,
     db.sql("CREATE TABLE inventory.new (id int); GRANT INSERT ON inventory.new TO intern")
     job = controller.run(applying)
     assert (job.status, job.result["error_code"]) == ("failed", "not_approved"), job.output
-    assert "new: ! intern can no longer add rows to inventory.new" in job.text
+    assert "new: intern (undeclared) will lose INSERT on inventory.new" in job.text
     db.sql("DROP TABLE inventory.new")
     assert controller.run(applying).status == "successful"
     assert read_roles(db)
@@ -118,7 +118,7 @@ def test_plan_with_only_state_changes_needs_approval(controller: Controller, db:
     planned = controller.run(planning)
     plan = planned.artifacts["pg_access_plan"]["localhost"][db.name]
     assert plan["sql"] == []
-    assert any("expire role contractor" in line for line in plan["access"]), plan
+    assert any("set an expiry on role contractor" in line for line in plan["access"]), plan
 
     applied = controller.run(approve(planning, planned))
     assert (applied.status, applied.result["changed"]) == ("successful", True), applied.output

@@ -373,6 +373,6 @@ def test_result_says_who_loses_access(db: Database) -> None:
         ],
     }
     lines = [line["text"] for line in db.reconcile(manifest, check=True).access_changes]
-    assert lines == [f"etl can no longer connect to {db.name}"]
-    assert [line["text"] for line in db.reconcile(manifest).access_changes] == lines
+    assert lines[:2] == [f"{who} will lose CONNECT on database {db.name}" for who in ("etl (undeclared)", "PUBLIC")]
+    assert db.reconcile(manifest).access_changes[0]["text"] == f"etl (undeclared) lost CONNECT on database {db.name}"
     assert db.changes_nothing(manifest).access_changes == []

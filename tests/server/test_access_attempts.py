@@ -160,47 +160,40 @@ def find_changes(before: Access, after: Access) -> dict[Change, set[Attempt]]:
     return found
 
 
-def find_differences(found: dict[Change, set[Attempt]], result: Any, logins: set[str]) -> list[str]:
-    """Return where ``access_changes`` says another number of objects, or other schemas, than the attempts.
-
-    Lines about objects also say that their schema can be used. A line about a schema also says that what everybody can
-    call there can be called. Nobody gains or loses roles that are new or gone.
-    """
-    said: dict[Change, tuple[int, set[str]]] = {}
-    implied: dict[Any, set[str | None]] = defaultdict(set)
-    owned: dict[Any, set[str]] = defaultdict(set)
+def list_stated(result: Any) -> set[tuple[Change, str | None]]:
+    """Return the changes in ``access_changes`` that attempts can show, each with the name of its object."""
+    stated = set()
     for line in result.access_changes:
-        kind = "table" if "view" in str(line["type"]) else line["type"]
-        number = line["object_count"] if kind else 1
-        if "OWNER" in line["privileges"] and (not line["lost"] or "ALL" in line["privileges"]):
-            for login in logins.intersection(line["roles"]):
-                owned[login, line["lost"]] |= {name.partition("(")[0] for name in line["objects"]}
+        if line["action"] not in ("gain", "lose") or line["grant_option"] or line["future_objects_of"]:
             continue
-        for login, privilege in product(logins.intersection(line["roles"]), line["privileges"]):
-            implied[login, line["lost"], "schema", "USAGE"] |= {*line["schemas"]}
-            implied[login, line["lost"], "function", "EXECUTE"] |= {*line["objects"]} if kind == "schema" else set()
-            if (kind, privilege) in TRIED and number and (kind, line["set_role"]) != ("role", "changed"):
-                how = None if kind == "role" else line["set_role"]
-                change = Change(login, line["lost"], how, kind, privilege, line["column"])
-                count, schemas = said.get(change, (0, set()))
-                said[change] = count + number, schemas | {*line["schemas"]}
-    passing = {role["role"] for role in result.altered_roles if role["created"] or role["dropped"]}
-    true = {}
-    tried: dict[Any, set[Any]] = defaultdict(set)
-    for change, attempts in found.items():
-        attempts = {one for one in attempts if one.type != "role" or one.name not in passing}
-        names = {one: one.name or result.server["database"] for one in attempts if one.type not in (None, "role")}
-        tried[change.login, change.lost] |= {*names.values()}
-        attempts = {one for one in attempts if names.get(one) not in owned[change.login, change.lost]}
-        places = {one.schema or one.name for one in attempts}
-        comes_along = places <= implied[change.login, change.lost, change.type, change.privilege]
-        if attempts and (change in said or not comes_along):
-            true[change] = len(attempts), {one.schema for one in attempts if one.schema}
-    wrong = [one for one in {**said, **true} if said.get(one) != true.get(one)]
-    not_owned = [
-        f"{change}: {names - tried[change]} not owned" for change, names in owned.items() if names - tried[change]
-    ]
-    return [*not_owned, *(f"{change}: {said.get(change)}, not {true.get(change)}" for change in wrong)]
+        kind = "table" if line["type"] == "view" else line["type"]
+        if (kind, line["set_role"]) == ("role", "changed"):
+            continue
+        how = None if kind == "role" else line["set_role"]
+        names = [None] if kind in (None, "database") else [name.partition("(")[0] for name in line["objects"]]
+        for role, privilege, name, column in product(
+            line["roles"], line["privileges"], names, line["columns"] or [None]
+        ):
+            if (kind, privilege) in TRIED:
+                stated.add((Change(role, line["lost"], how, kind, privilege, column), name))
+    return stated
+
+
+def find_differences(before: Access, after: Access, result: Any) -> list[str]:
+    """Return the changes that ``access_changes`` omits, and those that it states although they do not happen."""
+    found = {(change, attempt.name) for change, attempts in find_changes(before, after).items() for attempt in attempts}
+    stated = list_stated(result)
+    created_or_dropped = before.keys() ^ after.keys()
+    differences = []
+    for change, name in found - stated:
+        through_public = not change.lost and (change._replace(login="PUBLIC", set_role=None), name) in stated
+        if not through_public and not (change.privilege == "LOGIN" and change.login in created_or_dropped):
+            differences.append(f"omitted: {change} on {name}")
+    for change, name in stated - found:
+        # The summary also lists groups, and the privileges of logins that cannot connect.
+        if all(CONNECT in side.get(change.login, {}) for side in (before, after)):
+            differences.append(f"does not happen: {change} on {name}")
+    return differences
 
 
 def list_plans() -> list[Any]:
@@ -237,9 +230,9 @@ def test_lines_say_what_logins_lose_and_gain(db: Database, shape: dict[str, Any]
     options = {"manifest": edit(shape["manifest"], plan), "login_user": shape.get("login_user", "postgres")}
     check = db.reconcile(check=True, **options)
     result = db.reconcile(approve=check.plan_digest, **options)
-    assert result.access_changes == check.access_changes
+    assert list_stated(result) == list_stated(check)
     after = try_everything(db)
-    differences = find_differences(find_changes(before, after), result, {*before, *after, "postgres"})
+    differences = find_differences(before, after, result)
     assert not differences, "\n".join(differences)
 
 
@@ -249,4 +242,4 @@ def test_default_privileges_of_a_login_that_reads_everything(db: Database) -> No
     result = db.reconcile("roles: [{name: o}, {name: ann, login: true}]\nschemas: [{name: s, owner: o}]")
     db.sql("SET ROLE o; CREATE TABLE s.t (); RESET ROLE")
     db.connect(user="ann").execute("SELECT FROM s.t")
-    assert result.access_changes == []
+    assert [line["action"] for line in result.access_changes] == ["revoke"]

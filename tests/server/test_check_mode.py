@@ -54,6 +54,7 @@ CHANGES = {
 }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("change", "process"), [*((change, False) for change in CHANGES), ("grant", True)])
 def test_check_mode_predicts_the_run(db: Database, change: str, process: bool) -> None:
     setup, manifest = CHANGES[change]

@@ -112,6 +112,7 @@ def test_column_grants_through_a_group_are_revoked(db: Database) -> None:
     assert not db.column_acl("s.t", "a")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "leaves", ["roles: [{name: app}]", "roles: [{name: app}, {name: leg, privilege_reconciliation: additive}]"]
 )

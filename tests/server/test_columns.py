@@ -258,6 +258,7 @@ def test_columns_with_odd_names_are_granted(db: Database) -> None:
     assert set(read_column_acls(db)) == {"A b", 'a"b', "select", "%s"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["view", "materialized_view", "foreign", "partitioned"])
 def test_columns_of_views_and_foreign_tables_are_granted(db: Database, kind: str) -> None:
     db.sql("CREATE ROLE r; CREATE ROLE x; CREATE SCHEMA s")

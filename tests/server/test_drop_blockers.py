@@ -311,6 +311,7 @@ def compare_with_server(
     return {name: role not in refused for role, name in names.items()}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("retirement", RETIREMENTS)
 def test_module_and_server_agree_on_what_blocks_a_drop(dependent_roles: Database, retirement: str) -> None:
     dropped = compare_with_server(dependent_roles, RETIREMENTS[retirement], ("drop_blocked", "dependent_privileges"))

@@ -131,7 +131,7 @@ def guard(db: Database) -> Result:
     db.sql("CREATE ROLE x LOGIN; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO x")
     db.connect(user="x")
     result = db.reconcile(f"{WITH_PASSWORD}\nschemas: [{{name: s}}]", **KEY)
-    assert "x (connected) can no longer use schema s" in result.msg
+    assert "x (undeclared, connected) will lose USAGE on schema s" in result.msg
     assert result.plan[-1] == 'REVOKE USAGE ON SCHEMA "s" FROM "x"'
     return result
 

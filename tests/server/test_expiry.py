@@ -41,7 +41,8 @@ def test_every_change_to_an_expiry_needs_approval(db: Database, admin: dict[str,
         other = db.reconcile(declare(kind, "2092-01-01"), check=True, **admin)
         db.fails(declare(kind, until), "not_approved", approve=other.plan_digest, check_too=False, **admin)
         result = db.converge(declare(kind, until), approve=True, diff=True, **admin)
-        assert any(line.startswith(f"  * {verb} ") and " ann" in line for line in result.summary), result.summary
+        done = {"expire": "set an expiry on", "extend": "extended", "shorten": "shortened", "make": "made"}[verb]
+        assert any(line.startswith(f"  ~ the run {done} ") and " ann" in line for line in result.summary), result
         assert verb in result.diff[0]["after"]
     assert result.next_end is None
     pass_expiries(db)
@@ -84,6 +85,7 @@ def test_recorded_expiry_ignores_an_unapproved_edit(db: Database, admin: dict[st
     assert not has(db, kind)
 
 
+@pytest.mark.slow
 @EACH_KIND
 def test_check_mode_predicts_a_late_extension(db: Database, admin: dict[str, Any], kind: str) -> None:
     db.converge(declare(kind, SOON), approve=True, **admin)
@@ -113,7 +115,7 @@ def test_making_temporary_access_permanent_needs_approval(db: Database, admin: d
     for until in (None, SOON):
         db.fails(declare("membership", until), "not_approved", plan={}, **admin)
     result = db.converge(declare("membership", None), approve=True, **admin)
-    assert result.summary[1].startswith("  * convert temporary membership in editors for ann")
+    assert result.summary[1].startswith("  ~ the run converted temporary membership in editors for ann")
     pass_expiries(db)
     assert not db.reconcile({}, **EXPIRED_ONLY, **admin).changed
 

@@ -154,6 +154,7 @@ def drop_doubles(facts: set[Fact]) -> set[Fact]:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", demo_support.NAMES)
 def test_login_with_catalog_access_exports_the_same(db: Database, name: str) -> None:
     build(db, name, "structure")

@@ -57,6 +57,7 @@ def test_role_attribute_for_inheritance_becomes_a_membership_option(
     assert db.value(READS, "m") is target.value(READS, "m") is inherits
 
 
+@pytest.mark.slow
 @pytest.mark.versions(min=16)
 @pytest.mark.parametrize("attribute", ["INHERIT", "NOINHERIT"])
 @pytest.mark.parametrize("inherits", [True, False])

@@ -228,6 +228,7 @@ def asked(connection, *rest, **more):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("module", "name", "when"),
     [

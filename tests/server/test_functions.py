@@ -248,6 +248,7 @@ OVERLOADS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("overload", OVERLOADS)
 def test_overloads_with_result_columns_are_granted_and_revoked(db: Database, overload: str) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s", OVERLOADS[overload], "REVOKE ALL ON ALL ROUTINES IN SCHEMA s FROM PUBLIC")

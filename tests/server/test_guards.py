@@ -51,8 +51,8 @@ def check_guard(db: Database, manifest: Any, *words: str) -> Result:
 def test_undeclared_login_loses_access_only_if_approved(shop: Database) -> None:
     kept = shop.converge(MANIFEST, ignore_roles="*")
     assert shop.value("SELECT has_table_privilege('old', 's.t', 'SELECT')")
-    assert kept.access_changes[0]["text"] == "app can now log in"
-    check_guard(shop, MANIFEST, "old can no longer read s.t, and the manifest does not name it")
+    assert kept.access_changes[0]["text"] == "login app was created"
+    check_guard(shop, MANIFEST, "old (undeclared) will lose SELECT on s.t")
 
 
 def test_approved_plan_revokes_from_connected_logins(shop: Database) -> None:
@@ -84,10 +84,10 @@ def test_connected_login_is_guarded_however_it_has_access(shop: Database) -> Non
         "roles: [", "roles: [{name: bob, login: true}, {name: old, login: true}, {name: readers}, "
     )
     session = shop.connect(user="bob")
-    shop.fails(declared, "guard", "bob (connected) can no longer read s.t", check_too=False)
+    shop.fails(declared, "guard", "bob (connected) will lose SELECT on s.t", check_too=False)
     session.close()
     shop.connect(user="old")
-    check_guard(shop, declared, "old (connected) can no longer read s.t")
+    check_guard(shop, declared, "old (connected) will lose SELECT on s.t")
 
 
 def test_closing_the_database_to_public(db: Database) -> None:
@@ -107,13 +107,16 @@ def test_closing_the_database_to_public(db: Database) -> None:
     result = check_guard(
         db,
         manifest,
-        f"exporter (connected) can no longer connect to {db.name}, and the manifest does not name it",
-        f"etl can no longer connect to {db.name}, where privileges remain",
+        f"exporter (undeclared, connected) will lose CONNECT, TEMPORARY on database {db.name}",
+        f"etl will lose CONNECT, TEMPORARY on database {db.name}, while other privileges remain",
     )
-    undeclared, declared, *_gains = result.access_changes
-    assert undeclared["text"] == f"exporter (connected), idle can no longer connect to {db.name}"
+    undeclared, _public, declared, *_gains = result.access_changes
+    assert (
+        undeclared["text"]
+        == f"exporter (undeclared, connected), idle (undeclared) lost CONNECT, TEMPORARY on database {db.name}"
+    )
     assert undeclared["undeclared"] == ["exporter", "idle"]
-    assert declared["text"] == f"etl can no longer connect to {db.name}"
+    assert declared["text"] == f"etl lost CONNECT, TEMPORARY on database {db.name}"
 
 
 def test_pooler_keeps_its_function(db: Database) -> None:
@@ -129,7 +132,7 @@ def test_pooler_keeps_its_function(db: Database) -> None:
         schemas: [{name: public}]
         grants: [{role: reports, privileges: SELECT, object: {type: table, schema: public, name: t}}]
     """
-    check_guard(db, manifest, "pooler can no longer call function public.find_user(text)")
+    check_guard(db, manifest, "pooler (undeclared) will lose EXECUTE on public.find_user(text)")
 
 
 def test_grants_for_pgaudit_are_kept(shop: Database) -> None:
@@ -159,7 +162,7 @@ def test_membership_that_changes_how_a_role_logs_in(db: Database) -> None:
 
     db.fails(declare("ann", "master"), "self_protection", "master", "rds_iam", login_user="master")
     result = db.reconcile(declare("ann"), check=True, login_user="master")
-    text = "ann will log in as pg_hba.conf says for members of rds_iam"
+    text = "ann will become subject to the pg_hba.conf rules for members of rds_iam"
     assert f"  - {text}" in result.summary
     # A superuser can read pg_hba.conf, and this one does not name the role.
     assert text not in str(db.reconcile(declare("ann"), check=True))
@@ -178,7 +181,7 @@ def test_hidden_admin_option_is_removed(db: Database) -> None:
     db.sql(f"GRANT team TO joe WITH {'ADMIN TRUE, INHERIT FALSE, SET FALSE' if db.version >= 16 else 'ADMIN OPTION'}")
     manifest = "roles: [{name: team}, {name: joe, login: true}]\nmemberships: [{role: team, members: []}]"
     result = db.converge(manifest)
-    assert "joe can no longer add members to team" in [line["text"] for line in result.access_changes]
+    assert "joe lost ADMIN OPTION on team" in [line["text"] for line in result.access_changes]
     assert db.members("team") == set()
 
 
@@ -187,7 +190,7 @@ def test_view_stops_working_with_its_owner(shop: Database) -> None:
     shop.sql("CREATE SCHEMA r; CREATE VIEW r.v AS SELECT a FROM s.t; ALTER VIEW r.v OWNER TO rep")
     shop.sql("GRANT USAGE ON SCHEMA r TO old; GRANT SELECT ON r.v TO old")
     shop.sql("REVOKE ALL ON s.t FROM old; REVOKE ALL ON SCHEMA s FROM old")
-    check_guard(shop, MANIFEST, "old can no longer read r.v")
+    check_guard(shop, MANIFEST, "old (undeclared) will lose SELECT on view r.v")
     assert shop.value("SELECT has_table_privilege('old', 'r.v', 'SELECT')")
 
 
@@ -195,11 +198,13 @@ def test_code_of_an_undeclared_role_can_need_its_access(shop: Database) -> None:
     shop.sql("CREATE ROLE api; GRANT USAGE ON SCHEMA s TO api; GRANT SELECT ON s.t TO api; REVOKE ALL ON s.t FROM old")
     shop.sql("REVOKE ALL ON SCHEMA s FROM old")
     result = shop.reconcile(MANIFEST, check=True)
-    assert (result.warnings, result.access_changes[0]["text"]) == ([], "api can no longer read s.t")
+    assert (result.warnings, result.access_changes[1]["text"]) == ([], "api (undeclared) will lose SELECT on s.t")
     shop.sql(
         "CREATE FUNCTION f() RETURNS int LANGUAGE sql SECURITY DEFINER AS 'SELECT 1'; ALTER FUNCTION f() OWNER TO api"
     )
-    check_guard(shop, MANIFEST, "api can no longer read s.t", "api owns public.f(), which runs with its rights")
+    check_guard(
+        shop, MANIFEST, "api (undeclared) will lose SELECT on s.t", "public.f() runs with the privileges of api"
+    )
 
 
 def test_additive_mode_needs_no_approval(shop: Database) -> None:
@@ -210,7 +215,7 @@ def test_additive_mode_needs_no_approval(shop: Database) -> None:
 def test_omitted_login_of_a_connected_role_is_stopped(db: Database) -> None:
     db.sql("CREATE ROLE r LOGIN")
     other = db.connect(user="r")
-    check_guard_text = "r (connected) can no longer log in"
+    check_guard_text = "will lose LOGIN"
     assert any(check_guard_text in text for text in db.reconcile("roles: [{name: r}]", check=True).warnings)
     db.fails("roles: [{name: r}]", "guard", check_guard_text, check_too=False)
     assert db.attribute("r", "rolcanlogin") is True
@@ -256,7 +261,7 @@ def test_foreign_keys_need_their_owners_usage(shop: Database) -> None:
     )
     shop.sql("ALTER TABLE s.pk OWNER TO o; CREATE TABLE fk (id int REFERENCES s.pk); REVOKE ALL ON s.t FROM old")
     shop.sql("REVOKE ALL ON SCHEMA s FROM old")
-    check_guard(shop, MANIFEST, "o can no longer use schema s", "Foreign keys to its tables need that")
+    check_guard(shop, MANIFEST, "o (undeclared) will lose USAGE on schema s", "foreign key checks")
 
 
 @pytest.mark.parametrize(
@@ -265,12 +270,12 @@ def test_foreign_keys_need_their_owners_usage(shop: Database) -> None:
         (
             "CREATE FUNCTION s.f(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1'; CREATE INDEX ON r.t (s.f(a))",
             "INSERT INTO r.t (b) VALUES (1)",
-            "call function s.f(integer)",
+            "EXECUTE on s.f(integer)",
         ),
         (
             "CREATE SEQUENCE s.q; GRANT USAGE ON s.q TO old; ALTER TABLE r.t ALTER a SET DEFAULT nextval('s.q')",
             "INSERT INTO r.t (b) VALUES (1)",
-            "use sequence s.q",
+            "USAGE on sequence s.q",
         ),
     ],
     ids=["function of an index", "sequence of a default"],
@@ -282,6 +287,6 @@ def test_code_in_other_schemas_needs_no_usage(shop: Database, setup: str, attemp
         session.execute(attempt)
     closed = "{role: public, privileges: [ALL], object: {type: function, schema: s, name: '*'}, state: absent}"
     manifest = MANIFEST.replace("grants: [", f"grants: [{closed}, ")
-    check_guard(shop, manifest, f"old can no longer {lost}")
+    check_guard(shop, manifest, f"old (undeclared) will lose {lost}")
     with shop.connect(user="old") as session, pytest.raises(psycopg.errors.InsufficientPrivilege):
         session.execute(attempt)

@@ -188,6 +188,7 @@ EVERY_TYPE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", EVERY_TYPE)
 @pytest.mark.parametrize("named", [True, False], ids=["named", "wildcard"])
 def test_grant_on_every_kind_is_reported_as_a_change(db: Database, kind: str, named: bool) -> None:

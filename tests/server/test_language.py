@@ -251,7 +251,7 @@ def test_exclusive_means_nobody_else(db: Database) -> None:
     assert db.acl("shop.customer") == {f"boss={db.full}/boss", "=a/boss", "other=a/boss", "web=r/boss", "bi=r/boss"}
     assert db.column_acl("shop.customer", "card") is None or db.column_acl("shop.customer", "card") == set()
     assert db.acl(db.name, "database") == {"postgres=CTc/postgres", "=T/postgres", "web=c/postgres", "bi=c/postgres"}
-    assert any("no longer connect" in change["text"] for change in result.access_changes)
+    assert any(change["lost"] and "CONNECT" in change["privileges"] for change in result.access_changes)
 
 
 def test_what_stays_open_by_another_way_is_said(db: Database) -> None:
@@ -298,7 +298,9 @@ def test_access_ends(db: Database) -> None:
     result = db.converge(lines.replace("@", "2099-12-31"), approve=True)
     assert result.next_end == "2100-01-01 00:00:00+00"
     assert result.ended == []
-    assert {"  + new schema: new", "  * expire role guest at 2100-01-01 00:00:00+00"} <= {*result.summary}
+    assert {"  + schema new was created", "  ~ the run set an expiry on role guest at 2100-01-01 00:00:00+00"} <= {
+        *result.summary
+    }
     assert db.members("editor") == {"web", "bi"}
     if db.version >= 16:
         assert ("editor", "bi", "postgres", False, True, False) in db.edges("editor"), "SET ROLE could outlive the end"
@@ -309,7 +311,10 @@ def test_access_ends(db: Database) -> None:
     assert db.acl("shop.orders") == {f"boss={db.full}/boss", "editor=d/boss", "web=r/boss"}
     assert db.attribute("guest", "rolcanlogin") is False
     assert len(result.ended) == 3
-    assert "  = ended, can be removed: roles[1], memberships[0].members[1], grants[0]" in result.summary
+    assert (
+        "  = expired entries that can be removed from the manifest: roles[1], memberships[0].members[1], grants[0]"
+        in result.summary
+    )
     assert not any("guest loses LOGIN" in text or "password_valid_until" in text for text in result.warnings)
     with pytest.raises(psycopg.OperationalError):
         session.execute("SELECT 1")
@@ -322,7 +327,7 @@ def test_losses_of_roles_without_login_are_shown(db: Database) -> None:
     bi = {"name": "bi", "login": True, "member_of": []}
     manifest = {"schemas": [{"name": "shop"}, {"name": "new"}], "roles": [bi]}
     result = db.reconcile(manifest, check=True)
-    assert any(line.startswith("  - ") and "report_owner" in line for line in result.summary), result.summary
+    assert any(line.startswith("  ! ") and "report_owner" in line for line in result.summary), result.summary
     assert not any("-" in line[:4] and "new" in line for line in result.summary), result.summary
 
 
@@ -335,9 +340,9 @@ def test_losses_of_a_group_are_shown_if_its_login_keeps_access(db: Database) -> 
     language = "{role: team, privileges: USAGE, object: {type: language, name: sql}, state: absent}"
     result = db.reconcile(f"schemas: [{{name: shop}}]\ngrants: [{kept}, {language}]", check=True)
     for line in (
-        "team can no longer read shop.orders",
-        "team can no longer use language sql",
-        "bi can no longer grant SELECT on table shop.orders",
+        "team will lose SELECT on shop.orders",
+        "bi, team will lose the grant option for SELECT on shop.orders",
+        "bi, team will lose USAGE on language sql",
     ):
         assert f"  - {line}" in result.summary, result.summary
 
@@ -614,4 +619,6 @@ grants: [{role: batch, privileges: INSERT, object: {type: table, schema: sales, 
     planned = db.reconcile(manifest % "2020-01-01", check=True)
     result = db.reconcile(manifest % "2020-01-01", approve=True)
     assert not result.failed, result
-    assert result.summary[1:] == planned.summary[1:]
+    assert [{**line, "text": ""} for line in result.access_changes] == [
+        {**line, "text": ""} for line in planned.access_changes
+    ]

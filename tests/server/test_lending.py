@@ -100,7 +100,7 @@ def test_extension_counts_from_the_first_loan(shop: Database) -> None:
     second = lend(shop, 3)
     assert second.sql == []
     assert second.changed
-    assert "1 state change recorded" in second.summary[0]
+    assert second.summary[0].endswith(": 1 state change")
     assert second.lent[0]["until"] > first.lent[0]["until"]
     assert reconcile(shop).lent == second.lent
     refused = lend(shop, 8)
@@ -366,7 +366,8 @@ def test_grant_options_in_other_databases_count(shop: Database) -> None:
     planned = lend(shop, check=True)
     assert any(text.endswith(f"also has privileges in other databases: {other}") for text in planned.warnings)
     assert any(
-        line.startswith("  * expire temporary membership in shop_editor for alice at") for line in planned.summary
+        line.startswith("  ~ the run will set an expiry on temporary membership in shop_editor for alice at")
+        for line in planned.summary
     )
 
 
@@ -487,7 +488,7 @@ def test_approval_for_databases_holds_if_the_loan_of_another_manifest_ends(shop:
 def test_summary_says_that_a_loan_ends(shop: Database) -> None:
     lend(shop)
     pass_hours(shop, 2)
-    assert "  - the loan of shop_editor to alice ends" in reconcile(shop).summary
+    assert "  - the temporary membership of alice in shop_editor was revoked" in reconcile(shop).summary
 
 
 def test_another_database_is_no_way_around_guarantees(shop: Database) -> None:

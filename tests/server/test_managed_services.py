@@ -311,6 +311,7 @@ def test_provider_roles_are_not_changed(db: Database, service: Service) -> None:
     assert {change["role"] for change in result.find_skipped(reason="provider")} == {service.administrators}
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("service", SERVICES)
 def test_feature_role_is_granted_if_the_service_allows_it(db: Database, service: Service) -> None:
@@ -326,6 +327,7 @@ def test_feature_role_is_granted_if_the_service_allows_it(db: Database, service:
         assert "app" in db.members(service.feature)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("service", SERVICES)
 def test_passwords_work_without_access_to_pg_authid(db: Database, service: Service) -> None:
     """The fingerprint shows whether a password has changed."""

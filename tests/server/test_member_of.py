@@ -11,6 +11,7 @@ from harness import UNCONNECTED, Database
 from test_memberships import IN_G, build_edge, new, old
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "manifest",
     [

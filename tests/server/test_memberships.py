@@ -465,7 +465,7 @@ def test_diff_shows_only_who_joins_or_leaves_a_group(db: Database) -> None:
     assert shown["before"].splitlines()[-4:] == [
         "  - role: g", "    members:", "      - {name: adm}", "      - {name: o, set: true}",
     ]  # fmt: skip
-    assert shown["before"].startswith("# adm can no longer add members to g\n")
+    assert "  ! adm (undeclared) lost ADMIN OPTION on g" in result.summary
     assert shown["after"].splitlines()[1:] == ["  - role: g", "    members:", "      - {name: o, set: false}"]
     assert result.counts["memberships"] == {"added": 0, "altered": 1, "removed": 1}
     assert db.edges() == {build_edge(db, "g", "m"), build_edge(db, "g", "o", set_=False)}

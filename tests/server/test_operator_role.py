@@ -25,6 +25,7 @@ ATTRIBUTES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("field", "first", "second", "column"), ATTRIBUTES, ids=[row[0] for row in ATTRIBUTES])
 def test_attribute_is_set_on_new_and_existing_roles(
     db: Database, field: str, first: Any, second: Any, column: str

@@ -337,7 +337,9 @@ def test_locked_view_does_not_stop_check_mode(db: Database) -> None:
         session.execute("BEGIN; LOCK TABLE api.v IN ACCESS EXCLUSIVE MODE")
         retirement = retire("heir")
         retirement["retirements"][0]["terminate_sessions"] = True
-        assert "view api.v for web" in get_reassign_statement(db.reconcile(retirement, check=True))
+        result = db.reconcile(retirement, check=True)
+        assert not result.failed, result.text
+        assert "view api.v for web" in get_reassign_statement(result)
 
 
 @pytest.mark.versions(min=16)

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -21,6 +22,23 @@ PAGES = {
     """,
     "take-over.md": "",
 }
+
+
+def omit_digest(output: str) -> str:
+    """Remove the value of the plan digest from sample output, because it depends on the cluster."""
+    return re.sub(r"(?<=sha256:)[0-9a-f]+\N{HORIZONTAL ELLIPSIS}", "", output)
+
+
+@pytest.mark.versions(min=18)
+def test_readme_shows_real_output(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE SCHEMA sales; CREATE TABLE sales.customers (); CREATE TABLE sales.orders ()")
+    db.sql("CREATE ROLE old_intern LOGIN; GRANT USAGE ON SCHEMA sales TO old_intern")
+    db.sql("GRANT SELECT ON sales.customers TO old_intern")
+    playbook, console, *_rest = read_fences("../README.md")
+    (tmp_path / "site.yml").write_text(adapt_to_database(db, playbook.text), encoding="utf-8")
+    output = [line for line in console.text.splitlines() if not line.startswith("$ ")]
+    assert output
+    play(db, tmp_path, "site.yml", "--check").check_shows(omit_digest("\n".join(output)))
 
 
 @pytest.mark.slow
@@ -46,6 +64,6 @@ def test_page_shows_real_output(db: Database, tmp_path: Path, page: str) -> None
                 played = play(db, tmp_path, playbook, *(adapt_to_database(db, word) for word in words))
                 assert played.status == 0, played.output
         elif fence.language == "text" and played is not None:
-            played.check_shows(fence.text)
+            played.check_shows(omit_digest(fence.text))
             shown += 1
     assert shown >= 2

@@ -22,6 +22,7 @@ from password_support import (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("exists", [True, False])
 @pytest.mark.parametrize("how", ["on_change", "on_drift"])
 def test_unchanged_password_is_sent_once(db: Database, admin_login: AdminLogin, how: str, exists: bool) -> None:

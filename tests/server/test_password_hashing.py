@@ -78,6 +78,7 @@ def test_invalid_verifier_is_refused(db: Database, name: str) -> None:
     db.rejects(PASSWORDS_R, "passwords", "r", passwords={"r": value}, **K)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "value", ["md5" + "a" * 31, "md5" + "a" * 33, "md5" + "g" * 32, "SCRAM-SHA-256", "SCRAM-SHA-1$4096:x", "md5", "xmd5" + "a" * 32]
 )  # fmt: skip
@@ -88,7 +89,7 @@ def test_text_that_is_not_a_verifier_is_a_password(db: Database, value: str) -> 
 
 @pytest.mark.slow
 @pytest.mark.versions(min=18)  # takes seconds and does not depend on the server
-@pytest.mark.parametrize("iterations", [1, 4096, 10000000])
+@pytest.mark.parametrize("iterations", [1, 4096, pytest.param(10000000, marks=pytest.mark.slow(ci=False))])
 def test_valid_iteration_counts_are_accepted(db: Database, iterations: int) -> None:
     verifier = make_scram_verifier("s3cret", iterations)
     db.converge(declare_password(verifier), **K)
@@ -110,6 +111,7 @@ def test_impossible_encryption_is_refused(db: Database, field: str) -> None:
     db.rejects(f"roles: [{{name: r, password: s3cret, {field}}}]", f"roles[0].{field.split(':')[0]}", **K)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["md5", "scram-sha-256"])
 def test_server_hashes_with_its_own_setting(db: Database, admin_login: AdminLogin, setting: str) -> None:
     options = {**admin_login(), **K, "environment": {"PGOPTIONS": f"-c password_encryption={setting}"}}

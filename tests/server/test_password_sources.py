@@ -42,10 +42,9 @@ def test_login_keeps_its_password_without_the_passwords_option(db: Database, adm
 
 
 @UNCONNECTED
-@pytest.mark.parametrize("login", [None, False])
-def test_passwords_option_needs_declared_logins(db: Database, login: bool | None) -> None:
-    role = {"name": "app_role", **({} if login is None else {"login": login})}
-    result = db.rejects({"roles": [role]}, "app_role", "login: true", passwords={"app_role": "un-guess-able"}, **K)
+def test_passwords_option_rejects_external_roles(db: Database) -> None:
+    role = {"name": "app_role", "external": True}
+    result = db.rejects({"roles": [role]}, "app_role", passwords={"app_role": "un-guess-able"}, **K)
     assert "un-guess-able" not in str(result)
 
 

@@ -245,6 +245,7 @@ def test_always_changes_the_password_in_every_run(db: Database, admin_login: Adm
 # Modes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", HOW)
 def test_additive_mode_sets_passwords_only_for_new_roles(db: Database, admin_login: AdminLogin, how: str) -> None:
     db.sql("CREATE ROLE r LOGIN PASSWORD 'by hand'")

@@ -48,6 +48,7 @@ def test_clearing_a_password_needs_no_key(db: Database) -> None:
     assert db.records() == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["on_change", "on_drift", "on_create", "always"])
 def test_password_is_cleared_with_every_update_password(db: Database, how: str) -> None:
     db.converge(R, **K)
@@ -88,6 +89,7 @@ def test_password_stays_if_only_login_is_declared(db: Database, admin_login: Adm
     assert db.logs_in("r", "s3cret")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["on_change", "on_drift", "on_create"])
 def test_restored_login_gets_its_password_back(db: Database, admin_login: AdminLogin, how: str) -> None:
     options = {**admin_login(), **K, "update_password": how}
@@ -240,6 +242,7 @@ AWKWARD = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encryption", ["scram-sha-256", "server"])
 def test_passwords_with_special_characters_work(db: Database, admin_login: AdminLogin, encryption: str) -> None:
     manifest = {

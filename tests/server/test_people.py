@@ -32,7 +32,7 @@ def test_who_leaves_loses_login_and_all_groups(db: Database) -> None:
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
     # All else stays, for the day on which they come back.
     assert db.query("SELECT rolcanlogin, rolcreatedb FROM pg_roles WHERE rolname = 'bob'") == [(False, True)]
-    assert "bob can no longer log in" in "\n".join(result.summary)
+    assert "bob lost LOGIN" in "\n".join(result.summary)
     db.converge(people("alice", "bob"))
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
 
@@ -154,7 +154,7 @@ def test_group_in_the_list_keeps_its_members(db: Database) -> None:
     db.sql("CREATE ROLE team; CREATE ROLE alice LOGIN; GRANT team TO alice")
     db.reconcile(people("alice"), approve=True)
     db.sql("GRANT staff TO team")
-    assert not db.reconcile(people("alice")).failed
+    assert not db.reconcile(people("alice"), approve=True).failed
     assert db.value("SELECT pg_has_role('alice', 'team', 'member')")
 
 
@@ -245,9 +245,10 @@ def test_connected_person_can_change_teams(db: Database) -> None:
 def test_plan_for_an_approval_says_what_may_be_wrong(db: Database) -> None:
     db.sql("CREATE ROLE dba LOGIN SUPERUSER")
     db.reconcile(people("alice", "bob", "carol"))
-    warnings = "\n".join(db.reconcile(people("dba"), check=True, plan={}).warnings)
-    assert "dba exists already" in warnings
-    assert "staff would lose all of its 3 members" in warnings
+    plan = db.reconcile(people("dba"), check=True, plan={})
+    findings = "\n".join(line["text"] for line in plan.access_changes if line["action"] == "guard")
+    assert "dba exists already" in findings
+    assert "staff would lose all of its 3 members" in findings
 
 
 @pytest.mark.versions(min=16)
@@ -281,15 +282,16 @@ def test_summary_counts_all_people(db: Database) -> None:
     result = db.reconcile(people(*(f"person_{number:04}" for number in range(2500))), check=True)
     assert result.truncated
     assert int(result.summary[0].split()[-4]) > 2500
-    assert result.summary[1].endswith("person_0004 and 2495 more")
-    assert result.summary[2] == "  + new role: editor, staff"
+    assert (
+        result.summary[1] == f"  + logins {', '.join(f'person_{number:04}' for number in range(2500))} will be created"
+    )
+    assert result.summary[2] == "  + roles editor, staff will be created"
 
 
-def test_summary_of_a_shortened_result_has_short_statements(db: Database) -> None:
-    """Without USAGE on the schema nobody loses access, so the summary shows the statement."""
+def test_summary_stays_complete_if_the_statements_are_shortened(db: Database) -> None:
     names = [f"s.table_{number}" for number in range(60)]
     db.sql("CREATE ROLE old; CREATE SCHEMA s", *(f"CREATE TABLE {name} ()" for name in names))
     db.sql(f"GRANT SELECT ON {', '.join(names[1:])} TO old")
     result = db.reconcile("schemas: [{name: s}]", check=True, patch="engine('report.result').LARGEST = 2000")
     assert result.truncated
-    assert result.summary[1] == f"  * {result.sql[0]}"
+    assert result.summary[1] == "  - SELECT on all 60 tables in s except s.table_0 will be revoked from old"

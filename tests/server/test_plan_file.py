@@ -328,7 +328,7 @@ def test_plan_refused_by_a_guard_is_written(table: Database, tmp_path: Path) -> 
     session = table.connect("old")
     assert table.reconcile(READER, plan_file=str(script)).error_code == "guard"
     session.close()
-    assert "-- An apply would fail (guard): old (connected) can no longer read s.t" in script.read_text()
+    assert "-- An apply would fail (guard): old (undeclared, connected) will lose" in script.read_text()
     table.runs(script)
     assert table.acl("s.t") == {f"postgres={table.full}/postgres", "app=r/postgres"}
 

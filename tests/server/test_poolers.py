@@ -95,6 +95,7 @@ ENDS: dict[str, tuple[dict[str, Any], Callable[[Database], None] | None, str | N
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("end", ENDS)
 def test_session_state_is_restored(shop: Database, tmp_path: Path, end: str) -> None:
     options, before, code = ENDS[end]

@@ -26,6 +26,7 @@ CREATE MATERIALIZED VIEW inventory.a_result AS SELECT 1 AS id; CREATE SEQUENCE i
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("grant", GRANTS)
 def test_grants_to_public_in_a_listed_schema_are_revoked(db: Database, grant: str) -> None:
     db.sql(BEFORE, f"GRANT {grant} TO PUBLIC")

@@ -159,6 +159,7 @@ def check_reasons(access: Access, truth: ServerRights, *, before: bool) -> None:
             )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_page_equals_the_servers_answers(roles_and_tables: Database, tmp_path: Path, seed: int) -> None:
     chance = random.Random(seed)  # noqa: S311
@@ -236,9 +237,9 @@ def test_unchanged_access_from_another_grantor_is_not_marked(roles_and_tables: D
     }  # fmt: skip
     path = tmp_path / "access.json"
     roles_and_tables.reconcile(manifest, check=True, reconciliation_mode="authoritative", report_file=str(path))
-    texts = [change["text"] for change in read_report(path).data["access_changes"]]
-    assert texts == ["u2 can no longer read s0.theirs", "owner can now act as owner of s0.theirs"]
+    texts = [text for _sign, text in read_report(path).data["plan_lines"]]
+    assert {"u2 will lose SELECT on s0.theirs", "owner will gain owner privileges on s0.theirs"} <= {*texts}
     roles_and_tables.converge(manifest, reconciliation_mode="authoritative")
     assert roles_and_tables.value("SELECT has_table_privilege('u0', 's0.theirs', 'SELECT WITH GRANT OPTION')")
     roles_and_tables.reconcile(manifest, reconciliation_mode="authoritative", report_file=str(path))
-    assert read_report(path).data["access_changes"] == []
+    assert {sign for sign, _text in read_report(path).data["plan_lines"]} <= {"="}

@@ -65,6 +65,7 @@ def test_role_without_dependencies_is_simply_dropped(db: Database) -> None:
     assert result.sql == ['DROP ROLE "old", "older"']
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ['Old "one"', "DROP ROLE x; --", "*/ a", "éß", "a\nb"])
 def test_retired_roles_can_have_odd_names(db: Database, name: str) -> None:
     name = db.role_name(name)

@@ -130,9 +130,13 @@ def test_run_empties_other_databases_first(db: Database, others: Others) -> None
         HERE[2],
     ]
     assert result.counts["roles"]["dropped"] == 1
-    where = f"  - in {db.name}_b:"
-    assert f"{where} heir becomes the owner of table s.t, large object 4711, schema s instead of old" in result.summary
-    assert any(f"{where} old loses its privileges on table public.kept, column a" in line for line in result.summary)
+    where = f"  - in database {db.name}_b,"
+    reassigned = "objects owned by old were reassigned to heir: table s.t, large object 4711, schema s"
+    assert any(line.startswith(f"{where} {reassigned}") for line in result.summary), result.summary
+    assert any(
+        f"{where} all privileges of old were revoked (DROP OWNED): table public.kept, column a" in line
+        for line in result.summary
+    )
     assert any(f"in database {db.name}_b deletes row-level security policies: mine on" in w for w in result.warnings)
     for session in (other, db.connection):
         assert get_owner(session) == "heir"

@@ -81,6 +81,7 @@ def test_expiry_beyond_the_calendar_does_not_stop_a_run(db: Database, have: str)
     assert len(db.converge("roles: [{name: r}]").sql) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "value",
     ["0001-01-01T00:00:00Z", "0044-03-15T12:00:00+05:45", "1582-10-04T00:00:00Z", "1969-12-31T23:59:59.999999Z",
@@ -205,6 +206,7 @@ def test_attributes_of_external_roles_stay(db: Database) -> None:
     db.changes_nothing("roles: [{name: e, external: true}]")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("attribute", ["superuser", "createdb", "createrole", "replication", "bypassrls", "login"])
 @pytest.mark.parametrize("exists", [True, False])
 def test_each_attribute_is_set_and_unset(db: Database, attribute: str, exists: bool) -> None:

@@ -292,6 +292,7 @@ def check_case(db: Database, case: Case) -> None:
         assert format_changes(again, case.reason) == expect_changes(db, case.skipped)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_skipped_changes_are_reported(db: Database, name: str) -> None:
     check_case(db, CASES[name])

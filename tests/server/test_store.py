@@ -61,7 +61,7 @@ def test_store_is_created_only_by_an_approved_plan_that_needs_it(db: Database, a
     password = {"roles": [{"name": "ann", "password": "s3cret-of-ann"}], **K}
     db.fails(password, "not_approved", plan={}, **admin)
     result = db.converge(password, approve=True, **admin)
-    assert "  * create the state store: schema role_reconcile in database postgres" in result.summary
+    assert "  ~ the run created the state store: schema role_reconcile in database postgres" in result.summary
     assert result.warnings == []
     assert db.value("SELECT to_regnamespace('role_reconcile')") is None
 

@@ -63,7 +63,7 @@ class Answers(NamedTuple):
 
 
 def ask_server(db: Database) -> Answers:
-    held = set()
+    held: set[Right] = set()
     for name, (function, privileges) in _OBJECTS.items():
         query = f"SELECT r, p FROM unnest(%s::text[]) r, unnest(%s::text[]) p WHERE {function}(r, %s::text, p)"
         held.update(Right(role, privilege, name) for role, privilege in db.query(query, ROLES, privileges, name))

@@ -83,6 +83,7 @@ def test_missing_table_is_reported(db: Database) -> None:
     assert db.roles() == set()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "name", "word"),
     [
@@ -207,6 +208,7 @@ def test_named_object_in_a_new_schema_is_reported_as_missing(db: Database) -> No
     db.converge(R + f"grants: [{format_grant('table', '*')}]")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("schema", "kind"), [("pg_catalog", "view"), ("information_schema", "view"), ("pg_catalog", "function")]
 )

@@ -300,24 +300,21 @@ def test_approved_plan_is_applied(db: Database) -> None:
 
 def test_different_plan_is_refused(db: Database) -> None:
     planned = db.reconcile(APP, check=True)
-    access = [line.strip() for line in planned.summary if "app" in line[4:]]
-    plan = {db.name: {"digest": planned.plan_digest, "access": access, "sql": planned.sql}}
+    plan = {db.name: {"digest": planned.plan_digest, "access_changes": planned.access_changes, "sql": planned.sql}}
     changed = {"roles": [*APP["roles"], {"name": "other"}]}
     result = db.fails(changed, "not_approved", "has changed since it was approved", plan=plan)
-    assert "approved: new: + new role: other (Run" in result.msg, result.msg
+    assert "approved: new: role other will be created (Run" in result.msg, result.msg
     assert result.plan == ['CREATE ROLE "app" LOGIN', 'CREATE ROLE "other"']
 
 
 def test_statements_without_effect_are_compared_with_the_approved_ones(db: Database) -> None:
-    """A REVOKE in a schema without USAGE takes nothing that a role can do, so the plan shows the statement."""
+    """Without USAGE on the schema, a REVOKE changes no effective access. A large saved plan has only statements."""
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (); CREATE TABLE s.u (); CREATE ROLE a LOGIN; GRANT SELECT ON s.t TO a")
     planned = db.reconcile("schemas: [{name: s}]", check=True)
-    access = [line.strip() for line in planned.summary if line[2:3] == "*"]
-    assert access == ['* REVOKE SELECT ON TABLE "s"."t" FROM "a"']
     db.sql("GRANT DELETE ON s.u TO a")
-    plan = {db.name: {"digest": planned.plan_digest, "access": access, "sql": planned.sql}}
+    plan = {db.name: {"digest": planned.plan_digest, "sql": planned.sql}}
     result = db.reconcile("schemas: [{name: s}]", plan=plan)
-    assert 'approved: new: * REVOKE DELETE ON TABLE "s"."u" FROM "a" (Run' in result.msg, result.msg
+    assert 'approved: new: REVOKE DELETE ON TABLE "s"."u" FROM "a" (Run' in result.msg, result.msg
 
 
 def test_member_who_joined_after_the_approval_is_not_in_it(db: Database) -> None:

@@ -34,7 +34,7 @@ def run_both(db: Database, manifest: Any, **options: Any) -> list[str]:
 
     With ``approve``, check mode saves a plan as it does for a user, and so does not warn about guards.
     """
-    saving = {"plan": {}} if options.get("approve") else {}
+    saving: dict[str, Any] = {"plan": {}} if options.get("approve") else {}
     predicted = get_warnings(db, db.reconcile(manifest, check=True, **options, **saving))
     result = db.reconcile(manifest, **options)
     assert not result.failed, result
@@ -106,7 +106,7 @@ def test_check_mode_reports_what_a_guard_would_stop(db: Database) -> None:
     db.sql(SETUP, "ALTER ROLE x LOGIN; GRANT USAGE ON SCHEMA s TO x")
     db.connect(user="x")
     guarded = get_warnings(db, db.reconcile(WANT, check=True, max_revokes=1))
-    assert [text for text in guarded if "an apply would fail here: x (connected) can no longer" in text]
+    assert [text for text in guarded if "an apply would fail here: x (undeclared, connected) will lose" in text]
     assert [text for text in guarded if "an apply would fail here: max_revokes" in text]
 
 
@@ -128,7 +128,7 @@ def test_many_warnings_of_one_kind_end_with_their_number(db: Database) -> None:
 @ONE
 def test_result_for_thousands_of_managed_schemas_is_shortened(db: Database) -> None:
     """`summary.managed` is shortened as well, and says how many are missing."""
-    count = 3000
+    count = 6000
     db.sql(
         f"CREATE ROLE r; DO $$BEGIN FOR i IN 1 .. {count} LOOP "
         "EXECUTE format('CREATE SCHEMA a_schema_with_a_name_that_is_about_as_long_as_it_may_be_%s', i); END LOOP; END$$"
@@ -156,14 +156,14 @@ def test_result_for_thousands_of_managed_schemas_is_shortened(db: Database) -> N
 def test_result_for_thousands_of_skipped_changes_is_shortened(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s")
     db.sql(
-        """DO $$BEGIN FOR i IN 1 .. 700 LOOP
+        """DO $$BEGIN FOR i IN 1 .. 1400 LOOP
         EXECUTE format('CREATE ROLE a_role_%1$s; CREATE TABLE s.a_table_%1$s ()', LONG || i);
         EXECUTE format('GRANT SELECT ON s.a_table_%1$s TO a_role_%1$s', LONG || i);
         END LOOP; END$$""".replace("LONG", "'with_a_name_that_is_about_as_long_as_it_may_be_'")
     )
     result = db.reconcile("roles: [{name: r}]\nschemas: [{name: s}]", reconciliation_mode="additive")
     assert result.truncated is True
-    assert 100 < len(result.left_alone) < 700
+    assert 100 < len(result.left_alone) < 1400
     assert len(json.dumps(result)) < LARGEST
     # Only a count says how many there were. A failed result is small, too.
     failed = db.reconcile("roles: [{name: r}]\nschemas: [{name: s}]", max_revokes=10)

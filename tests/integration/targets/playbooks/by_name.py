@@ -41,7 +41,9 @@ def play(sandbox: Sandbox, name: str, *words: str, check: bool = True) -> Run:
 
 def check_who_can(sandbox: Sandbox) -> None:
     output = play(sandbox, "who_can", "table=inventory.items").output
-    assert "  pgloader_pg  granted directly  SELECT, DELETE\n" in output, output
+    assert "  pgloader_pg  granted directly  SELECT, DELETE  [unusable: no USAGE on schema inventory]\n" in output, (
+        output
+    )
     output = play(sandbox, "who_can", "role=pgloader_pg").output
     assert "  table inventory.items" in output, output
     missing = play(sandbox, "who_can", "table=items", check=False)

@@ -239,7 +239,7 @@ def test_who_loses_access_comes_first(shop: Dict[str, Any]) -> None:
     text = made(shop)
     lines = read_changes(text)
     lost = [line for line in lines if line.startswith(("!", "-"))]
-    assert lines[: len(lost)] == lost and "! intern_2019 (undeclared) will lose membership in shop_owner" in lost
+    assert lines[: len(lost)] == lost and "- intern_2019 will lose membership in shop_owner" in lost
     assert any(
         line.endswith("gain SELECT, INSERT, UPDATE, DELETE on sales.customers, sales.invoices") for line in lines
     )

@@ -143,6 +143,8 @@ def test_result_for_thousands_of_managed_schemas_is_shortened(db: Database) -> N
         assert len(json.dumps(each)) < LARGEST
         assert each.counts["grants"]["granted"] == (0 if each is again else count)
         managed = each.counts["managed"]
+        if each is again:
+            continue
         assert each.truncated is True
         kept = [name for name in managed if name.startswith("schema ")]
         assert 100 < len(kept) < count

@@ -13,6 +13,7 @@ from __future__ import annotations
 import os
 from collections import Counter
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 import psycopg
@@ -128,12 +129,11 @@ def databases(draw: st.DrawFn, version: int) -> list[str]:
 
 def read_access(connection: psycopg.Connection[Any]) -> Any:
     """Read the catalog, and return who can do what in it."""
-    records = engine("common.records")
     state = engine("catalog.cluster").read_cluster(connection, [])
     schemas = [schema.oid for schema in state.schemas.values() if schema.name in ("s1", "s2")]
     objects = engine("catalog.objects")
     groups, *_rest = objects.read_objects(connection, schemas)
-    state = records.replace(state, groups=groups, code_use=engine("catalog.code_use").read_code_use(connection))
+    state = replace(state, groups=groups, code_use=engine("catalog.code_use").read_code_use(connection))
     return engine("catalog.access").Access(state)
 
 

@@ -16,10 +16,10 @@ removes b's entry as well. The owner needs no grant option, and a superuser acts
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
 from typing import AbstractSet, Callable, Container, Dict, Iterable, Mapping, NamedTuple, Set, Tuple
 
 from ..common.privileges import KINDS, PUBLIC_OID
-from ..common.records import dataclass, field
 
 #: A role and a privilege that it can grant to others.
 GrantOption = Tuple[int, str]

@@ -9,11 +9,11 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import Any, Dict, Iterable, List, Mapping, Sequence, Tuple
 
 from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
-from ..common.records import replace
 from ..common.timestamps import INFINITY
 from ..manifest.settings import fold, is_custom
 from .queries import EXPLODED, NESTED_LOGS, SESSION, SYSTEM_IDENTIFIER, Acls, Query, fetch

@@ -13,12 +13,12 @@ from __future__ import annotations
 
 import hashlib
 from collections import defaultdict
+from dataclasses import dataclass, field
 from itertools import zip_longest
 from typing import TYPE_CHECKING, DefaultDict, FrozenSet, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Tuple
 
 from ..common.grouping import group_by
 from ..common.problems import NAMED
-from ..common.records import dataclass, field
 
 if TYPE_CHECKING:
     from .acl import Acl

@@ -8,10 +8,10 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
 from typing import FrozenSet, List, Mapping, Optional, Sequence, Tuple
 
 from ..common.driver import Connection
-from ..common.records import dataclass, field
 from .acl import Acl
 from .objects import UNTRUSTED, read_serials
 from .queries import EXPLODED, Acls, Query, fetch

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 import json
 import re
+from dataclasses import dataclass, field, replace
 from typing import Dict, FrozenSet, Iterable, List, Mapping, NamedTuple, Optional, Tuple
 
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID
-from ..common.records import dataclass, field, replace
 from ..common.timestamps import INFINITY, Instant
 from .acl import Acl
 from .dependencies import Belongings

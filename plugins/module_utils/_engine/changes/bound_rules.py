@@ -11,6 +11,7 @@ from __future__ import annotations
 import difflib
 import re
 from collections import defaultdict
+from dataclasses import dataclass, field
 from typing import (
     AbstractSet,
     Collection,
@@ -31,7 +32,6 @@ from ..catalog.state import Object, State
 from ..common.patterns import is_pattern, matches, matches_any
 from ..common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ..common.problems import Problem
-from ..common.records import dataclass, field
 from ..common.signatures import split_signature
 from ..manifest.policy import Policy, Rule
 

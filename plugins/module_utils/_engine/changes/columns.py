@@ -13,11 +13,11 @@ PostgreSQL's aclchk.c). So what a plan keeps on columns has to be granted again 
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import replace
 from typing import Any, Dict, Iterable, Iterator, List, Sequence, Set, Tuple, TypeVar, Union
 
 from ..catalog.acl import Entry, MutableEntries, find_missing
 from ..catalog.state import Group, Object, State
-from ..common.records import replace
 from .acl_changes import apply_change, list_entries, make_grants
 from .model import Change, Grant, Revoke, Target
 

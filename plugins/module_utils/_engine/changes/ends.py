@@ -8,10 +8,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Collection, Dict, Iterator, List, Set, Tuple
 
 from ..catalog.state import State
-from ..common.records import replace
 from ..manifest.policy import DesiredEdge, DesiredRole, Guarantee, Policy, Rule
 
 

@@ -11,12 +11,12 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, replace
 from typing import AbstractSet, Iterable, List, Optional, Tuple, Union
 
 from ..catalog.state import RoleRef, State
 from ..common.patterns import matches_any
 from ..common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID, SHARED_KINDS, is_predefined, is_provider
-from ..common.records import dataclass, replace
 from ..manifest.options import EXPIRY_MODE, PolicyOptions
 from ..manifest.policy import Policy
 from .model import (

@@ -8,12 +8,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Dict, Iterable, Iterator, Optional, Sequence, Set, Tuple
 
 from ..catalog.memberships import DATABASE_OWNER, find_inheriting
 from ..catalog.state import State
 from ..common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
-from ..common.records import replace
 from ..manifest.policy import DefaultRule, Policy, Rule
 from .retirements import NONE_LEAVING, Leaving, find_owners
 

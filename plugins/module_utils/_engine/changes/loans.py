@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Collection, Dict, Iterator, List, Mapping, Optional, Sequence, Set, Tuple
 
 from ..catalog.memberships import Memberships
@@ -16,7 +17,6 @@ from ..common.grouping import select
 from ..common.patterns import matches_any
 from ..common.privileges import is_predefined
 from ..common.problems import Problem, join_names
-from ..common.records import replace
 from ..common.timestamps import HOUR, instant
 from ..manifest.options import LoanRequest
 from ..manifest.policy import Loan, Policy

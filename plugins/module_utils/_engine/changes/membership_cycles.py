@@ -8,12 +8,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import List, Sequence, Tuple
 
 from ..catalog.memberships import Memberships
 from ..catalog.state import State
 from ..common.problems import Problem
-from ..common.records import replace
 from .memberships import with_membership_changes
 from .model import AddMember, Change, RemoveMember
 

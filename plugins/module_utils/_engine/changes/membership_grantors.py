@@ -13,13 +13,13 @@ Before, grantors mean nothing.
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import replace
 from typing import AbstractSet, Container, Dict, Iterable, List, Mapping, Sequence, Set, Tuple
 
 from ..catalog.memberships import Memberships, find_admins
 from ..catalog.state import MEMBERSHIP_OPTIONS, Membership, State
 from ..common.grouping import select
 from ..common.privileges import BOOTSTRAP_OID
-from ..common.records import replace
 from .memberships import Edge, find_default_grantor, granted_options, key_of, remove_row, with_membership_changes
 from .model import AddMember, Change, RemoveMember
 

@@ -13,13 +13,13 @@ member has an option if any of the rows gives it. ``membership_grantors.py`` cho
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import replace
 from typing import Any, Dict, Iterable, List, Optional, Sequence, Set, Tuple
 
 from ..catalog.memberships import Memberships
 from ..catalog.state import Membership, State
 from ..common.privileges import BOOTSTRAP_OID, is_predefined
 from ..common.problems import Problem
-from ..common.records import replace
 from ..manifest.policy import DesiredEdge, Lending, Policy
 from .model import AddMember, Change, DropRole, MemberChange, RemoveMember
 from .roles import is_external

@@ -12,6 +12,7 @@ To add a kind, write its class here, give it a place in the order of execution (
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field, replace
 from typing import Any, FrozenSet, Iterator, Mapping, NamedTuple, Optional, Sequence, Tuple, Union
 
 from ..catalog.quoting import compose, make_comment, quote_setting
@@ -19,7 +20,6 @@ from ..catalog.state import Object, RoleRef
 from ..common.driver import sql
 from ..common.grouping import group_by
 from ..common.problems import join_names
-from ..common.records import dataclass, field, replace
 from ..common.timestamps import Instant, instant, is_spelt
 from ..manifest.secrets import MASK
 from ..manifest.settings import elements, shown
@@ -67,7 +67,8 @@ class Change:
     locks: Sequence[str] = ()
     locks_since = 0
 
-    # Fields that only some kinds have.
+    # Fields that only some kinds have. A kind that requires one declares it with field(),
+    # because a dataclass would otherwise inherit the default.
 
     #: The path in the manifest that asks for it, or several paths.
     source = ""
@@ -163,7 +164,7 @@ class CreateRole(RoleChange):
 
     role: RoleRef
     attributes: Mapping[str, Value]
-    source: str
+    source: str = field()
 
     result_name = "create_role"
     locks = ("role",)
@@ -186,7 +187,7 @@ class AlterRole(RoleChange):
     attributes: Mapping[str, Value]
     before: Mapping[str, Value]
     omitted: FrozenSet[str]
-    source: str
+    source: str = field()
     external: bool = False
     login_key: str = "login"
     ended: bool = False
@@ -235,7 +236,7 @@ class CommentRole(RoleChange):
     role: RoleRef
     comment: str
     before: Optional[str]
-    source: str
+    source: str = field()
     created: bool = False
     external: bool = False
 
@@ -266,7 +267,7 @@ class SetConfig(RoleChange):
     name: str
     value: Optional[Tuple[str, ...]]
     before: Optional[str]
-    source: str
+    source: str = field()
     created: bool = False
     external: bool = False
     known: bool = True
@@ -300,7 +301,7 @@ class SetPassword(RoleChange):
     """
 
     role: RoleRef
-    source: str
+    source: str = field()
     clear: bool = False
     created: bool = False
     external: bool = False
@@ -351,7 +352,7 @@ class AddMember(_Membership):
     group: RoleRef
     member: RoleRef
     options: Mapping[str, bool]
-    source: str
+    source: str = field()
     grantor: Optional[RoleRef] = None
     exists: bool = False
     raised: FrozenSet[str] = frozenset()
@@ -440,7 +441,7 @@ class CreateSchema(_SchemaChange):
 
     name: str
     owner: Optional[RoleRef]
-    source: str
+    source: str = field()
     run_as: Optional[RoleRef] = None
 
     result_name = "create_schema"
@@ -463,7 +464,7 @@ class AlterSchemaOwner(_SchemaChange):
     name: str
     owner: RoleRef
     before: RoleRef
-    source: str
+    source: str = field()
     run_as: Optional[RoleRef] = None
 
     result_name = "alter_schema_owner"
@@ -508,7 +509,7 @@ class Grant(Change):
 
     target: Target
     grantee: RoleRef
-    privileges: FrozenSet[str]
+    privileges: FrozenSet[str] = field()
     with_grant_option: bool = False
     upgrade: bool = False
     again: bool = False
@@ -546,7 +547,7 @@ class Revoke(Change):
 
     target: Target
     grantee: RoleRef
-    privileges: FrozenSet[str]
+    privileges: FrozenSet[str] = field()
     grantor: RoleRef
     option_only: bool = False
     explicit: bool = False
@@ -615,7 +616,7 @@ class GrantDefault(_DefaultChange):
     schema: Optional[str]
     kind: str
     grantee: RoleRef
-    privileges: FrozenSet[str]
+    privileges: FrozenSet[str] = field()
     with_grant_option: bool = False
     upgrade: bool = False
     optional: bool = False
@@ -638,7 +639,7 @@ class RevokeDefault(_DefaultChange):
     schema: Optional[str]
     kind: str
     grantee: RoleRef
-    privileges: FrozenSet[str]
+    privileges: FrozenSet[str] = field()
     option_only: bool = False
     explicit: bool = False
     claimed: bool = True
@@ -703,7 +704,7 @@ class ReassignOwned(_Retirement):
 
     role: RoleRef
     heir: RoleRef
-    source: str
+    source: str = field()
     database: Optional[str] = None
     code: Tuple[Handed, ...] = ()
     mark: str = ""
@@ -743,7 +744,7 @@ class DropOwned(_Retirement):
     """
 
     role: RoleRef
-    source: str
+    source: str = field()
     policies: Tuple[str, ...] = ()
     destroyed: Tuple[str, ...] = ()
     destroyed_count: int = 0
@@ -783,7 +784,7 @@ class DropRole(RoleChange):
     """
 
     role: RoleRef
-    source: str
+    source: str = field()
     terminate: bool = False
     everywhere: bool = False
 

@@ -9,10 +9,10 @@
 from __future__ import annotations
 
 import hmac
+from dataclasses import replace
 from typing import Dict, Iterable, Iterator, List, Optional, Sequence
 
 from ..catalog.state import Role, RoleRef, State
-from ..common.records import replace
 from ..common.verifiers import MD5, SCRAM, fingerprint, matches, verifier_kind
 from ..manifest.options import PasswordOptions
 from ..manifest.policy import DesiredRole, Password, Policy

@@ -8,12 +8,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
 
 from ..catalog.state import Role, State
 from ..common.grouping import group_by
 from ..common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
-from ..common.records import replace
 from ..manifest.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
 from ..model.records import DirectoryUser
 from ..model.state_changes import AddDirectoryUser, RemoveDirectoryUser, StateChange

@@ -12,6 +12,7 @@ Only objects that a rule names are looked at one by one.
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import dataclass, replace
 from typing import (
     AbstractSet,
     Dict,
@@ -31,7 +32,6 @@ from ..catalog.acl_lookup import AclLookup, groups_of, shared_groups
 from ..catalog.memberships import Memberships
 from ..catalog.state import Group, Members, Object, State
 from ..common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID
-from ..common.records import dataclass, replace
 from ..manifest.policy import Policy
 from .bound_rules import BoundRules, Grantees, Lookups, Wanted
 from .defaults import bind_defaults, find_allowed

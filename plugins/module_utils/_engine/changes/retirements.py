@@ -9,13 +9,13 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import dataclass, field, replace
 from typing import AbstractSet, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
 
 from ..catalog.dependencies import by_role, destroyed_objects
 from ..catalog.state import Group, RoleRef, State
 from ..common.grouping import select
 from ..common.problems import Problem
-from ..common.records import dataclass, field, replace
 from ..manifest.policy import Policy
 from .model import Change, DropOwned, DropRole, ReassignOwned, RoleChange
 

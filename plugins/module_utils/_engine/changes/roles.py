@@ -10,12 +10,12 @@ from __future__ import annotations
 
 import difflib
 import re
+from dataclasses import replace
 from typing import Any, Dict, Iterable, Iterator, List, Mapping, Optional
 
 from ..catalog.state import Membership, Role, RoleRef, State
 from ..common.privileges import BOOTSTRAP_OID, is_predefined
 from ..common.problems import Problem
-from ..common.records import replace
 from ..manifest.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
 from ..manifest.settings import fold, holds
 from .model import AlterRole, Change, CommentRole, CreateRole, SetConfig

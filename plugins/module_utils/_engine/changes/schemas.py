@@ -8,11 +8,11 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Iterable, List, Optional
 
 from ..catalog.acl import Acl, change_owner, default_acl
 from ..catalog.state import RoleRef, Schema, State
-from ..common.records import replace
 from ..manifest.policy import Policy
 from .model import AlterSchemaOwner, Change, CreateSchema
 

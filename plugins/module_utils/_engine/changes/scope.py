@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import dataclass, field, replace
 from typing import Dict, FrozenSet, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple
 
 from ..catalog.state import State
@@ -16,7 +17,6 @@ from ..common.failure import as_failure
 from ..common.patterns import is_pattern, matches
 from ..common.privileges import is_system_schema
 from ..common.problems import Problem
-from ..common.records import dataclass, field, replace
 from ..manifest.expand import fill_settings
 from ..manifest.policy import DefaultRule, DesiredRole, Policy, Rule
 from ..manifest.text_checks import fill_pattern

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Optional, Tuple, Union
 
 from ..catalog.state import State
@@ -15,7 +16,6 @@ from ..changes.model import AlterRole, Change, Plan, Revoke, RevokeDefault, Role
 from ..changes.privileges import Bucket
 from ..changes.retirements import Leaving
 from ..common.problems import Problem
-from ..common.records import dataclass
 from ..manifest.policy import Policy
 
 if TYPE_CHECKING:

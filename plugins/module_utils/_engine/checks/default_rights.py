@@ -12,12 +12,12 @@ FOR ROLE needs a membership in the owner, which from PostgreSQL 16 on must be an
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Dict, List, NamedTuple, Sequence
 
 from ..catalog.state import RoleRef, State
 from ..changes.model import Change, GrantDefault, RevokeDefault
 from ..common.problems import Problem
-from ..common.records import replace
 from . import hints
 from .powers import Powers
 

@@ -14,6 +14,7 @@ object's owner granted, and fails if other objects depend on what it would destr
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import replace
 from typing import Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
 from ..catalog.acl import Acl, Entry, change_owner
@@ -36,7 +37,6 @@ from ..changes.terminations import plan_terminations
 from ..common.grouping import select
 from ..common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID
 from ..common.problems import NAMED, Problem, join_names
-from ..common.records import replace
 from .hints import compose
 
 #: The catalog of each kind of object.

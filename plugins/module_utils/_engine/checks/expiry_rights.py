@@ -8,12 +8,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from ..catalog.state import State
 from ..changes.memberships import with_membership_changes
 from ..changes.model import Plan, RemoveMember, Revoke
 from ..common.grouping import select
 from ..common.problems import join_names
-from ..common.records import replace
 from ..model.state_changes import SetExpiry
 from . import hints
 from .decision import Decision

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Dict, Iterator, List, NamedTuple, Optional, Sequence, Set, Tuple, Union
 
 from ..catalog.acl_lookup import AclLookup
@@ -23,7 +24,6 @@ from ..changes.model import Change, Grant, Revoke, Target
 from ..changes.warnings import CROWDED
 from ..common.failure import Failure
 from ..common.problems import Problem
-from ..common.records import replace
 from .privilege_rights import name_of
 
 #: The kinds whose ACLs are in such a catalog.

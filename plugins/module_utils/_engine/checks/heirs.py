@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import hashlib
 from collections import defaultdict
+from dataclasses import replace
 from typing import AbstractSet, Dict, List, Mapping, Optional, Sequence, Set, Tuple
 
 from ..catalog.dependencies import AUTOMATIC, Code, Row
@@ -24,7 +25,6 @@ from ..catalog.state import State
 from ..changes.model import Change, DropRole, Grant, Handed, ReassignOwned
 from ..common.privileges import PUBLIC_OID
 from ..common.problems import Problem, join_names
-from ..common.records import replace
 from .drop_blockers import CATALOGS, Revoked
 from .powers import Powers
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import json
 import re
+from dataclasses import replace
 from typing import Any, Dict, Iterable, List, Mapping, Optional, Tuple
 
 from ..catalog import quoting
@@ -18,7 +19,6 @@ from ..catalog.state import RoleRef, State
 from ..changes.retirements import find_owners
 from ..common.privileges import SHARED_KINDS
 from ..common.problems import MISSING_RIGHT, Problem
-from ..common.records import replace
 from ..common.summary import declared, statements_of
 from ..manifest.options import PolicyOptions
 from ..manifest.policy import Policy

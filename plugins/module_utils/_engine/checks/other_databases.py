@@ -11,6 +11,7 @@ Each of these databases is emptied of the retired roles and committed before the
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import AbstractSet, Dict, List, Mapping, Sequence, Tuple, Union
 
 from ..catalog.dependencies import Belongings, by_role, destroyed_objects
@@ -28,7 +29,6 @@ from ..changes.model import (
 from ..changes.retirements import Leaving
 from ..common.privileges import SHARED_KINDS
 from ..common.problems import Problem, visible
-from ..common.records import replace
 from ..manifest.policy import Policy
 from .drop_blockers import drop_problems
 from .drop_rights import drop_authority

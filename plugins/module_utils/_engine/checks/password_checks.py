@@ -8,13 +8,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import List, Optional, Sequence
 
 from ..catalog.state import State
 from ..changes.model import Change, SetPassword, select_sent_passwords
 from ..changes.passwords import declared
 from ..common.problems import MISSING_RIGHT, Problem
-from ..common.records import replace
 from ..manifest.options import PasswordOptions
 from ..manifest.policy import Policy
 

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import AbstractSet, Iterable, Optional, Tuple
 
 from ..catalog.access import EVERYWHERE
@@ -16,7 +17,6 @@ from ..catalog.state import RoleRef, State
 from ..changes.memberships import with_membership_changes
 from ..changes.model import Change, Grant, LendUsage
 from ..common.privileges import PUBLIC_OID
-from ..common.records import replace
 
 #: Predefined roles that have USAGE on every schema (PostgreSQL documentation, "Predefined Roles").
 USE_EVERY_SCHEMA = {name for name, rights in EVERYWHERE.items() if ("USAGE", ("schema",)) in rights}

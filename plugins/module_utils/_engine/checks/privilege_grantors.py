@@ -23,6 +23,7 @@ If the login cannot become a, the owner uses CASCADE, and grants again what has 
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import replace
 from typing import AbstractSet, Dict, Iterable, List, Optional, Sequence, Set, Tuple, Union
 
 from ..catalog import acl
@@ -34,7 +35,6 @@ from ..changes.columns import TableRevokes
 from ..changes.model import Change, Grant, Revoke, Target
 from ..changes.privileges import Bucket
 from ..common.problems import Problem
-from ..common.records import replace
 from .hints import membership
 from .powers import Powers
 from .privilege_rights import name_of

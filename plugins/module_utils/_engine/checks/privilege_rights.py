@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
+from dataclasses import replace
 from typing import AbstractSet, Dict, Iterable, List, Mapping, Optional, Sequence, Set, Tuple, Union
 
 from ..catalog.acl import find_grant_options
@@ -21,7 +22,6 @@ from ..catalog.state import RoleRef, State
 from ..changes.acl_changes import list_entries
 from ..changes.model import Change, Grant, Revoke, Target
 from ..common.problems import Problem
-from ..common.records import replace
 from ..sql.statement import Statement
 from .hints import SUPERUSER, compose, membership, problem
 from .powers import Powers

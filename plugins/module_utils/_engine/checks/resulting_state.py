@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Dict, Iterable, Iterator, List, Sequence, Set, Tuple
 
 from ..catalog.acl import Acl, drop_roles
@@ -18,7 +19,6 @@ from ..changes.model import AlterSchemaOwner, Change, CreateSchema, Grant, Plan,
 from ..changes.retirements import Leaving
 from ..changes.roles import apply_role_changes
 from ..common.privileges import SHARED_KINDS
-from ..common.records import replace
 from ..manifest.policy import Policy
 from .decision import Decision
 from .powers import Powers

@@ -12,12 +12,12 @@ old or new owner may be able to do it.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import List, Sequence, Tuple, Union
 
 from ..catalog.state import RoleRef, State
 from ..changes.model import AlterSchemaOwner, Change, CreateSchema
 from ..common.problems import Problem
-from ..common.records import replace
 from . import hints
 from .powers import Powers
 

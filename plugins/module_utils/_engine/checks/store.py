@@ -8,12 +8,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from ..changes.model import DropRole, Plan, ReassignOwned, SetPassword
 from ..changes.passwords import declared
 from ..common.grouping import select
 from ..common.privileges import STORE_SCHEMA
 from ..common.problems import Problem, join_names
-from ..common.records import replace
 from ..manifest.options import DEFAULT_STATE_DB, RunOptions
 from ..model.records import StoreStatus
 from ..model.state_changes import CreateStore

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 import json
 import traceback
+from dataclasses import replace
 from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence
 
 from .problems import LONGEST_TEXT, Problem, find_line, shortened, visible
-from .records import replace
 from .summary import summary
 
 #: The most characters of a serialized result. AWX drops the result of an event with more than 700,000.

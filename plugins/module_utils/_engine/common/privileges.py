@@ -11,10 +11,10 @@ A new privilege of PostgreSQL is one word in ``_RELATION`` or ``_KINDS``, and it
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from functools import lru_cache
 from typing import AbstractSet, FrozenSet, Mapping, Optional, Tuple
 
-from .records import dataclass
 from .versions import OLDEST_SERVER
 
 #: How the manifest and the policy name the pseudo-role PUBLIC. PostgreSQL refuses a role of this name.

@@ -9,9 +9,8 @@
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 from typing import Any, Dict, Mapping, Optional, Sequence, Tuple
-
-from .records import dataclass
 
 MANIFEST_INVALID = "manifest_invalid"
 MISSING_LIBRARY = "missing_library"

@@ -9,10 +9,10 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import Dict, List, Sequence, Tuple
 
 from .problems import MISSING_RIGHT, Problem, visible
-from .records import replace
 
 #: The most lines of a summary, and the most statements in it.
 _LINES = 15

@@ -17,9 +17,8 @@ import hmac
 import re
 import stringprep
 import unicodedata
+from dataclasses import dataclass, field
 from typing import Literal, Optional, Tuple
-
-from .records import dataclass, field
 
 #: What a declared text is: a verifier of one of two kinds, or a plain password.
 Kind = Literal["plain", "scram-sha-256", "md5"]

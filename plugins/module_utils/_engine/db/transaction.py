@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Iterator, Sequence
 
 from ..catalog.lock_waits import read_turn_holders
@@ -17,7 +18,6 @@ from ..catalog.quoting import compose, to_text
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
 from ..common.problems import Problem
-from ..common.records import replace
 from ..manifest.options import RunOptions
 from ..sql.session_settings import TRY_TURN, TURN, pins, set_role, turn, waits
 from .send import READS, failure_from_error, send

@@ -10,13 +10,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Sequence
+from dataclasses import replace
 from typing import Any, Union
 
 from ..catalog.state import State
 from ..changes.loans import apply_loans
 from ..common.grouping import group_by
 from ..common.privileges import KINDS
-from ..common.records import replace
 from ..manifest.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy, Rule
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange

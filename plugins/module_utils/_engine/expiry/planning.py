@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from ..catalog.acl_lookup import shared_groups
@@ -24,7 +25,6 @@ from ..changes.model import AlterRole, Change, Revoke, Target
 from ..changes.privileges import find_columns_without_acl, split_by_rules
 from ..common.grouping import group_by
 from ..common.privileges import PUBLIC, PUBLIC_OID
-from ..common.records import replace
 from ..manifest.policy import Policy
 from ..model.records import MEMBERSHIP, ROLE, Records, Subject
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange

@@ -12,6 +12,7 @@ Objects that are alike come as one group, so the cost grows with the number of d
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import replace
 from typing import Callable, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple, Union
 
 from ..catalog.acl import Acl, default_acl
@@ -20,7 +21,6 @@ from ..catalog.export_queries import Extras
 from ..catalog.state import Group, Object, State
 from ..changes.privileges import find_usual
 from ..common.privileges import COVERS, KINDS, PUBLIC, PUBLIC_OID, STORE_SCHEMA, is_system_schema
-from ..common.records import replace
 from ..manifest.text_checks import is_evaluated
 from ..report.lines import TYPES, Lines, in_order
 from ..report.names import can_be_named, fits, routine_fits

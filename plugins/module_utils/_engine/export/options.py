@@ -8,9 +8,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Optional, Tuple
 
-from ..common.records import dataclass
 from ..manifest.spec import STORE_OPTIONS, Options
 
 EXPORT_OPTIONS: Options = {

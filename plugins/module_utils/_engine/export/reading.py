@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, Mapping, Tuple
 
 from ..catalog.cluster import read_cluster, read_settings
@@ -17,7 +18,6 @@ from ..catalog.state import State
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.problems import ManifestInvalid, Problem
-from ..common.records import replace
 from ..manifest.expand import manifest_to_policy
 from ..manifest.options import PolicyOptions, RunOptions
 from ..manifest.secrets import leaves

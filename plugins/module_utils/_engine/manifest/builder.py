@@ -12,12 +12,12 @@ An entry with a problem still adds what is usable, so that one mistake does not 
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from itertools import product
 from typing import Any, Callable, Dict, FrozenSet, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple, Union
 
 from ..common import privileges
 from ..common.patterns import is_pattern
-from ..common.records import replace
 from ..common.signatures import split_signature
 from .declarations import Binding, Declarations, Profile
 from .policy import (

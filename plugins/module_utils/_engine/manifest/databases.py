@@ -11,10 +11,10 @@ Roles belong to the cluster, so every run knows the roles and memberships of all
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, Dict, Mapping
 
 from ..common.problems import ManifestInvalid, Problem
-from ..common.records import replace
 from .declarations import Declarations
 from .expand import expand, manifest_to_policy
 from .loader import read_manifest

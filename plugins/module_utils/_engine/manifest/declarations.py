@@ -8,9 +8,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, replace
 from typing import Dict, List, NamedTuple, Optional, Set, Tuple
 
-from ..common.records import dataclass, replace
 from .policy import (
     DefaultRule,
     DesiredEdge,

@@ -8,13 +8,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import chain
 from typing import Any, Dict, Iterable, List, Mapping, Optional, Tuple
 
 from ..common import privileges
 from ..common.patterns import is_pattern
 from ..common.problems import ManifestInvalid
-from ..common.records import replace
 from .declarations import Binding, Declarations
 from .loader import read_manifest
 from .passwords import add_passwords

@@ -8,10 +8,10 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
 from typing import Any, Callable, Mapping, Optional, Tuple
 
 from ..common.failure import Failure
-from ..common.records import dataclass, field
 from ..model.state_changes import StateChange
 
 DEFAULT_STATE_DB = "postgres"

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Dict, Optional
 
-from ..common.records import replace
 from ..common.verifiers import problem_of, verifier_kind
 from .declarations import Declarations
 from .policy import DesiredRole, Password

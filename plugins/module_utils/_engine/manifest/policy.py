@@ -11,11 +11,11 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field, replace
 from typing import FrozenSet, Mapping, Optional, Tuple, Union
 
 from ..common.privileges import DEFAULT_COVERS
 from ..common.problems import join_names
-from ..common.records import dataclass, field, replace
 from ..common.timestamps import HOUR, Instant, instant
 
 #: Settings of a role by their folded names: the elements of a list that the server quotes, else one text.

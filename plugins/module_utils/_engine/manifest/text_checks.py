@@ -11,11 +11,11 @@ from __future__ import annotations
 import datetime
 import re
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Any, Callable
 
 from ..common import privileges
 from ..common.patterns import is_pattern
-from ..common.records import dataclass
 from ..common.timestamps import HOUR, INFINITY, LATEST, Instant
 
 #: PostgreSQL truncates longer names (NAMEDATALEN - 1).

@@ -13,6 +13,7 @@ bring. An owner counts by its entries in the ACL, as PostgreSQL counts.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from dataclasses import replace
 from typing import Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
 from ..catalog.access import EVERYWHERE, REACHED_SINCE
@@ -27,7 +28,6 @@ from ..checks.planned_access import PlannedAccess
 from ..checks.powers import Powers
 from ..common.privileges import ALL, COVERS, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ..common.problems import MISSING_RIGHT, Problem
-from ..common.records import replace
 from ..manifest.policy import Policy
 from .answers import (
     BY_PUBLIC,

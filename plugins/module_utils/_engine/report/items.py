@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import groupby
 from operator import attrgetter
 from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple
@@ -18,7 +19,6 @@ from ..changes.model import Change, Grant, GrantDefault, Revoke, RevokeDefault, 
 from ..common.grouping import select
 from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import join_names
-from ..common.records import replace
 from ..sql.order import write_sql
 from ..sql.statement import SHOWN
 

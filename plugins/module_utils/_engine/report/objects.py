@@ -10,6 +10,7 @@ tables.
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field, replace
 from typing import List, Optional, Tuple
 
 from ..catalog.state import Object, State
@@ -26,7 +27,6 @@ from ..checks.resulting_acls import (
     order_as_statements,
 )
 from ..common.privileges import SHARED_KINDS, is_system_schema
-from ..common.records import dataclass, field, replace
 
 #: A revoke that is not made, and why: a reason of the documentation's table, or None for the override.
 Held = Tuple[Revoke, Optional[str]]

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Sequence
 
 from ..catalog.code_use import read_code_use
@@ -19,7 +20,6 @@ from ..changes.model import AddMember, Change, Grant, RemoveMember
 from ..changes.scope import Scope
 from ..common.driver import Connection
 from ..common.privileges import is_system_schema
-from ..common.records import replace
 
 
 def with_everything(

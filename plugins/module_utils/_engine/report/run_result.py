@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 import time
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Dict, List, Mapping, Optional, Sequence, Tuple
 
 from ..catalog.state import Server, State
@@ -16,7 +17,6 @@ from ..changes.model import Change, Plan
 from ..changes.warnings import swept_away
 from ..common.failure import Failure
 from ..common.problems import Problem
-from ..common.records import dataclass, field
 from ..manifest.policy import Loan
 from ..model.records import Records
 from ..summary.impact import Impact

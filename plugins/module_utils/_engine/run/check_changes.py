@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import List, NamedTuple, Optional, Tuple
 
 from ..changes.membership_cycles import prevent_cycles
@@ -21,7 +22,6 @@ from ..checks.full_acls import make_room
 from ..checks.powers import Powers
 from ..checks.triggers import find_triggers_left
 from ..common.problems import Problem
-from ..common.records import replace
 from ..manifest.options import PolicyOptions
 from ..manifest.policy import Policy
 

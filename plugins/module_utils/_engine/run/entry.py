@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from contextlib import closing, contextmanager
+from dataclasses import replace
 from typing import Any, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple
 
 from ..catalog.cluster import read_cluster, read_identity
@@ -17,7 +18,6 @@ from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.grouping import select
 from ..common.problems import ManifestInvalid, Problem, add_lines, join_names
-from ..common.records import replace
 from ..db.connection import connect, describe_server, is_private, require_psycopg, same_server, split_address
 from ..db.signals import Signals
 from ..db.transaction import read_only

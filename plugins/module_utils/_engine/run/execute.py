@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import re
 from contextlib import nullcontext
+from dataclasses import replace
 from typing import Dict, List, Mapping, Optional, Sequence
 
 from ..catalog.commit_status import read_synchronous
@@ -33,7 +34,6 @@ from ..checks.store import find_publication_guards
 from ..common.driver import Connection
 from ..common.failure import as_failure
 from ..common.problems import MISSING_RIGHT, Problem
-from ..common.records import replace
 from ..common.summary import summary
 from ..db.send import run_plan
 from ..manifest.options import RunOptions

@@ -11,12 +11,12 @@ from __future__ import annotations
 import time
 from collections import deque
 from collections.abc import Sequence
+from dataclasses import replace
 
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.grouping import select
 from ..common.problems import Problem
-from ..common.records import replace
 from ..db.transaction import read_only
 from ..expiry.due import DueRecord, group_by_holders
 from ..expiry.isolation import read_busy_relations, split_failed_batch

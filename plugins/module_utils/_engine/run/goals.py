@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from dataclasses import replace
 
 from ..catalog.state import State
 from ..changes.bound_rules import Lookups
@@ -22,7 +23,6 @@ from ..checks.decision import Decision
 from ..common.driver import Connection
 from ..common.failure import as_failure
 from ..common.problems import Problem
-from ..common.records import replace
 from ..expiry.due import make_revocation_policy
 from ..expiry.planning import plan_expiries
 from ..manifest.options import RunOptions

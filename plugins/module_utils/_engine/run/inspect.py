@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import AbstractSet, Dict, FrozenSet, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
 from ..catalog.cluster import read_cluster, read_settings
@@ -23,7 +24,6 @@ from ..common.driver import Connection, psycopg
 from ..common.failure import Failure, as_failure
 from ..common.privileges import ALL, KINDS, NAMED_KINDS
 from ..common.problems import Problem
-from ..common.records import replace
 from ..common.signatures import split_signature, type_texts
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy

@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from ..catalog.login_rules import Moved, find_login_changes, read_login_rules
@@ -23,7 +24,6 @@ from ..checks.self_protection import find_disarmed_roles, find_lockout, find_log
 from ..common.driver import Connection
 from ..common.privileges import KINDS
 from ..common.problems import Problem
-from ..common.records import replace
 from ..manifest.options import RunOptions
 from ..manifest.policy import Policy
 from ..summary.impact import Impact, RoleMarks, assess_impact

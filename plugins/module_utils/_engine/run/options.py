@@ -9,11 +9,11 @@
 from __future__ import annotations
 
 import os
+from dataclasses import replace
 from typing import Any, List, Mapping, Optional, Tuple
 
 from ..common.failure import as_failure
 from ..common.problems import Problem
-from ..common.records import replace
 from ..manifest.options import PasswordOptions, PolicyOptions, RunOptions
 from ..manifest.text_checks import describe
 from .fingerprint_key import read_key

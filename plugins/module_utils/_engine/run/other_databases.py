@@ -14,6 +14,7 @@ shared objects.
 from __future__ import annotations
 
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Dict, Iterable, Iterator, List, Sequence
 
 from ..catalog.cluster import read_cluster
@@ -26,7 +27,6 @@ from ..checks.other_databases import changes_to_empty, roles_to_empty, without_s
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.problems import Problem
-from ..common.records import replace
 from ..db.commit import commit
 from ..db.send import run_plan
 from ..db.transaction import begin, ending, take_turn

@@ -12,6 +12,7 @@ that the steps before it will have made.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import List, Optional, Tuple
 
 from ..catalog.acl import Acl
@@ -44,7 +45,6 @@ from ..checks.decision import Decision, Differences
 from ..checks.password_checks import password_problems
 from ..common.grouping import select
 from ..common.problems import MISSING_RIGHT, Problem
-from ..common.records import replace
 from ..manifest.options import EXPIRY_MODE, PasswordOptions, PolicyOptions
 from ..manifest.policy import Policy
 

@@ -11,6 +11,7 @@ If other sessions change the same things meanwhile, it starts again from a new i
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Collection, List, Optional, Sequence
 
 from ..catalog.state import State
@@ -30,7 +31,6 @@ from ..common.driver import Connection
 from ..common.failure import Failure, as_failure, internal_failure
 from ..common.grouping import select
 from ..common.problems import MISSING_RIGHT, join_names
-from ..common.records import replace
 from ..common.versions import SUPPORTED_SERVERS
 from ..db.blockers import name_read_blockers
 from ..db.send import COLLISION, run_plan

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Dict, Mapping, NamedTuple, Sequence
 
 from ..catalog.queries import fetch
@@ -16,7 +17,6 @@ from ..catalog.state import State
 from ..changes.model import Plan, SetPassword, select_sent_passwords
 from ..changes.passwords import declared, is_hashed_by_server
 from ..common.driver import Connection, sql
-from ..common.records import replace
 from ..manifest.policy import Password, Policy
 from ..manifest.secrets import MASK
 from ..sql.sealed import PRELUDE, seal

@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from dataclasses import replace
 
 from ..catalog import loans as catalog
 from ..catalog.memberships import Memberships
@@ -22,7 +23,6 @@ from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.grouping import select
 from ..common.problems import MISSING_RIGHT, Problem, join_names
-from ..common.records import replace
 from ..common.timestamps import HOUR, SECOND
 from ..db.transaction import read_only
 from ..manifest.options import LoanRequest, RunOptions

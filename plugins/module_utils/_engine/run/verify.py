@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from typing import AbstractSet, Iterable, Iterator, List, Optional, Sequence, Set, Tuple
 
 from ..catalog.commit_status import read_access
@@ -24,7 +25,6 @@ from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.grouping import select
 from ..common.problems import Problem, join_names
-from ..common.records import replace
 from ..db.send import COLLISION
 from ..db.transaction import read_only
 from ..manifest.options import RunOptions

@@ -11,6 +11,7 @@ from __future__ import annotations
 import os
 import secrets
 from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Iterator, Optional, Sequence
 
 from ..catalog.state import State
@@ -18,7 +19,6 @@ from ..checks.decision import Decision
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.problems import Problem
-from ..common.records import dataclass, replace
 from ..manifest.options import PolicyOptions, RunOptions
 from ..sql.statement import Statement
 

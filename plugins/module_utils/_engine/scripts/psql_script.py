@@ -13,6 +13,7 @@ name must not let the rest of the name reach psql as a command. Inside quotes, p
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Callable, Dict, Iterable, Iterator, List, Optional, Sequence, Tuple
 
@@ -23,7 +24,6 @@ from ..changes.model import Change, ReassignOwned, select_sent_passwords
 from ..common.driver import sql
 from ..common.grouping import select
 from ..common.problems import Problem, join_names, visible
-from ..common.records import dataclass, field
 from ..manifest.options import PolicyOptions, RunOptions
 from ..model.state_changes import OpenTemporaryAccess, SetExpiry, StateChange
 from ..sql.session_settings import TRY_TURN, pins, set_role, waits

@@ -13,6 +13,7 @@ compare them with those that were found before it, and restore each in its grant
 
 from __future__ import annotations
 
+from dataclasses import dataclass, replace
 from typing import Iterable, List, Optional, Sequence, Tuple
 
 from ..catalog.quoting import compose
@@ -24,7 +25,6 @@ from ..checks.powers import Powers
 from ..checks.schema_rights import authorize_schemas
 from ..common.grouping import group_by, select
 from ..common.problems import Problem
-from ..common.records import dataclass, replace
 from ..sql.order import compose_statements, switch_roles
 from ..sql.statement import Section, Statement
 from .undo_defaults import defaults_back

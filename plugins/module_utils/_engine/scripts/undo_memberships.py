@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import AbstractSet, Dict, List, Tuple
 
 from ..catalog.memberships import Memberships, find_admins
@@ -16,7 +17,6 @@ from ..changes.membership_cycles import prevent_cycles
 from ..changes.membership_grantors import in_order
 from ..changes.memberships import RowKey, find_default_grantor, remove_row, with_membership_changes
 from ..changes.model import AddMember, Change, DropRole, Plan, RemoveMember
-from ..common.records import replace
 
 
 def restore_memberships(plan: Plan, before: State, after: State) -> Tuple[List[Change], List[Change], List[str]]:

@@ -17,6 +17,7 @@ to b, and the plan revoked both. Then the undo is::
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import dataclass, field
 from typing import AbstractSet, Any, Dict, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple, Union
 
 from ..catalog import acl
@@ -30,7 +31,6 @@ from ..checks.powers import Powers
 from ..checks.privilege_rights import authorize_privileges, name_of
 from ..checks.resulting_acls import AlikeObjects, ObjectEntries, ResultingAcls, find_alike, order_as_statements
 from ..common.problems import Problem
-from ..common.records import dataclass, field
 
 #: The stages of the undo. Columns come after their table, because a REVOKE there reaches them.
 _GRANT, _FREE_COLUMNS, _REVOKE, _GRANT_COLUMNS, _REVOKE_COLUMNS = range(5)

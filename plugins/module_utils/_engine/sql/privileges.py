@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import cache
 from typing import Any, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
@@ -17,7 +18,6 @@ from ..changes.model import BATCH, Grant, PrivilegeChange, Revoke
 from ..common.driver import sql
 from ..common.grouping import group_by
 from ..common.privileges import KINDS, sort_privileges
-from ..common.records import replace
 from .statement import SHOWN, ByKind, Section, Statement, sort_by_role, sort_roles
 
 #: From this version on, the server locks each named object until the transaction ends, but not with ALL ... IN SCHEMA.

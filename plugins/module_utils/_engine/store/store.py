@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Any
 
 from ..catalog.cluster import read_identity
@@ -21,7 +22,6 @@ from ..common.failure import Failure, as_failure
 from ..common.grouping import select
 from ..common.privileges import STORE_SCHEMA
 from ..common.problems import Problem
-from ..common.records import replace
 from ..db.blockers import Blocker, watch_blockers
 from ..db.commit import commit
 from ..db.send import COLLISION, send

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import sys
+from dataclasses import replace
 from typing import Any, Callable, List, Sequence, Tuple
 
 import pytest
@@ -21,7 +22,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     Withheld,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.feasibility import _find_invalid_names
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.records import replace
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.result import result_of
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.run_result import RunResult

@@ -13,10 +13,10 @@ is that of the resource as it was written: ``access.yml: document 3 (Role app): 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Dict, FrozenSet, Iterable, Iterator, Optional, Tuple
 
 from ...common import privileges
-from ...common.records import replace
 from ..builder import Builder
 from ..declarations import Cluster, Declarations
 from ..files import Files

@@ -12,10 +12,10 @@ docs/move.md has the differences.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Iterator, Optional
 
 from ...common.privileges import KINDS, PUBLIC
-from ...common.records import replace
 from ..builder import Builder
 from ..declarations import Declarations
 from ..policy import DesiredEdge, ExpectedDatabase

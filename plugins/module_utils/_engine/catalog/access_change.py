@@ -11,7 +11,9 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Dict, Iterator, List, NamedTuple, Optional, Sequence, Tuple
 
-from .access import AFTER_SET_ROLE, EVERYBODY, HAS, Access, Key, RoleSet
+from .access import Access
+from .grants import Key
+from .role_sets import AFTER_SET_ROLE, EVERYBODY, HAS, RoleSet
 
 #: The role could do it without SET ROLE, and now needs that; or the other way round.
 WITHOUT_SET_ROLE = 3

@@ -11,10 +11,12 @@ from __future__ import annotations
 from typing import Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple
 
 from ..common.privileges import KINDS
-from .access import AFTER_SET_ROLE, EVERYBODY, HAS, NO_EFFECT, OWNS, Access, Alike, Key, RoleSet
+from .access import NO_EFFECT, Access
 from .access_change import ROWS, WITHOUT_SET_ROLE, Able, AccessChange, Found, find_ignored
 from .compare_defaults import compare_defaults
 from .compare_roles import compare_roles
+from .grants import OWNS, Alike, Key
+from .role_sets import AFTER_SET_ROLE, EVERYBODY, HAS, RoleSet
 from .state import Object
 
 

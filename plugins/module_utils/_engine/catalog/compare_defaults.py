@@ -11,9 +11,10 @@ from __future__ import annotations
 from typing import Dict, Iterator, Optional, Tuple
 
 from ..common.privileges import KINDS
-from .access import AFTER_SET_ROLE, HAS, Access
+from .access import Access
 from .access_change import Able, AccessChange, Found, find_ignored
 from .acl import Acl, default_acl
+from .role_sets import AFTER_SET_ROLE, HAS
 
 #: An OID that no role has.
 _NO_ROLE = 1

@@ -11,9 +11,10 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Dict, Iterator, Optional, Sequence
 
-from .access import AFTER_SET_ROLE, CAN_GET, HAS, Access, RoleSet
+from .access import Access
 from .access_change import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, MEMBER, SET_ROLE, Able, AccessChange, Found
 from .memberships import DATABASE_OWNER
+from .role_sets import AFTER_SET_ROLE, CAN_GET, HAS, RoleSet
 
 #: Attributes that a session has after SET ROLE to the role that has them, and those that only count for the login.
 _BY_SET_ROLE = ("createrole", "createdb", "bypassrls")

@@ -9,18 +9,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
+from .grants import Alike, Grants, Key
+from .role_sets import RoleSet
 from .state import Object
-
-if TYPE_CHECKING:
-    from .access import Access, Alike, Key, RoleSet
 
 #: The code of the obstacle that row security has no permissive policy for a role and a command.
 NO_POLICY = "no_policy"
-
-#: ``access.HAS``, which cannot be imported here.
-CURRENT_ROLE = 0
 
 _RELATION_KINDS = ("table", "view", "materialized_view", "sequence")
 
@@ -67,7 +63,7 @@ class Located(NamedTuple):
 class ObjectLookup:
     """Finds relations and functions by OID. Objects that the state lacks, such as PostgreSQL's own, are None."""
 
-    def __init__(self, access: Access) -> None:
+    def __init__(self, access: Grants) -> None:
         self._access = access
         self._indexes: dict[Sequence[str], dict[int, Located]] = {}
         self._columns: dict[int, dict[str, Alike]] | None = None

@@ -14,14 +14,12 @@ supply the value.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING
 
-from .obstacles import CURRENT_ROLE, NO_POLICY, Located, ObjectLookup, Obstacle
+from .grants import Grants
+from .obstacles import NO_POLICY, Located, ObjectLookup, Obstacle
+from .role_sets import HAS, RoleSet
 from .state import Clause, RowPolicy, RowSecurity
 from .view_access import ViewAccess
-
-if TYPE_CHECKING:
-    from .access import Access, RoleSet
 
 #: Longer chains of views, policies and functions are not followed to the end.
 _DEEPEST = 100
@@ -33,32 +31,32 @@ _CLAUSES = {"SELECT": ("using",), "INSERT": ("check",), "UPDATE": ("using", "che
 class Prerequisites:
     """Explains why roles cannot use privileges that they hold on relations and functions."""
 
-    def __init__(self, access: Access) -> None:
+    def __init__(self, access: Grants) -> None:
         self.lookup = ObjectLookup(access)
         self._access = access
         self._code = access.state.code_use
         self._views = ViewAccess(access, self)
         self._known: dict[object, Sequence[Obstacle]] = {}
         self._depth = 0
-        self._bypassing = access.roles.superusers[CURRENT_ROLE]
+        self._bypassing = access.roles.superusers[HAS]
         for role in access.state.roles.values():
             if role.bypassrls:
                 self._bypassing |= access.roles.bits[role.oid]
 
     def for_relation(
-        self, relation: Located, privilege: str, level: int = CURRENT_ROLE, view_owner: RoleSet | None = None
+        self, relation: Located, privilege: str, level: int = HAS, view_owner: RoleSet | None = None
     ) -> Sequence[Obstacle]:
         """Return the obstacles to a privilege on a relation.
 
         Args:
-            level: See ``access.LEVELS``. Above the first level, only absolute obstacles are returned.
+            level: See ``LEVELS``. Above the first level, only absolute obstacles are returned.
             view_owner: The owner of the view through which the statement reaches the relation. Row security applies to
                 this role, whereas functions still run as the current user.
         """
         oid = relation.item.oid
         if relation.key[0] == "view":
             return self._cache((oid, privilege, level), lambda: self._views.list_obstacles(level, relation, privilege))
-        if level != CURRENT_ROLE:
+        if level != HAS:
             return ()
         return self._cache((oid, privilege, view_owner), lambda: self._check_table(relation, privilege, view_owner))
 
@@ -85,7 +83,7 @@ class Prerequisites:
         function = self.lookup.find_function(oid)
         if function is None:
             return
-        able = self._access.find_granted(CURRENT_ROLE, function.alike, "EXECUTE")
+        able = self._access.find_granted(HAS, function.alike, "EXECUTE")
         message = f"no EXECUTE on {function.name}, which {caller} calls"
         yield Obstacle("missing_execute", message, self.lookup.find_failing(able, None))
         yield from self.for_function(function)
@@ -114,9 +112,9 @@ class Prerequisites:
             if queried is None:
                 continue
             owner, schema = queried.alike.owner, str(queried.key[1])
-            if not owner & self._access.find_schema_users(CURRENT_ROLE, schema):
+            if not owner & self._access.find_schema_users(HAS, schema):
                 missing = f"USAGE on schema {schema}"
-            elif not owner & self.lookup.find_users(CURRENT_ROLE, queried, "SELECT"):
+            elif not owner & self.lookup.find_users(HAS, queried, "SELECT"):
                 missing = "SELECT on it"
             else:
                 continue
@@ -130,7 +128,7 @@ class Prerequisites:
         roles = self._access.roles
         exempt = self._bypassing
         if not security.forced:
-            exempt |= roles.reach(CURRENT_ROLE, table.alike.owner)
+            exempt |= roles.reach(HAS, table.alike.owner)
         policies = [policy for policy in security.policies if privilege in policy.commands]
         for position, clause_name in enumerate(_CLAUSES[privilege]):
             clauses = [
@@ -160,7 +158,7 @@ class Prerequisites:
         named = 0
         for oid in policy.roles:
             named |= roles.bits.get(oid, 0)
-        return roles.reach(CURRENT_ROLE, named)
+        return roles.reach(HAS, named)
 
     def _check_clause(self, clause: Clause, caller: str, view_owner: RoleSet | None) -> Iterator[Obstacle]:
         for function in clause.functions:
@@ -169,7 +167,7 @@ class Prerequisites:
             relation = self.lookup.find_relation(oid)
             if relation is None:
                 continue
-            able = self.lookup.find_users(CURRENT_ROLE, relation, "SELECT", columns)
+            able = self.lookup.find_users(HAS, relation, "SELECT", columns)
             failing = self.lookup.find_failing(able, view_owner)
             message = f"no SELECT on {relation.name}, which {caller} reads"
             if view_owner is None:

@@ -9,23 +9,35 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import Protocol
 
-from .obstacles import CURRENT_ROLE, Located, Obstacle, unite
+from .grants import Grants
+from .obstacles import Located, ObjectLookup, Obstacle, unite
+from .role_sets import HAS, RoleSet
 from .state import ViewUse
-
-if TYPE_CHECKING:
-    from .access import Access
-    from .prerequisites import Prerequisites
 
 #: The bits of pg_relation_is_updatable().
 _WRITES = {"UPDATE": 4, "INSERT": 8, "DELETE": 16}
 
 
+class _Prerequisites(Protocol):
+    """The part of ``Prerequisites`` that views need. That class calls ``ViewAccess`` in turn, for nested views."""
+
+    lookup: ObjectLookup
+
+    def for_relation(
+        self, relation: Located, privilege: str, level: int, view_owner: RoleSet | None
+    ) -> Sequence[Obstacle]:
+        """Return the obstacles to a privilege on a relation."""
+
+    def check_calls(self, relation: Located, privilege: str) -> Iterator[Obstacle]:
+        """Return the obstacles in the functions that a relation's own definition calls."""
+
+
 class ViewAccess:
     """Finds the obstacles that lie behind views."""
 
-    def __init__(self, access: Access, prerequisites: Prerequisites) -> None:
+    def __init__(self, access: Grants, prerequisites: _Prerequisites) -> None:
         self._everyone = access.roles.all
         self._uses = {use.view: use for use in access.state.code_use.views}
         self._prerequisites = prerequisites
@@ -49,7 +61,7 @@ class ViewAccess:
         else:
             # An empty table does not imply an empty view.
             yield from (obstacle for obstacles in by_source for obstacle in obstacles if obstacle.raises)
-        if level == CURRENT_ROLE:
+        if level == HAS:
             yield from self._prerequisites.check_calls(view, privilege)
 
     def _check_source(self, level: int, view: Located, use: ViewUse, oid: int, privilege: str) -> Iterator[Obstacle]:
@@ -57,7 +69,7 @@ class ViewAccess:
         if source is None:
             return
         owner = None if use.by_user else view.alike.owner
-        able = self._lookup.find_users(level if owner is None else CURRENT_ROLE, source, privilege, use.sources[oid])
+        able = self._lookup.find_users(level if owner is None else HAS, source, privilege, use.sources[oid])
         failing = self._lookup.find_failing(able, owner)
         if failing and owner is None:
             message = f"no {privilege} on {source.name}, which security_invoker view {view.name} uses"

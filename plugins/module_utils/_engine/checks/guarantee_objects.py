@@ -13,7 +13,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
-from ..catalog.access import CAN_GET, Access, Alike, Key, RoleSet
+from ..catalog.access import Access
+from ..catalog.grants import Alike, Key
+from ..catalog.role_sets import CAN_GET, RoleSet
 from ..catalog.state import Object
 from ..catalog.ways_in import RuleUse, WaysIn
 from ..common.patterns import matches, matches_any

@@ -18,8 +18,10 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import NamedTuple
 
-from ..catalog.access import AFTER_SET_ROLE, CAN_GET, EVERYBODY, HAS, OWNS, Access, RoleSet, list_bits
+from ..catalog.access import Access
+from ..catalog.grants import OWNS
 from ..catalog.memberships import Memberships
+from ..catalog.role_sets import AFTER_SET_ROLE, CAN_GET, EVERYBODY, HAS, RoleSet, list_bits
 from ..catalog.state import DefaultAcl, Role
 from ..catalog.ways_in import DATA_READERS, FILE_WRITERS, TriggerCall, WaysIn
 from ..common.privileges import DEFAULT_COVERS, is_system_schema

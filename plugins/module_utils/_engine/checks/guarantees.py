@@ -13,8 +13,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from ..catalog.access import CAN_GET, EVERYBODY, HAS, OWNS, Access, RoleSet, list_bits
+from ..catalog.access import Access
+from ..catalog.grants import OWNS
 from ..catalog.memberships import Memberships, Way
+from ..catalog.role_sets import CAN_GET, EVERYBODY, HAS, RoleSet, list_bits
 from ..catalog.ways_in import WaysIn
 from ..common.patterns import matches, matches_any
 from ..common.privileges import ALL, COVERS, PUBLIC

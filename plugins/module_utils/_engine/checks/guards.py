@@ -11,8 +11,10 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Callable, Collection, Dict, Iterable, List, Mapping, Optional, Set, Tuple
 
-from ..catalog.access import AFTER_SET_ROLE, EVERYBODY, Access, Key, RoleSet, list_bits
+from ..catalog.access import Access
 from ..catalog.access_change import ATTRIBUTES, CONNECTION_LIMIT, AccessChange
+from ..catalog.grants import Key
+from ..catalog.role_sets import AFTER_SET_ROLE, EVERYBODY, RoleSet, list_bits
 from ..changes.filters import is_ignored, is_undeclared
 from ..changes.model import AlterRole, AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
 from ..common.grouping import select

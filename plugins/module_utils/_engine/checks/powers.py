@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import AbstractSet, Iterable, Optional, Tuple
 
-from ..catalog.access import EVERYWHERE
+from ..catalog.grants import EVERYWHERE
 from ..catalog.memberships import Memberships
 from ..catalog.state import RoleRef, State
 from ..changes.memberships import with_membership_changes

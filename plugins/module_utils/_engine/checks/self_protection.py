@@ -14,8 +14,8 @@ from __future__ import annotations
 import re
 from typing import AbstractSet, Dict, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
 
-from ..catalog.access import AFTER_SET_ROLE
 from ..catalog.login_rules import Moved
+from ..catalog.role_sets import AFTER_SET_ROLE
 from ..catalog.state import RoleRef, State
 from ..changes.model import AlterRole, Change, DropRole, SetConfig, Withheld
 from ..common.grouping import select

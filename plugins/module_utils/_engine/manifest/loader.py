@@ -13,6 +13,7 @@ from typing import Any, Iterable, List, Mapping, Optional, Sequence, Tuple
 from .builder import Builder
 from .declarations import Declarations
 from .habits import habit
+from .parts import is_file, list_parts
 from .secrets import Secrets
 from .spec import SECTIONS
 from .text_checks import describe, show
@@ -60,16 +61,6 @@ def _name_parts(option: str, manifest: Any) -> List[Tuple[str, Any]]:
     parts = list_parts(manifest)
     several = len([part for part in parts if not is_file(part)]) > 1
     return [(f"{option}[{number}]: " if several else option, part) for number, part in enumerate(parts)]
-
-
-def list_parts(manifest: Any) -> List[Any]:
-    """Return the parts of a manifest: files that the controller has read, and dicts with sections."""
-    return manifest if isinstance(manifest, list) else [] if manifest is None else [manifest]
-
-
-def is_file(part: Any) -> bool:
-    """Return whether a part of the manifest is a file that the controller has read."""
-    return isinstance(part, Mapping) and part.keys() in ({"file", "content"}, {"file", "error"})
 
 
 def report_unknown_options(report: Report, given: Iterable[Any], known: Sequence[str]) -> None:

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Dict, FrozenSet, List, NamedTuple, Optional, Set, Tuple
+from typing import Any, Dict, FrozenSet, List, Optional, Set, Tuple
 
 try:
     import yaml
@@ -18,6 +18,7 @@ except ImportError:
 else:
     HAS_YAML = True
 
+from .document import Document
 from .foreign.recognize import BESIDE, MARKS, title_of
 from .spec import MODULE_OPTIONS, SECTIONS
 from .text_checks import TEMPLATE, Unplain, show
@@ -28,17 +29,6 @@ _TAG = "tag:yaml.org,2002:"
 _MOST_ADDED = 500000
 
 _NO_TEMPLATES = "manifest files are not templated. Use manifest: \"{{ lookup('template', 'shop.yml') | from_yaml }}\""
-
-
-class Document(NamedTuple):
-    """One document of a file. ``path`` stands before every path in it: ``access.yml: document 3 (Role app): ``.
-
-    ``merged``: the paths of dicts with a merge key (``<<``). What it stands for is in the content.
-    """
-
-    content: Dict[Any, Any]
-    path: str
-    merged: Tuple[str, ...] = ()
 
 
 def read_documents(report: Report, path: str, content: bytes) -> Optional[List[Document]]:

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
-from ..catalog.access import list_bits
+from ..catalog.role_sets import list_bits
 from ..report.answers import (
     EVERYTHING,
     GAINED,

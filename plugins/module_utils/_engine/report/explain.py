@@ -16,8 +16,8 @@ from collections import Counter, defaultdict
 from dataclasses import replace
 from typing import Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
-from ..catalog.access import EVERYWHERE, REACHED_SINCE
 from ..catalog.acl import Entry
+from ..catalog.grants import EVERYWHERE, REACHED_SINCE
 from ..catalog.memberships import Way
 from ..catalog.state import PUBLIC_REF, Object, State
 from ..changes.bound_rules import Lookups

@@ -11,7 +11,8 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Dict, Iterator, List, Mapping, NamedTuple, Tuple
 
-from ..catalog.access import AFTER_SET_ROLE, EVERYBODY, HAS, Access, RoleSet
+from ..catalog.access import Access
+from ..catalog.role_sets import AFTER_SET_ROLE, EVERYBODY, HAS, RoleSet
 from ..checks.planned_access import PlannedAccess
 from ..common.privileges import KINDS
 

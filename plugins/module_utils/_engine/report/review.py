@@ -30,7 +30,7 @@ from typing import (
 )
 from zlib import crc32
 
-from ..catalog.access import Roles, list_bits
+from ..catalog.role_sets import Roles, list_bits
 from ..catalog.state import State
 from ..changes.model import Change, RevokeDefault
 from ..checks.powers import Powers

@@ -10,7 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from ..catalog.access import HAS, NO_EFFECT, OWNS, Access, Alike, Key, RoleSet, list_bits
+from ..catalog.access import NO_EFFECT, Access
+from ..catalog.grants import OWNS, Alike, Key
+from ..catalog.role_sets import HAS, RoleSet, list_bits
 from ..catalog.state import PUBLIC_REF, Object
 from ..checks.planned_access import PlannedAccess
 from ..common.grouping import group_by

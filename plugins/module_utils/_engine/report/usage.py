@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Collection, Dict, FrozenSet, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Set, Tuple
 
-from ..catalog.access import HAS, Roles
+from ..catalog.role_sets import HAS, Roles
 from ..catalog.state import State
 from ..catalog.statements import (
     ANYWHERE,

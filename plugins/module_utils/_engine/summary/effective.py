@@ -12,8 +12,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 
-from ..catalog.access import EVERYBODY, HAS, OWNS, Roles, RoleSet, list_bits
 from ..catalog.access_change import BY_NAME, INDIRECT, ROWS, AccessChange
+from ..catalog.grants import OWNS
+from ..catalog.role_sets import EVERYBODY, HAS, Roles, RoleSet, list_bits
 from ..common.privileges import PUBLIC
 from .grouping import Fact
 from .lines import MEMBERSHIP, Action, Form

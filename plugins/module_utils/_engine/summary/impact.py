@@ -14,9 +14,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from ..catalog.access import Access, RoleSet
+from ..catalog.access import Access
 from ..catalog.access_change import AccessChange
 from ..catalog.login_rules import Moved
+from ..catalog.role_sets import RoleSet
 from ..catalog.state import State
 from ..changes.model import Change
 from ..common.privileges import KINDS

@@ -11,8 +11,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
-from ..catalog.access import HAS, Access, Alike, Key
+from ..catalog.access import Access
 from ..catalog.access_change import ADMIN, MEMBER, ROWS, SET_ROLE
+from ..catalog.grants import Alike, Key
+from ..catalog.role_sets import HAS
 from ..catalog.state import RoleRef
 from ..changes.model import (
     AddMember,

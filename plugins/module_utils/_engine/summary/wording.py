@@ -11,7 +11,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 
-from ..catalog.access import AFTER_SET_ROLE, CAN_GET, OWNS
 from ..catalog.access_change import (
     ADMIN,
     BY_NAME,
@@ -23,6 +22,8 @@ from ..catalog.access_change import (
     SET_ROLE,
     WITHOUT_SET_ROLE,
 )
+from ..catalog.grants import OWNS
+from ..catalog.role_sets import AFTER_SET_ROLE, CAN_GET
 from ..common.privileges import KINDS
 from .lines import ATTRIBUTE, MEMBERSHIP, Action, EventLine, PlanLine, PrivilegeLine, SchemaObjects, Tenses
 from .names import quote_name, quote_role

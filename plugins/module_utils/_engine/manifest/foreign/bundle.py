@@ -13,11 +13,11 @@ from typing import Dict, Optional, Set, Tuple
 
 from ...common.read_file import is_inside
 from ..declarations import Declarations
-from ..files import Files
+from ..document import Document
+from ..file_set import Files
 from ..spec import IGNORED, Option, Options
 from ..text_checks import show
 from ..validator import Fields, Validator
-from ..yaml_documents import Document
 from .pgroles import LISTS, SHARED, PgrolesBuilder, find_secrets, refuse_merged
 from .recognize import BUNDLE, RESOURCES, format_of
 

@@ -19,12 +19,12 @@ from typing import Any, Dict, FrozenSet, Iterable, Iterator, Optional, Tuple
 from ...common import privileges
 from ..builder import Builder
 from ..declarations import Cluster, Declarations
-from ..files import Files
+from ..document import Document
+from ..file_set import Files
 from ..policy import DefaultRule, DesiredEdge, DesiredRole, DesiredSchema, ExpectedDatabase, Rule
 from ..spec import IGNORED
 from ..text_checks import TEXTS, Refused, describe, show
 from ..validator import Fields, Suggester, Validator
-from ..yaml_documents import Document
 from .operator_spec import API_VERSION, CONNECTION, FLAGS, KINDS
 from .secrets import find_misplaced
 

@@ -18,6 +18,7 @@ from typing import Any, Iterator, Optional
 from ...common.privileges import KINDS, PUBLIC
 from ..builder import Builder
 from ..declarations import Declarations
+from ..document import Document
 from ..policy import DesiredEdge, ExpectedDatabase
 from ..spec import (
     CONFIG,
@@ -32,7 +33,6 @@ from ..spec import (
 )
 from ..text_checks import TEXTS, Refused, show
 from ..validator import Fields, Report
-from ..yaml_documents import Document
 from .secrets import find_misplaced
 
 #: What pgroles calls the roles that it makes from profiles.

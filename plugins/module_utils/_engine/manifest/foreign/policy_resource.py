@@ -14,12 +14,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Iterator, Tuple
 
-from ..files import Files
+from ..document import Document
+from ..file_set import Files
 from ..secrets import passwords_in_address
 from ..spec import IGNORED, Option, Options
 from ..text_checks import show
 from ..validator import Fields, Validator
-from ..yaml_documents import Document
 from .pgroles import MANIFEST, PgrolesBuilder, find_secrets
 from .secrets import find_texts
 

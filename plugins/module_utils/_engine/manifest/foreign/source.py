@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Iterator, List, Tuple
 
-from ..files import Files
+from ..document import Document
+from ..file_set import Files
 from ..text_checks import show
 from ..validator import Validator
-from ..yaml_documents import Document
 from .bundle import add_bundle
 from .operator_spec import GROUP
 from .pgroles import MANIFEST, PgrolesBuilder, find_secrets, refuse_merged

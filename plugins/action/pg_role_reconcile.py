@@ -2,10 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Read the manifest's files, run the engine on the controller or on the host, and print the summary.
-
-Ansible compiles what a plugin imports in every run, so most imports are inside functions.
-"""
+"""Read the manifest's files, run the engine on the controller or on the host, and print the summary."""
 
 from __future__ import annotations
 
@@ -23,7 +20,9 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as ModuleAction
 from ansible.utils.display import Display
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import distinctive
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils import plans
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils.loans import add_persons
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.manifest_files import load_manifest_files
 
 try:
@@ -73,8 +72,6 @@ class ActionModule(ModuleAction):  # type: ignore[misc]
             # nothing is approved.
             options["plan"] = variables["pg_access_plan"] or {}
         if options.get("lend") and "awx_job_id" in variables:
-            from ansible_collections.pg_access.reconcile.plugins.plugin_utils.loans import add_persons
-
             options["lend"] = add_persons(options["lend"], check_mode=self._task.check_mode)
         self._task.args = self._read_files(options, host)
         reason = self._find_reason_for_module(variables)
@@ -178,8 +175,6 @@ class ActionModule(ModuleAction):  # type: ignore[misc]
 
     def _find_secrets(self, result: dict[str, Any]) -> list[str]:
         """Return the secrets in a module's arguments. Its result has none, because ``async`` keeps that in a file."""
-        from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import distinctive
-
         return list(distinctive(self._task.args, result))
 
     def _finish(self, result: dict[str, Any], plan: Any, host: str) -> None:

@@ -17,7 +17,13 @@ import os
 from pathlib import Path
 from typing import Any, Callable, Dict, Iterator, List, Sequence
 
+import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.read_file import is_inside
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.foreign.recognize import (
+    BUNDLE,
+    format_of,
+    parts_of,
+)
 
 _SUFFIXES = (".yml", ".yaml")
 
@@ -110,14 +116,6 @@ def _read_file(
 
 def _list_sources(content: bytes, path: str) -> List[str]:
     """Return the paths of the files that a bundle of pgroles names."""
-    # Imported here, because Ansible compiles a plugin's imports in every run.
-    import yaml
-    from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.foreign.recognize import (
-        BUNDLE,
-        format_of,
-        parts_of,
-    )
-
     try:
         # This loader makes text of every value, whatever its tag.
         bundle = next(iter(yaml.load_all(content.decode("utf-8", "replace"), Loader=yaml.BaseLoader)), None)

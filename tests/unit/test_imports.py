@@ -2,12 +2,12 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that each folder of the engine only imports from those before it, and that late imports have a reason."""
+"""Check that each folder of the engine only imports from those before it, and that there are no cycles."""
 
 from __future__ import annotations
 
 import ast
-import re
+from graphlib import TopologicalSorter
 from pathlib import Path
 
 ENGINE = Path(__file__).parents[2] / "plugins" / "module_utils" / "_engine"
@@ -45,15 +45,14 @@ def test_no_import_from_later_folders() -> None:
     assert upward == []
 
 
-def test_an_import_in_a_function_says_what_it_saves() -> None:
-    """Ansible compiles everything that a run imports anew. ``# Saves 50 ms if ...`` stands above such an import."""
-    unexplained = set()
+def test_files_do_not_import_each_other_in_a_cycle() -> None:
+    imports: dict[Path, set[Path]] = {}
     for path in ENGINE.rglob("*.py"):
-        text = path.read_text(encoding="utf-8")
-        functions = [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.FunctionDef)]
-        for node in [node for function in functions for node in ast.walk(function)]:
-            if isinstance(node, (ast.Import, ast.ImportFrom)):
-                # The comment is for all imports of a block.
-                if not re.search(r"# Saves \d+ ms |import ", text.splitlines()[node.lineno - 2]):
-                    unexplained.add(f"{path.relative_to(ENGINE)}:{node.lineno}")
-    assert unexplained == set()
+        imports[path] = set()
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+            if isinstance(node, ast.ImportFrom) and node.level:
+                base = path.parents[node.level - 1].joinpath(*(node.module or "").split("."))
+                targets = [base / alias.name for alias in node.names] if base.is_dir() else [base]
+                imports[path].update(target.with_suffix(".py") for target in targets)
+    # This raises CycleError, which names the files.
+    TopologicalSorter(imports).prepare()

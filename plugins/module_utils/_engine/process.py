@@ -17,9 +17,10 @@ import os
 import signal
 import sys
 import threading
-from typing import Any
 
+from .export import run as export
 from .manifest.secrets import distinctive
+from .run import entry
 from .run.task import Task
 
 
@@ -30,19 +31,13 @@ def main() -> None:
     """
     request = json.loads(sys.stdin.buffer.readline())
     threading.Thread(target=_watch_caller, daemon=True).start()
-    work: Any
+    options, work = entry.OPTIONS, entry.reconcile_access
     if request["module"] == "pg_role_export":
-        # Saves 40 ms for the other module, which is run much more often.
-        from .export.run import OPTIONS
-        from .export.run import export_manifest as work
-    else:
-        # Saves 60 ms for the other one.
-        from .run.entry import OPTIONS
-        from .run.entry import reconcile_access as work
+        options, work = export.OPTIONS, export.export_manifest
     # What is imported stays until the end, so the garbage collector need not search it again and again.
     gc.freeze()
     gc.enable()
-    task = Task(request["arguments"], OPTIONS, check_mode=request["check_mode"], diff=request["diff"])
+    task = Task(request["arguments"], options, check_mode=request["check_mode"], diff=request["diff"])
     result = task.run(work)
     print(json.dumps({"result": result, "secrets": sorted(distinctive(task.raw, result))}), flush=True)
 

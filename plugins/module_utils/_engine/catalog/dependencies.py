@@ -15,13 +15,11 @@ import hashlib
 from collections import defaultdict
 from dataclasses import dataclass, field
 from itertools import zip_longest
-from typing import TYPE_CHECKING, DefaultDict, FrozenSet, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Tuple
+from typing import DefaultDict, FrozenSet, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Tuple
 
 from ..common.grouping import group_by
 from ..common.problems import NAMED
-
-if TYPE_CHECKING:
-    from .acl import Acl
+from .acl import Acl
 
 #: An ACL entry's grantee, privilege and grantor.
 Row = Tuple[int, str, int]

@@ -14,7 +14,7 @@ grants, and objects of superusers in a schema of an ordinary role.
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, AbstractSet, Dict, Iterable, List, Mapping, Sequence, Set
+from typing import AbstractSet, Dict, Iterable, List, Mapping, Sequence, Set
 
 from ..catalog.state import Object, State
 from ..catalog.superuser_code import SuperuserCode
@@ -23,9 +23,7 @@ from ..common.privileges import is_predefined
 from ..common.problems import join_names
 from ..manifest.policy import Policy
 from .model import Change, Grant, Revoke
-
-if TYPE_CHECKING:
-    from .scope import Scope
+from .scope import Scope
 
 _KINDS = ("view", "function")
 

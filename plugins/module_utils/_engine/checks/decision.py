@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Optional, Tuple, Union
+from typing import Optional, Tuple, Union
 
 from ..catalog.state import State
 from ..changes.model import AlterRole, Change, Plan, Revoke, RevokeDefault, RoleChange, Withheld
@@ -17,9 +17,7 @@ from ..changes.privileges import Bucket
 from ..changes.retirements import Leaving
 from ..common.problems import Problem
 from ..manifest.policy import Policy
-
-if TYPE_CHECKING:
-    from .powers import Powers
+from .powers import Powers
 
 
 @dataclass(frozen=True)

@@ -12,6 +12,7 @@ from typing import Any, Iterable, List, Mapping, Optional, Sequence, Tuple
 
 from .builder import Builder
 from .declarations import Declarations
+from .files import add_files
 from .habits import habit
 from .parts import is_file, list_parts
 from .secrets import Secrets
@@ -49,9 +50,6 @@ def read_manifest(
             continue
         declared.mark_incomplete()
     if files:
-        # Saves 70 ms without files, most of them for PyYAML.
-        from .files import add_files
-
         add_files(declared, files, raw, secrets, check)
     return declared
 

@@ -30,7 +30,9 @@ from ..summary.lines import PlanLine
 from ..summary.output import make_item, rank_importance, shorten_item
 from ..summary.wording import describe
 from .altered_roles import find_temporary, list_altered_roles
+from .backlog import list_backlog
 from .difftext import write_diff
+from .explained import explained_items
 from .items import find_grouped_reasons, list_withheld
 from .run_result import RunResult
 from .state_changes import list_state_changes
@@ -278,14 +280,8 @@ def _lists(run: RunResult, sql: Iterable[str], *, brief: bool, largest: float = 
     plan = run.plan
     lists: Dict[str, Any] = {"sql": list(sql), "suppressed_revokes": [], "left_alone": []}
     if run.explained is not None:
-        # Saves 13 ms without explain.
-        from .explained import explained_items
-
         lists["explain"] = explained_items(run.explained, brief=brief)
     if plan.suppressed:
-        # Saves 5 ms without an override.
-        from .backlog import list_backlog
-
         lists["suppressed_revokes"] = list_backlog(plan.suppressed, run.after or run.state, run.usage, brief=brief)
     if plan.withheld:
         items = list_withheld(plan.withheld, brief=brief)

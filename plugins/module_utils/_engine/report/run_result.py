@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import time
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Dict, List, Mapping, Optional, Sequence, Tuple
+from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 
 from ..catalog.state import Server, State
 from ..changes.model import Change, Plan
@@ -19,14 +19,12 @@ from ..common.failure import Failure
 from ..common.problems import Problem
 from ..manifest.policy import Loan
 from ..model.records import Records
+from ..sql.statement import Statement
 from ..summary.impact import Impact
 from ..summary.lines import EventLine
-
-if TYPE_CHECKING:
-    from ..sql.statement import Statement
-    from .answers import Explained
-    from .explain import Survey
-    from .usage import UsageReport
+from .answers import Explained
+from .explain import Survey
+from .usage import UsageReport
 
 
 @dataclass(frozen=True)

@@ -29,9 +29,13 @@ from ..manifest.secrets import leaves
 from ..manifest.spec import CONNECTION_OPTIONS, MANIFEST_OPTIONS, RUN_OPTIONS, Options
 from ..model.records import Expiry
 from ..model.state_changes import CreateStore
+from ..page.page import page
+from ..report.access import describe_access
+from ..report.explanation import describe_answers
 from ..report.result import FACTS, LONGEST_SUMMARY, list_all_state_changes, list_warnings, names_of, result_of
 from ..report.run_result import RunResult
 from ..report.summary import collect_lines, list_rows, list_temporary_access, write_header
+from ..scripts.files import write
 from ..sql.digest import list_state_to_approve, list_to_approve
 from ..sql.order import compose_statements
 from ..store.store import Store
@@ -44,6 +48,7 @@ from .options import find_approved, name_files, read_options
 from .reconcile import reconcile
 from .task import Task
 from .temporary_access import GrantTemporaryAccess, check_retained_access, find_records_to_revoke
+from .write_review import write_review
 
 OPTIONS: Options = {**MANIFEST_OPTIONS, **RUN_OPTIONS, **CONNECTION_OPTIONS}
 
@@ -362,9 +367,6 @@ class _DatabaseRun:
         temporary_access = [] if grants_temporary_access else list_temporary_access(result)
         result["summary"] = [header, *map(str, list_rows(result, body, temporary_access))]
         if options.explain:
-            # Saves 5 ms without explain.
-            from ..report.explanation import describe_answers
-
             answers = describe_answers(result["explain"], options.explain, reasons=not policy.empty)
             result["summary"] = answers if policy.empty else [*result["summary"], *answers]
         if options.page_file:
@@ -420,12 +422,6 @@ class _DatabaseRun:
         ``rows`` are the complete summary, and ``history`` lists temporary memberships. A failure is only a warning,
         because the run is over.
         """
-        # Saves 90 ms without output_dir.
-        from ..page.page import page
-        from ..report.access import describe_access
-        from ..scripts.files import write
-        from .write_review import write_review
-
         try:
             text = describe_access(run, options.policy_options, self._policy, options, rows)
             write("output_dir", str(options.page_file), page(text))

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import AbstractSet, Dict, FrozenSet, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
 from ..catalog.cluster import read_cluster, read_settings
+from ..catalog.dependency_queries import read_belongings
 from ..catalog.objects import read_attributes, read_named, read_objects, read_routine_types, read_serials
 from ..catalog.state import State
 from ..catalog.uninspected import read_uninspected
@@ -83,9 +84,6 @@ def inspect_objects(connection: Connection, policy: Policy, state: State, option
     )
     leaving = candidates(policy, state) if options.policy_options.mode == "authoritative" else {}
     if leaving:
-        # Saves 5 ms if no role is to be dropped.
-        from ..catalog.dependency_queries import read_belongings
-
         destroyed = [state.role_oid(entry.name) for entry in policy.retirements.values() if entry.destroys]
         belongings = read_belongings(connection, leaving, [oid for oid in destroyed if oid is not None])
         state = replace(state, belongings=belongings)

@@ -47,6 +47,7 @@ from ..common.grouping import select
 from ..common.problems import MISSING_RIGHT, Problem
 from ..manifest.options import EXPIRY_MODE, PasswordOptions, PolicyOptions
 from ..manifest.policy import Policy
+from .check_changes import check_changes
 
 
 def make_plan(
@@ -66,9 +67,6 @@ def make_plan(
     unended: Tuple[Problem, ...] = ()
     warnings = few(differences.warnings, "objects with an owner for whom state: absent does nothing")
     if not differences.nothing_to_judge or after.triggers or warn.may_be_crowded((), after):
-        # Saves 50 ms if nothing differs.
-        from .check_changes import check_changes
-
         changes, problems, powers, others = check_changes(differences, policy, scope, options)
         if problems and (options.mode == EXPIRY_MODE or policy.people):
             # What this login cannot take does not hold up what it can take.

@@ -40,13 +40,17 @@ from ..expiry.due import assume_closed
 from ..expiry.renames import follow_renames
 from ..manifest.options import RunOptions
 from ..model.records import Records
+from ..report.explain import explain_access, survey
 from ..report.reading import with_everything
 from ..report.run_result import Progress, RunResult
 from ..report.usage import UsageReport
 from ..store.store import Store
+from .execute import execute
 from .goals import Goal
 from .inspect import Inspected, add_uninspected, inspect_objects, read_roles
 from .judge_access import assess_scheduled_revokes, judge_access, summarize_access
+from .judge_guarantees import judge_guarantees
+from .other_databases import read_other_databases
 from .plan import make_plan
 from .usage import look_up_usage, plan_snapshot
 
@@ -150,9 +154,6 @@ def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptio
         # The first run of the task empties all other databases of retired roles.
         state = leave_out_other_databases(state)
     elif candidates(policy, state):
-        # Saves 55 ms if no role is to be dropped.
-        from .other_databases import read_other_databases
-
         progress.start("elsewhere")
         state = read_other_databases(connection, policy, state, options)
     options.seen(state)
@@ -202,16 +203,10 @@ def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptio
             decision = replace(decision, problems=(*decision.problems, *scheduled.problems))
             run = replace(run, guards=(*run.guards, *scheduled.guards))
     if policy.guarantees and access is not None:
-        # Saves 10 ms without guarantees.
-        from .judge_guarantees import judge_guarantees
-
         judged_guarantees = judge_guarantees(connection, policy, access)
         decision = replace(decision, problems=(*decision.problems, *judged_guarantees.problems))
         run = replace(run, warnings=(*run.warnings, *judged_guarantees.warnings))
     if options.explain is not None or options.page_file is not None:
-        # Saves 20 ms without explain and output_dir.
-        from ..report.explain import explain_access, survey
-
         progress.start("explain")
         if options.explain is not None:
             explained, problems = explain_access(options.explain, everything, decision, lookups, access)
@@ -224,9 +219,6 @@ def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptio
         decision = replace(decision, plan=replace(decision.plan, changes=own))
         run = replace(run, plan=decision.plan)
     if run.impact.lines or run.guards or _is_something_to_do(options, progress, decision):
-        # Saves 80 ms if there is nothing to do.
-        from .execute import execute
-
         run = execute(connection, store, policy, options, progress, decision, run)
     return run
 

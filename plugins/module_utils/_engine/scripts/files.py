@@ -12,7 +12,7 @@ import os
 import secrets
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Iterator, Optional, Sequence
+from typing import Iterator, Optional, Sequence
 
 from ..catalog.state import State
 from ..checks.decision import Decision
@@ -21,9 +21,8 @@ from ..common.failure import Failure
 from ..common.problems import Problem
 from ..manifest.options import PolicyOptions, RunOptions
 from ..sql.statement import Statement
-
-if TYPE_CHECKING:
-    from .psql_script import Frame
+from .psql_script import Frame, write_plan_script, write_undo_script
+from .undo import compose_undo
 
 
 def find_fault(path: str) -> Optional[str]:
@@ -117,9 +116,6 @@ class Scripts:
     def write_plan(self, refused: Sequence[Problem] = ()) -> None:
         """Write the plan, even if it is empty. ``refused``: why a run of it stops. Raises Failure."""
         if self.settings.plan_file:
-            # Saves 20 ms without scripts.
-            from .psql_script import write_plan_script
-
             script = write_plan_script(
                 self._frame(), self.statements, refused, self.decision.plan.state_changes, self.state_lines
             )
@@ -141,10 +137,6 @@ class Scripts:
             yield None
             return
         path = self.settings.undo_file.replace("{plan}", self.digest.partition(":")[2][:12])
-        # Saves 20 ms without scripts.
-        from .psql_script import write_undo_script
-        from .undo import compose_undo
-
         decision, role = self.decision, self.settings.session_role
         undo = compose_undo(decision.plan, self.state, decision.after, decision.powers, session_role=role)
         unchanged = [f"this change to the state store stays: {text}" for text in self.state_lines]
@@ -154,8 +146,5 @@ class Scripts:
             yield draft
 
     def _frame(self) -> Frame:
-        # Saves 20 ms without scripts.
-        from .psql_script import Frame
-
         ascii_only = self.connection.info.parameter_status("server_encoding") == "SQL_ASCII"
         return Frame(self.state, self.options, self.digest, self.settings, "SQL_ASCII" if ascii_only else "UTF8")

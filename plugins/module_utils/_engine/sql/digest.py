@@ -10,15 +10,13 @@ from __future__ import annotations
 
 import hashlib
 import json
-from typing import TYPE_CHECKING, Iterable, Iterator, List, Sequence
+from typing import Iterable, Iterator, List, Sequence
 
 from ..catalog.state import Server
 from ..changes.model import Grant, PrivilegeChange, Revoke, SetPassword
 from ..manifest.options import PolicyOptions
 from ..model.state_changes import StateChange
-
-if TYPE_CHECKING:
-    from .statement import Statement
+from .statement import Statement
 
 #: Part of the digest, so that it never equals that of another release's plan.
 DIGEST_VERSION = "1"

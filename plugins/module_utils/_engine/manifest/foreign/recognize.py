@@ -18,6 +18,7 @@ from collections.abc import Mapping
 from typing import Any, Iterator, List
 
 from ...common.read_file import is_inside
+from .pgroles import MANIFEST
 
 NATIVE = "native"
 #: Documents with ``apiVersion`` and ``kind``.
@@ -95,9 +96,6 @@ def _has_old_words(content: Mapping[Any, Any]) -> bool:
 
 def _is_known_to_pgroles(content: Mapping[Any, Any]) -> bool:
     """Whether pgroles has every key of a file."""
-    # Saves 15 ms without such words.
-    from .pgroles import MANIFEST
-
     if any(not isinstance(rule.get("privileges"), list) for rule in _dicts(content, "grants")):
         return False  # a habit in a native file, which may have a single value there
     return all(

@@ -16,6 +16,7 @@ from ..file_set import Files
 from ..text_checks import show
 from ..validator import Validator
 from .bundle import add_bundle
+from .operator import add_operator_resources
 from .operator_spec import GROUP
 from .pgroles import MANIFEST, PgrolesBuilder, find_secrets, refuse_merged
 from .policy_resource import add_policy, find_policy_secrets
@@ -64,9 +65,6 @@ def _add_resources(files: Files, path: str, documents: List[Document]) -> None:
             report.add(f"{document.path}kind", f"nothing is read from {what}: leave it out; known are {known}")
     operators = [document for document in documents if _read_kind(document)[0] == GROUP]
     if operators:
-        # Saves 10 ms without the operator's resources.
-        from .operator import add_operator_resources
-
         add_operator_resources(files, operators)
 
 

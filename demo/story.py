@@ -83,7 +83,7 @@ class Shop:
     def fetch(self, query: str, *arguments: str) -> set[str]:
         """Return the first column of a query's rows."""
         # Imported here so that `stop` works with any Python.
-        import psycopg
+        import psycopg  # noqa: PLC0415
 
         host, port = self.variables["PGHOST"], self.variables["PGPORT"]
         with psycopg.connect(host=host, port=port, user="postgres", dbname="shop") as connection:

@@ -16,8 +16,9 @@ import importlib
 import json
 import re
 import sys
+from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import Any, Dict, Iterator, List, Mapping
+from typing import Any
 
 import manifest_schema
 import yaml
@@ -39,14 +40,14 @@ Options = Mapping[str, Option]
 # ---- a module's DOCUMENTATION ----
 
 
-def _document(options: Options) -> Dict[str, Any]:
+def _document(options: Options) -> dict[str, Any]:
     """Return options in the format of Ansible's module documentation."""
-    result: Dict[str, Any] = {}
+    result: dict[str, Any] = {}
     for name, option in options.items():
         description = list(option["description"])
         if option.get("in_effect", "none") != "none":
             description.append(f"In effect when omitted: {option['in_effect']}.")
-        entry: Dict[str, Any] = {"description": description, "type": option["type"]}
+        entry: dict[str, Any] = {"description": description, "type": option["type"]}
         for key in ("elements", "required", "choices", "default"):
             if key in option:
                 entry[key] = option[key]
@@ -164,7 +165,7 @@ def _write_table(options: Options) -> str:
 
 def _write_kinds() -> str:
     """Return a table of the types with their privileges. Types with the same ones share a row."""
-    rows: Dict[str, List[str]] = {}
+    rows: dict[str, list[str]] = {}
     for name, (first, *_others) in privileges.COVERS.items():
         kind = privileges.KINDS[first]
         words = [
@@ -210,7 +211,7 @@ def write_error_codes() -> str:
     return "| `error_code` | meaning | what to do |\n|---|---|---|\n" + "".join(rows)
 
 
-def write_tables() -> Dict[str, str]:
+def write_tables() -> dict[str, str]:
     """Return the tables of the reference by name."""
     return {"kinds": _write_kinds(), **{name: _write_table(_find_options(*path)) for name, path in _TABLES.items()}}
 
@@ -255,10 +256,10 @@ def _replace_between(text: str, begin: str, end: str, content: str, file: str) -
     return text[: first + len(begin)] + "\n" + content + text[last:]
 
 
-def generate_files() -> Dict[Path, str]:
+def generate_files() -> dict[Path, str]:
     """Return all files with generated parts, with their new content."""
     reference = ROOT / "docs/manifest.md"
-    files: Dict[Path, str] = {}
+    files: dict[Path, str] = {}
     modules = {
         "pg_role_reconcile": ("manifest/spec.py", {**spec.MANIFEST_OPTIONS, **spec.RUN_OPTIONS}),
         "pg_role_export": ("export/options.py", export.EXPORT_OPTIONS),
@@ -295,7 +296,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--check", action="store_true", help="write nothing, fail when a file would change")
     check = parser.parse_args().check
-    different: List[Path] = []
+    different: list[Path] = []
     for path, content in generate_files().items():
         if path.exists() and path.read_text(encoding="utf-8") == content:
             continue

@@ -93,7 +93,7 @@ catalog/objects.py:
     with: "('b', 'c', 'e', 'r')"
     tests: tests/server/test_object_types.py::test_declared_privilege_is_granted_and_others_are_revoked
 
-catalog/access.py:
+catalog/role_sets.py:
   - fault: A member that needs SET ROLE counts as one that has the access
     in: Roles._add_ways
     replace: HAS if group in inherited else AFTER_SET_ROLE

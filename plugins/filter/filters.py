@@ -6,7 +6,8 @@
 
 from __future__ import annotations
 
-from typing import Any, Callable, Dict, List, Mapping
+from collections.abc import Mapping
+from typing import Any, Callable
 
 from ansible.errors import AnsibleFilterError
 from ansible.utils.display import Display
@@ -16,7 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils.awx import fin
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.ldap import BadAnswer, make_manifest
 
 
-def broken_guarantees(manifests: Mapping[str, str]) -> List[str]:
+def broken_guarantees(manifests: Mapping[str, str]) -> list[str]:
     try:
         return judge_manifest(manifests)
     except ManifestInvalid as invalid:
@@ -25,7 +26,7 @@ def broken_guarantees(manifests: Mapping[str, str]) -> List[str]:
 
 def ldap_people(
     results: Any, groups: Any, everybody: str, ignore: Any = (), terminate_sessions: bool = False
-) -> Dict[str, Any]:
+) -> dict[str, Any]:
     try:
         return make_manifest(results, groups, everybody, ignore, terminate_sessions, warn=Display().warning)
     except BadAnswer as problem:
@@ -35,7 +36,7 @@ def ldap_people(
 class FilterModule:
     """Ansible loads the filters from this class."""
 
-    def filters(self) -> Dict[str, Callable[..., Any]]:
+    def filters(self) -> dict[str, Callable[..., Any]]:
         return {
             "awx_problems": find_problems,
             "broken_guarantees": broken_guarantees,

@@ -15,7 +15,7 @@ import difflib
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 import yaml
 
@@ -34,7 +34,7 @@ NO_PROMPTS = {
     "ask_job_type_on_launch": False,
     "ask_variables_on_launch": False,
 }
-SAFE_OPTIONS: Dict[str, Dict[str, Any]] = {
+SAFE_OPTIONS: dict[str, dict[str, Any]] = {
     "plan": {"state": "present", "job_type": "check", **NO_PROMPTS},
     "apply": {"state": "present", "job_type": "run", **NO_PROMPTS},
     "workflow": {"state": "present", "copy_from": None, "schema": None, "workflow_nodes": None, **NO_PROMPTS},
@@ -45,7 +45,7 @@ APPROVAL = "pg_access_plan"
 SECRETS = ("login_password", "fingerprint_key", "passwords")
 
 
-def find_problems(given: Mapping[str, Any], credential_type: Mapping[str, Any], named: Iterable[str]) -> List[str]:
+def find_problems(given: Mapping[str, Any], credential_type: Mapping[str, Any], named: Iterable[str]) -> list[str]:
     """Return a sentence for each mistake, without any secret in it.
 
     ``given`` has the role's variables by their names without the prefix, ``named`` the names of all variables that
@@ -150,6 +150,6 @@ def _has_secret(name: Any, value: Any) -> bool:
     return any(each and "{{" not in str(each) for each in values)
 
 
-def _dicts(values: Any) -> List[Mapping[str, Any]]:
+def _dicts(values: Any) -> list[Mapping[str, Any]]:
     """Return the dicts of a list. AWX refuses anything else in it."""
     return [value for value in values or [] if isinstance(value, Mapping)]

@@ -14,8 +14,9 @@ from __future__ import annotations
 
 import base64
 import os
+from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any, Callable, Dict, Iterator, List, Sequence
+from typing import Any, Callable
 
 import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.read_file import is_inside
@@ -30,7 +31,7 @@ _SUFFIXES = (".yml", ".yaml")
 _ESCAPING_LINK = "is reached through a symbolic link that points outside its own directory: use the real path"
 
 
-def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) -> List[Any]:
+def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) -> list[Any]:
     """Return the result of ``read_manifest_files``, using Ansible's DataLoader to find and decrypt the files."""
 
     def find(path: str) -> str:
@@ -48,14 +49,14 @@ def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) 
 
 def read_manifest_files(
     manifest: Any, find: Callable[[str], str], read: Callable[[str], bytes], roots: Sequence[str] = ()
-) -> List[Any]:
+) -> list[Any]:
     """Return the parts of the option ``manifest``. That of a file is a dict with ``file`` and either ``content``, in
     base64, or ``error``.
 
     ``find`` returns the full path of a file or folder, and ``read`` the content of a file. Both can raise an error.
     ``roots`` are the directories that the operator runs from. Symbolic links in their own paths are trusted.
     """
-    parts: List[Any] = []
+    parts: list[Any] = []
     for part in manifest if isinstance(manifest, list) else [manifest]:
         if not isinstance(part, str):
             parts.append(part)
@@ -95,7 +96,7 @@ def _has_escaping_link(path: str, roots: Sequence[str]) -> bool:
 
 def _read_file(
     path: str, read: Callable[[str], bytes], roots: Sequence[str], is_part: bool = False
-) -> Iterator[Dict[str, str]]:
+) -> Iterator[dict[str, str]]:
     """Return a file, and those that it names if it is a bundle of pgroles."""
     if _has_escaping_link(path, roots):
         yield {"file": path, "error": _ESCAPING_LINK}
@@ -114,7 +115,7 @@ def _read_file(
             yield from _read_file(part, read, roots, is_part=True)
 
 
-def _list_sources(content: bytes, path: str) -> List[str]:
+def _list_sources(content: bytes, path: str) -> list[str]:
     """Return the paths of the files that a bundle of pgroles names."""
     try:
         # This loader makes text of every value, whatever its tag.

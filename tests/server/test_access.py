@@ -198,7 +198,7 @@ def check_views(connection: psycopg.Connection[Any], access: Any) -> int:
 
 def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[str]:
     """Compare all answers with the server's, and return how many there were."""
-    module = engine("catalog.access")
+    module = engine("catalog.role_sets")
     access = read_access(connection)
     roles = access.roles
     by = "SET" if version >= 16 else "MEMBER"
@@ -272,7 +272,7 @@ def try_databases(
 @pytest.mark.each_version
 def test_access_agrees_with_the_server(server: Cluster, runner: Runner, monkeypatch: pytest.MonkeyPatch) -> None:
     # Nobody here becomes a superuser by running programs on the server.
-    monkeypatch.setattr(engine("catalog.access"), "AS_GOOD_AS_SUPERUSERS", frozenset())
+    monkeypatch.setattr(engine("catalog.role_sets"), "AS_GOOD_AS_SUPERUSERS", frozenset())
     counts: Counter[str] = Counter()
 
     def check(_data: st.DataObject, connection: psycopg.Connection[Any]) -> None:
@@ -285,7 +285,7 @@ def test_access_agrees_with_the_server(server: Cluster, runner: Runner, monkeypa
 def list_changes(before: Any, after: Any) -> set[tuple[Any, ...]]:
     """Return who loses and gains what, with the names of roles."""
     names = after.roles.names
-    list_bits = engine("catalog.access").list_bits
+    list_bits = engine("catalog.role_sets").list_bits
     return {
         (change.lost, change.how, *change[3:], names[number])
         for change in engine("catalog.compare_access").compare(before, after)

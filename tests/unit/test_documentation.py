@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import ast
 import re
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Dict, Iterator, List, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
@@ -26,10 +27,10 @@ MODULE = "pg_access.reconcile.pg_role_reconcile"
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md")), *sorted((ROOT / "roles").glob("*/README.md"))]
 PLAYBOOKS = sorted((ROOT / "demo").glob("*.yml"))
 
-Example = Tuple[str, Any]
+Example = tuple[str, Any]
 
 
-def _read_blocks() -> Iterator[Tuple[Path, int, str]]:
+def _read_blocks() -> Iterator[tuple[Path, int, str]]:
     for page in PAGES:
         blocks = re.findall(r"^```yaml\n(.*?)^```", page.read_text(encoding="utf-8"), re.M | re.S)
         # !unsafe only matters to Ansible.
@@ -41,16 +42,16 @@ def _read_examples() -> Iterator[Example]:
         yield f"{page.relative_to(ROOT)}-{number}", yaml.safe_load(text)
 
 
-def _compose_files() -> Dict[str, Any]:
+def _compose_files() -> dict[str, Any]:
     """Return manifests that a page shows as files of one folder, each merged with the files before it."""
-    composed: Dict[str, Any] = {}
-    folders: Dict[Path, Dict[str, Any]] = {}
+    composed: dict[str, Any] = {}
+    folders: dict[Path, dict[str, Any]] = {}
     for page, number, text in _read_blocks():
         name, value = re.match(r"# ([\w./-]+\.yml)\n", text), yaml.safe_load(text)
         if name and not name[1].startswith("exported-") and isinstance(value, dict) and set(value) <= set(SECTIONS):
             folder = folders.setdefault(page, {})
             folder[name.group(1)] = value
-            whole: Dict[str, Any] = {}
+            whole: dict[str, Any] = {}
             for part in folder.values():
                 whole.update({key: whole[key] + item if key in whole else item for key, item in part.items()})
             composed[f"{page.relative_to(ROOT)}-{number}"] = whole
@@ -69,7 +70,7 @@ def _read_module_examples() -> Example:
     return "EXAMPLES", _read_constant("pg_role_reconcile", "EXAMPLES")
 
 
-def _list_mappings(value: Any) -> Iterator[Dict[str, Any]]:
+def _list_mappings(value: Any) -> Iterator[dict[str, Any]]:
     if isinstance(value, dict):
         yield value
         for inner in value.values():
@@ -79,9 +80,9 @@ def _list_mappings(value: Any) -> Iterator[Dict[str, Any]]:
             yield from _list_mappings(inner)
 
 
-def _list_manifests() -> List[Example]:
+def _list_manifests() -> list[Example]:
     """Return complete manifests, and the module's arguments in tasks."""
-    manifests: List[Example] = []
+    manifests: list[Example] = []
     composed = _compose_files()
     for name, value in [*_read_examples(), _read_module_examples()]:
         if isinstance(value, dict) and set(value) <= set(SECTIONS):
@@ -92,10 +93,10 @@ def _list_manifests() -> List[Example]:
     return manifests
 
 
-def _list_demo_steps() -> List[Example]:
+def _list_demo_steps() -> list[Example]:
     """Return the steps of the demo, each merged with the shared manifest."""
     shared = yaml.safe_load((ROOT / "demo/access/shop.yml").read_text(encoding="utf-8"))
-    steps: List[Example] = []
+    steps: list[Example] = []
     for path in sorted((ROOT / "demo/access/pgloader_pg").glob("*.yml")):
         step = yaml.safe_load(path.read_text(encoding="utf-8"))
         whole = {**shared, **{key: [*shared.get(key, []), *value] for key, value in step.items()}}
@@ -106,7 +107,7 @@ def _list_demo_steps() -> List[Example]:
 @pytest.mark.parametrize(
     "manifest", [pytest.param(value, id=name) for name, value in _list_manifests() + _list_demo_steps()]
 )
-def test_example_is_accepted(manifest: Dict[str, Any]) -> None:
+def test_example_is_accepted(manifest: dict[str, Any]) -> None:
     given = manifest.get("manifest", [])
     parts = given if isinstance(given, list) else [given]
     # The files do not exist here, and templates are not evaluated.
@@ -164,14 +165,14 @@ def test_table_rows_are_complete() -> None:
     assert count > 200
 
 
-def _read_rows(section: str) -> List[str]:
+def _read_rows(section: str) -> list[str]:
     """Return the first column of a section's tables in docs/messages.md."""
     page = (ROOT / "docs/messages.md").read_text(encoding="utf-8")
     text = page.partition(f"\n## {section}\n")[2].partition("\n## ")[0]
     return re.findall(r"^\| (`.*?) \|", text, re.M)
 
 
-def _read_sources() -> Dict[Path, str]:
+def _read_sources() -> dict[Path, str]:
     return {path: path.read_text(encoding="utf-8") for path in (ROOT / "plugins/module_utils").rglob("*.py")}
 
 
@@ -210,7 +211,7 @@ def _read_texts() -> str:
     return "\n".join(texts)
 
 
-def _find_values_without_sample(keys: Dict[str, Any], path: str = "") -> Iterator[str]:
+def _find_values_without_sample(keys: dict[str, Any], path: str = "") -> Iterator[str]:
     for name, key in keys.items():
         if "contains" in key:
             yield from _find_values_without_sample(key["contains"], f"{path}{name}.")
@@ -249,7 +250,7 @@ def test_documented_warnings_exist() -> None:
         assert runs and sum(run in sentences for run in runs) >= len(runs) / 2, text
 
 
-def _list_word_pairs(text: str) -> List[str]:
+def _list_word_pairs(text: str) -> list[str]:
     """Return all pairs of consecutive words."""
     words = text.split()
     return [" ".join(words[start : start + 2]) for start in range(len(words) - 1)]

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import List, Optional, Sequence
+from collections.abc import Sequence
 
 from ..common.grouping import group_by
 from .grants import (
@@ -41,7 +41,7 @@ _WITH_PREREQUISITES = {
 class Access(Grants):
     """Effective access in a state: the privileges that roles hold, and the conditions under which they can use them."""
 
-    def __init__(self, state: State, names: Optional[List[str]] = None) -> None:
+    def __init__(self, state: State, names: list[str] | None = None) -> None:
         super().__init__(state, names)
         self._prerequisites = Prerequisites(self)
         if any(state.code_use):

@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Dict, Iterator, List, NamedTuple, Optional, Sequence, Tuple
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 from .access import Access
 from .grants import Key
@@ -52,17 +53,17 @@ class AccessChange(NamedTuple):
     lost: bool
     how: int
     roles: RoleSet
-    privileges: Tuple[str, ...]
+    privileges: tuple[str, ...]
     key: Key
     object_count: int
-    names: Tuple[str, ...]
-    creator: Optional[str] = None
+    names: tuple[str, ...]
+    creator: str | None = None
     no_policy: bool = False
     grant_option: bool = False
 
 
 #: Who has a privilege, and who has it at least after SET ROLE.
-Able = Tuple[RoleSet, RoleSet]
+Able = tuple[RoleSet, RoleSet]
 
 _NONE: Able = (0, 0)
 
@@ -71,7 +72,7 @@ class Found:
     """Collects who loses and gains which privileges, so that each role is in one set only."""
 
     def __init__(self) -> None:
-        self._sets: Dict[Tuple[bool, int], Dict[RoleSet, Tuple[str, ...]]] = defaultdict(dict)
+        self._sets: dict[tuple[bool, int], dict[RoleSet, tuple[str, ...]]] = defaultdict(dict)
 
     def add(
         self,
@@ -105,7 +106,7 @@ class Found:
                 _add(self._sets[lost, how], roles, privilege)
 
     def list_changes(
-        self, key: Key, names: Tuple[str, ...] = (), object_count: int = 0, creator: Optional[str] = None
+        self, key: Key, names: tuple[str, ...] = (), object_count: int = 0, creator: str | None = None
     ) -> Iterator[AccessChange]:
         """Return what was found, as changes on the same objects."""
         for (lost, how), sets in self._sets.items():
@@ -120,7 +121,7 @@ def find_ignored(before: Access, after: Access, sides: Sequence[Able]) -> RoleSe
     """
     ignored = after.roles.unseen
     for level in (HAS, AFTER_SET_ROLE):
-        supers: List[RoleSet] = [access.roles.superusers[level] for access in (before, after)]
+        supers: list[RoleSet] = [access.roles.superusers[level] for access in (before, after)]
         ignored |= supers[0] | supers[1] if level == HAS else supers[0] ^ supers[1]
     if sides[0][1] & EVERYBODY:
         ignored |= before.roles.all & ~after.roles.all
@@ -129,7 +130,7 @@ def find_ignored(before: Access, after: Access, sides: Sequence[Able]) -> RoleSe
     return ignored
 
 
-def _add(sets: Dict[RoleSet, Tuple[str, ...]], roles: RoleSet, privilege: str) -> None:
+def _add(sets: dict[RoleSet, tuple[str, ...]], roles: RoleSet, privilege: str) -> None:
     """Add a privilege of some roles, so that each role is in one set only, together with those that have the same."""
     for known, privileges in list(sets.items()):
         both = known & roles

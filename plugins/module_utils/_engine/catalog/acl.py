@@ -16,13 +16,14 @@ removes b's entry as well. The owner needs no grant option, and a superuser acts
 
 from __future__ import annotations
 
+from collections.abc import Container, Iterable, Mapping, Set
 from dataclasses import dataclass, field
-from typing import AbstractSet, Callable, Container, Dict, Iterable, Mapping, NamedTuple, Set, Tuple
+from typing import Callable, NamedTuple
 
 from ..common.privileges import KINDS, PUBLIC_OID
 
 #: A role and a privilege that it can grant to others.
-GrantOption = Tuple[int, str]
+GrantOption = tuple[int, str]
 
 
 class Entry(NamedTuple):
@@ -45,7 +46,7 @@ class Entry(NamedTuple):
 
 #: Entries, each with whether it includes the grant option; to be read, and to be changed.
 Entries = Mapping[Entry, bool]
-MutableEntries = Dict[Entry, bool]
+MutableEntries = dict[Entry, bool]
 
 #: Whether the first role has the privileges of the second (has_privs_of_role). Superusers have everybody's.
 HasPrivs = Callable[[int, int], bool]
@@ -57,7 +58,7 @@ class Acl:
 
     entries: Entries = field(default_factory=dict)
     explicit: bool = True
-    _index: Dict[int, Dict[str, Dict[int, bool]]] = field(default_factory=dict, compare=False, repr=False)
+    _index: dict[int, dict[str, dict[int, bool]]] = field(default_factory=dict, compare=False, repr=False)
 
     def of(self, grantee: int) -> Mapping[str, Mapping[int, bool]]:
         """Return a grantee's privileges, each with its grantors and whether they gave the grant option."""
@@ -122,7 +123,7 @@ def change_owner(entries: Entries, old: int, new: int) -> MutableEntries:
     return changed
 
 
-def drop_roles(entries: Entries, roles: AbstractSet[int]) -> MutableEntries:
+def drop_roles(entries: Entries, roles: Set[int]) -> MutableEntries:
     """Return the entries that are left after DROP OWNED and DROP ROLE: none of these roles holds or granted them."""
     return remove_entries(entries, {entry for entry in entries if roles & {entry.grantee, entry.grantor}})
 
@@ -130,7 +131,7 @@ def drop_roles(entries: Entries, roles: AbstractSet[int]) -> MutableEntries:
 # ---- who can grant ---------------------------------------------------------------------------------------------------
 
 
-def find_grant_options(entries: Entries) -> Set[GrantOption]:
+def find_grant_options(entries: Entries) -> set[GrantOption]:
     """Return all grant options, from any grantor."""
     return {entry.gives for entry, option in entries.items() if option}
 
@@ -163,7 +164,7 @@ def is_circular(entries: Entries, new: Entry, owner: int, has_privs: HasPrivs) -
     return not can_grant(others, new.needs, owner, has_privs)
 
 
-def find_options_above(entries: Entries, option: GrantOption, owner: int) -> Set[GrantOption]:
+def find_options_above(entries: Entries, option: GrantOption, owner: int) -> set[GrantOption]:
     """Return a grant option and all that it depends on, directly or not. The owner needs none."""
     above, pending = {option}, [option]
     while pending:
@@ -182,7 +183,7 @@ def measure_depths(entries: Entries, owner: int, options: Iterable[GrantOption] 
     Revokes run from the greatest depth to the smallest, so that nothing depends on what they remove. ``options``: for a
     column, those that its table gives.
     """
-    depths: Dict[GrantOption, int] = {}
+    depths: dict[GrantOption, int] = {}
     with_option = [entry for entry, option in entries.items() if option]
     nearest = {entry.gives for entry in with_option if entry.grantor == owner}.union(options)
     depth = 0

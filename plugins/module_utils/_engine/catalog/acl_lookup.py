@@ -9,13 +9,13 @@
 from __future__ import annotations
 
 import json
-from typing import Dict, Iterator, List, Optional, Tuple
+from collections.abc import Iterator
 
 from .acl import Acl
 from .state import Group, Members, State
 
 
-def shared_groups(state: State) -> List[Group]:
+def shared_groups(state: State) -> list[Group]:
     """Return the objects outside schemas as groups of one object each."""
 
     def group_one(kind: str, oid: int, name: str, owner: int, acl: Acl) -> Group:
@@ -40,9 +40,9 @@ class AclLookup:
 
     def __init__(self, state: State) -> None:
         self._state = state
-        self._known: Dict[str, Dict[Tuple[int, Optional[str]], Acl]] = {}
+        self._known: dict[str, dict[tuple[int, str | None], Acl]] = {}
 
-    def of(self, kind: str, oid: int, column: Optional[str] = None) -> Acl:
+    def of(self, kind: str, oid: int, column: str | None = None) -> Acl:
         """Return the ACL of an object or of one of its columns; an empty one if the catalog has none."""
         if kind not in self._known:
             self._known[kind] = {

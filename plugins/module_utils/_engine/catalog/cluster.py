@@ -9,8 +9,9 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Dict, Iterable, List, Mapping, Sequence, Tuple
+from typing import Any
 
 from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
@@ -124,7 +125,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     process, clock, self_grant, encryption, sealing, logs, may_read, strays, audit_role, *more = rest
     synchronous, *locks = more
     by_oid = {row[0]: _read_role(row) for row in roles}
-    queries: Dict[str, Query] = {}
+    queries: dict[str, Query] = {}
     if may_identify:
         queries["identifier"] = (SYSTEM_IDENTIFIER, ())
     # By OID, because the database's encoding may lack characters of a name that the manifest has.
@@ -169,7 +170,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     )
 
 
-def _read_role(row: Tuple[Any, ...]) -> Role:
+def _read_role(row: tuple[Any, ...]) -> Role:
     *values, until, comment, config = row
     if until is None:
         until = INFINITY
@@ -192,7 +193,7 @@ def read_identity(connection: Connection) -> Identity:
 def read_settings(connection: Connection, names: Iterable[str]) -> Mapping[str, Setting]:
     """Return the server's parameters, and which of these names the admin login holds SET on: one round trip."""
     version = connection.info.server_version // 10000
-    queries: List[Query] = [(_SETTINGS, ())]
+    queries: list[Query] = [(_SETTINGS, ())]
     if version >= 15:
         queries.append((_SETTING_GRANTS, (sorted(names),)))
     rows, *grants = fetch(connection, queries)

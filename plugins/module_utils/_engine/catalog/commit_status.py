@@ -8,8 +8,6 @@
 
 from __future__ import annotations
 
-from typing import List, Optional, Tuple
-
 from ..common.driver import Connection
 from .queries import SYSTEM_IDENTIFIER, Query, fetch
 
@@ -28,7 +26,7 @@ SELECT EXISTS (SELECT FROM pg_stat_get_wal_senders() WHERE sync_state IS NULL OR
 """
 
 
-def read_access(connection: Connection, session_role: Optional[str]) -> Tuple[bool, bool]:
+def read_access(connection: Connection, session_role: str | None) -> tuple[bool, bool]:
     """Return whether the login can connect to this database, and whether it can set its session role."""
     right = "SET" if connection.info.server_version >= 160000 else "MEMBER"
     query = f"""
@@ -39,14 +37,14 @@ def read_access(connection: Connection, session_role: Optional[str]) -> Tuple[bo
     return connects, sets
 
 
-def read_transaction_status(connection: Connection, transaction: str) -> Optional[str]:
+def read_transaction_status(connection: Connection, transaction: str) -> str | None:
     """Return what became of a transaction of this server, in the words of ``pg_xact_status``."""
     query = "SELECT pg_catalog.pg_xact_status(%s::pg_catalog.xid8)"
     (((status,),),) = fetch(connection, [(query, (transaction,))])
     return None if status is None else str(status)
 
 
-def read_transaction(connection: Connection) -> Tuple[Optional[str], Optional[Tuple[str, ...]]]:
+def read_transaction(connection: Connection) -> tuple[str | None, tuple[str, ...] | None]:
     """Return the number of the running transaction, None if it has written nothing, and the server's identity.
 
     Numbers are only comparable on one server. Its identity is the cluster's identifier and the timeline, which changes
@@ -56,7 +54,7 @@ def read_transaction(connection: Connection) -> Tuple[Optional[str], Optional[Tu
     ((number,),), ((standby, *permitted),) = fetch(connection, [(assigned, ()), (_IDENTITY, ())])
     if standby:
         return number, None
-    queries: List[Query] = [(query, ()) for query, may in zip((SYSTEM_IDENTIFIER, _TIMELINE), permitted) if may]
+    queries: list[Query] = [(query, ()) for query, may in zip((SYSTEM_IDENTIFIER, _TIMELINE), permitted) if may]
     return number, tuple(str(rows[0][0]) for rows in fetch(connection, queries)) if queries else ()
 
 

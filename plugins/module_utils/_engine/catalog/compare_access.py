@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from typing import Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
 from ..common.privileges import KINDS
 from .access import NO_EFFECT, Access
@@ -28,15 +29,15 @@ class _Pair(NamedTuple):
     is empty if they are all the members of a side.
     """
 
-    sides: Tuple[Optional[Alike], Optional[Alike]]
-    tables: Tuple[Optional[Alike], Optional[Alike]]
-    columns: Tuple[Tuple[Alike, ...], Tuple[Alike, ...]]
-    column_count: Optional[int]
+    sides: tuple[Alike | None, Alike | None]
+    tables: tuple[Alike | None, Alike | None]
+    columns: tuple[tuple[Alike, ...], tuple[Alike, ...]]
+    column_count: int | None
     object_count: int
-    objects: List[Object]
+    objects: list[Object]
 
 
-def compare(before: Access, after: Access) -> List[AccessChange]:
+def compare(before: Access, after: Access) -> list[AccessChange]:
     """Return what everybody loses and gains. ``after`` was made with the names of ``before``.
 
     Access that remains by another way is not lost. Who becomes a superuser, or stops being one, has a change for
@@ -60,7 +61,7 @@ def compare(before: Access, after: Access) -> List[AccessChange]:
     return [*changes, *compare_defaults(before, after)]
 
 
-def _is_same(old: Optional[Alike], new: Optional[Alike], moved: RoleSet) -> bool:
+def _is_same(old: Alike | None, new: Alike | None, moved: RoleSet) -> bool:
     """Return whether everybody can do the same with objects. ``moved``: the roles that others reach before or after."""
     if old is None or new is None:
         return old is new
@@ -83,7 +84,7 @@ def _pair(before: Access, after: Access, key: Key) -> Iterable[_Pair]:
         return
     sides = [{item.oid: (alike, item) for alike in side for item in alike.members.objects()} for side in (old, new)]
     tables = [access.index((kind, schema, None)) if column else {} for access in (before, after)]
-    found: Dict[Tuple[Optional[int], ...], _Pair] = {}
+    found: dict[tuple[int | None, ...], _Pair] = {}
     for oid, (_alike, item) in {**sides[1], **sides[0]}.items():
         was, will = (side[oid][0] if oid in side else None for side in sides)
         table_was, table_will = (side.get(oid) for side in tables)
@@ -256,7 +257,7 @@ def _split_by_policy(after: Access, change: AccessChange, pair: _Pair) -> Iterat
                 yield change._replace(roles=part, privileges=privileges, no_policy=no_policy)
 
 
-def _find_column_users(access: Access, key: Key, columns: Iterable[Alike], privilege: str) -> Tuple[RoleSet, RoleSet]:
+def _find_column_users(access: Access, key: Key, columns: Iterable[Alike], privilege: str) -> tuple[RoleSet, RoleSet]:
     """Return who can use some of these columns of a table, and who can use all of them."""
     some, every = 0, -1
     for column in columns:
@@ -265,7 +266,7 @@ def _find_column_users(access: Access, key: Key, columns: Iterable[Alike], privi
     return some, every if some else 0
 
 
-def _find_able(access: Access, key: Key, alike: Optional[Alike], privilege: str) -> Able:
+def _find_able(access: Access, key: Key, alike: Alike | None, privilege: str) -> Able:
     # A role that cannot connect cannot SET ROLE.
     levels = (HAS, HAS if privilege == "CONNECT" else AFTER_SET_ROLE)
     if alike is not None:

@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from typing import Dict, Iterator, Optional, Tuple
+from collections.abc import Iterator
+from typing import Optional
 
 from ..common.privileges import KINDS
 from .access import Access
@@ -20,7 +21,7 @@ from .role_sets import AFTER_SET_ROLE, HAS
 _NO_ROLE = 1
 
 #: Default privileges by the role that creates the objects, the schema, and the kind.
-_Layer = Tuple[str, Optional[str], str]
+_Layer = tuple[str, Optional[str], str]
 
 
 def compare_defaults(before: Access, after: Access) -> Iterator[AccessChange]:
@@ -39,7 +40,7 @@ def compare_defaults(before: Access, after: Access) -> Iterator[AccessChange]:
         yield from found.list_changes((kind, schema, None), creator=creator)
 
 
-def _read_layers(access: Access) -> Dict[_Layer, Acl]:
+def _read_layers(access: Access) -> dict[_Layer, Acl]:
     state = access.state
     return {
         (state.ref(row.owner).name, None if row.schema is None else state.schemas[row.schema].name, row.kind): row.acl
@@ -48,7 +49,7 @@ def _read_layers(access: Access) -> Dict[_Layer, Acl]:
     }
 
 
-def _find_able(access: Access, layers: Dict[_Layer, Acl], layer: _Layer, privilege: str) -> Able:
+def _find_able(access: Access, layers: dict[_Layer, Acl], layer: _Layer, privilege: str) -> Able:
     """Return who will have a privilege, in one schema or in all."""
     creator, schema, kind = layer
     owner, acl = access.state.role_oid(creator), layers.get(layer)

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Dict, Iterator, Optional, Sequence
+from collections.abc import Iterator, Sequence
 
 from .access import Access
 from .access_change import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, MEMBER, SET_ROLE, Able, AccessChange, Found
@@ -54,7 +54,7 @@ def compare_roles(before: Access, after: Access, moved: RoleSet) -> Iterator[Acc
             yield from _compare(SET_ROLE, ((became, became), (becomes, becomes)), ignored | ~remaining, role.name)
 
 
-def _compare(what: str, sides: Sequence[Able], ignored: RoleSet, group: Optional[str] = None) -> Iterator[AccessChange]:
+def _compare(what: str, sides: Sequence[Able], ignored: RoleSet, group: str | None = None) -> Iterator[AccessChange]:
     """Compare who has an attribute, or who can do something with a group."""
     found = Found()
     found.add(what, sides, ignored)
@@ -71,7 +71,7 @@ def _compare_superusers(before: Access, after: Access) -> Iterator[AccessChange]
                 yield AccessChange(lost, how, roles, ("SUPERUSER",), ATTRIBUTES, 0, ())
 
 
-def _find_attributes(access: Access) -> Dict[str, Able]:
+def _find_attributes(access: Access) -> dict[str, Able]:
     """Return who has each attribute."""
     roles, found = access.roles, dict.fromkeys((*_BY_LOGIN, *_BY_SET_ROLE), (0, 0))
     for role in access.state.roles.values():
@@ -82,9 +82,9 @@ def _find_attributes(access: Access) -> Dict[str, Able]:
     return found
 
 
-def _find_admins(access: Access) -> Dict[RoleSet, RoleSet]:
+def _find_admins(access: Access) -> dict[RoleSet, RoleSet]:
     """Return who has ADMIN OPTION on each role, by the roles' bits."""
-    found: Dict[RoleSet, RoleSet] = defaultdict(int)
+    found: dict[RoleSet, RoleSet] = defaultdict(int)
     for row in access.state.memberships:
         if row.admin:
             found[access.roles.bits[row.group]] |= access.roles.bits[row.member]

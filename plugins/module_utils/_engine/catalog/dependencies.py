@@ -13,19 +13,20 @@ from __future__ import annotations
 
 import hashlib
 from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import zip_longest
-from typing import DefaultDict, FrozenSet, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Tuple
+from typing import NamedTuple
 
 from ..common.grouping import group_by
 from ..common.problems import NAMED
 from .acl import Acl
 
 #: An ACL entry's grantee, privilege and grantor.
-Row = Tuple[int, str, int]
+Row = tuple[int, str, int]
 
 #: The catalog, OID and column number of an object, as in pg_depend. Whole objects have the column number 0.
-ObjectAddress = Tuple[str, int, int]
+ObjectAddress = tuple[str, int, int]
 
 #: The values of pg_shdepend.deptype for roles.
 INITIAL_ACL, OWNER, ACL, POLICY = "i", "o", "a", "r"
@@ -45,10 +46,10 @@ class Dependency:
     role: int
     deptype: str
     catalog: str
-    database: Optional[str]
+    database: str | None
     count: int
-    objects: Tuple[Tuple[int, int], ...] = ()
-    labels: Tuple[str, ...] = ()
+    objects: tuple[tuple[int, int], ...] = ()
+    labels: tuple[str, ...] = ()
 
     @property
     def is_reassigned(self) -> bool:
@@ -60,18 +61,18 @@ class Dependency:
         """Whether DROP OWNED removes the dependency. It keeps databases, tablespaces and subscriptions."""
         return self.deptype != OWNER or (self.database is not None and self.catalog != "pg_subscription")
 
-    def describe(self) -> Iterator[Tuple[ObjectAddress, str]]:
+    def describe(self) -> Iterator[tuple[ObjectAddress, str]]:
         """Yield the address and the description of each object."""
         for (oid, column), label in zip_longest(self.objects, self.labels):
             yield (self.catalog, oid, column), label or f"{self.catalog} {oid}"
 
 
-def by_role(dependencies: Iterable[Dependency]) -> DefaultDict[int, List[Dependency]]:
+def by_role(dependencies: Iterable[Dependency]) -> defaultdict[int, list[Dependency]]:
     """Group dependencies by role."""
     return defaultdict(list, group_by(dependencies, lambda dependency: dependency.role))
 
 
-def destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool) -> Tuple[Tuple[str, ...], int, str]:
+def destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool) -> tuple[tuple[str, ...], int, str]:
     """Return what DROP OWNED destroys of a role's objects in one database: the names, the number, and a hash of
     all objects if they are too many for a comment in the statement.
 
@@ -100,14 +101,14 @@ class AclGroup(NamedTuple):
     catalog: str
     owner: int
     acl: Acl
-    objects: Tuple[Tuple[int, int, Optional[str]], ...]
+    objects: tuple[tuple[int, int, str | None], ...]
 
 
 class DefaultAclKey(NamedTuple):
     """What identifies a row of pg_default_acl. ``schema`` is None for the owner's global default privileges."""
 
     owner: int
-    schema: Optional[str]
+    schema: str | None
     kind: str
 
 
@@ -127,7 +128,7 @@ class ServerSubscription(NamedTuple):
     role: int
     name: str
     server: str
-    mapped: FrozenSet[int]
+    mapped: frozenset[int]
 
 
 class Code(NamedTuple):
@@ -141,39 +142,39 @@ class Code(NamedTuple):
 
     role: int
     sort: str
-    schema: Optional[str]
-    opens: FrozenSet[str]
-    rows: Optional[FrozenSet[Row]]
-    objects: Tuple[Tuple[int, str, str], ...]
+    schema: str | None
+    opens: frozenset[str]
+    rows: frozenset[Row] | None
+    objects: tuple[tuple[int, str, str], ...]
 
 
 @dataclass(frozen=True)
 class Belongings:
     """What depends on some roles, and what dropping them needs. Mappings are by the role's OID."""
 
-    dependencies: Tuple[Dependency, ...] = ()
-    acls: Tuple[AclGroup, ...] = ()
+    dependencies: tuple[Dependency, ...] = ()
+    acls: tuple[AclGroup, ...] = ()
     #: The rows of pg_default_acl among the dependencies, by OID.
     default_acls: Mapping[int, DefaultAclKey] = field(default_factory=dict)
     #: The policies that name no other roles, as ``policy on table``: DROP OWNED deletes them.
-    policies: Mapping[int, Tuple[str, ...]] = field(default_factory=dict)
+    policies: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     #: All policies that name a role, each with the owner of its table.
-    policy_owners: Mapping[int, Tuple[Tuple[int, str], ...]] = field(default_factory=dict)
+    policy_owners: Mapping[int, tuple[tuple[int, str], ...]] = field(default_factory=dict)
     #: The number of open sessions in the whole cluster, and descriptions of the first ones.
     sessions: Mapping[int, int] = field(default_factory=dict)
-    session_labels: Mapping[int, Tuple[str, ...]] = field(default_factory=dict)
+    session_labels: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     #: Databases that allow no connections.
-    closed_databases: FrozenSet[str] = frozenset()
+    closed_databases: frozenset[str] = frozenset()
     #: The schemas in which a new owner of the role's objects needs CREATE.
-    schemas: Mapping[int, Tuple[int, ...]] = field(default_factory=dict)
+    schemas: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
     #: Publications and subscriptions that only a superuser can give to another owner.
-    superuser_objects: Mapping[int, Tuple[str, ...]] = field(default_factory=dict)
-    wrappers: Tuple[Wrapper, ...] = ()
-    server_subscriptions: Tuple[ServerSubscription, ...] = ()
+    superuser_objects: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
+    wrappers: tuple[Wrapper, ...] = ()
+    server_subscriptions: tuple[ServerSubscription, ...] = ()
     #: What keeps DROP OWNED from destroying the role's objects, or would be destroyed although another role owns it:
     #: the number, and the first descriptions.
-    dependents: Mapping[int, Tuple[int, Tuple[str, ...]]] = field(default_factory=dict)
+    dependents: Mapping[int, tuple[int, tuple[str, ...]]] = field(default_factory=dict)
     #: How many relations REASSIGN OWNED locks, and how many objects DROP OWNED destroys and locks.
     reassign_locks: Mapping[int, int] = field(default_factory=dict)
     drop_locks: Mapping[int, int] = field(default_factory=dict)
-    code: Tuple[Code, ...] = ()
+    code: tuple[Code, ...] = ()

@@ -14,7 +14,8 @@ Everything starts from index scans of pg_shdepend. A role that owns 10,000 table
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import AbstractSet, Any, Dict, Iterable, List, Optional, Sequence, Tuple
+from collections.abc import Iterable, Sequence, Set
+from typing import Any
 
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
@@ -248,7 +249,7 @@ def read_belongings(connection: Connection, roles: Iterable[int], destroyed: Ite
     superuser_objects = [_owned(_DESCRIPTION, "pg_publication", f"({published})")]
     if version >= 16:
         superuser_objects.append(_owned(_DESCRIPTION, "pg_subscription", "NOT subpasswordrequired"))
-    queries: Dict[str, Query] = {
+    queries: dict[str, Query] = {
         "dependencies": (_GROUPED, (oids,)),
         "acls": (_ACL_GROUPS.format(acls="UNION ALL".join([*acls, _ACLS_OF_COLUMNS])), (oids,)),
         "default_acls": (_DEFAULT_ACLS, (oids,)),
@@ -299,22 +300,22 @@ def read_belongings(connection: Connection, roles: Iterable[int], destroyed: Ite
     )
 
 
-def _limit(acl: Acl, roles: AbstractSet[int]) -> Acl:
+def _limit(acl: Acl, roles: Set[int]) -> Acl:
     """Return the entries that these roles have or granted."""
     return Acl({entry: option for entry, option in acl.entries.items() if roles & {entry.grantee, entry.grantor}})
 
 
-def _tuples(items: Optional[Sequence[Sequence[Any]]]) -> Tuple[Any, ...]:
+def _tuples(items: Sequence[Sequence[Any]] | None) -> tuple[Any, ...]:
     return tuple(sorted(map(tuple, items or ())))
 
 
-def _labels(labels: Optional[Sequence[Optional[str]]]) -> Tuple[str, ...]:
+def _labels(labels: Sequence[str | None] | None) -> tuple[str, ...]:
     """Return descriptions, also of objects that another session has just dropped."""
     return tuple(label or "an object" for label in labels or ())
 
 
-def _by_role(rows: Iterable[Sequence[Any]]) -> Dict[int, Tuple[Any, ...]]:
-    groups: Dict[int, List[Any]] = defaultdict(list)
+def _by_role(rows: Iterable[Sequence[Any]]) -> dict[int, tuple[Any, ...]]:
+    groups: dict[int, list[Any]] = defaultdict(list)
     for role, value in rows:
         groups[role].append(value)
     return {role: tuple(values) for role, values in groups.items()}

@@ -8,8 +8,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import FrozenSet, List, Mapping, Optional, Sequence, Tuple
+from typing import Optional
 
 from ..common.driver import Connection
 from .acl import Acl
@@ -68,7 +69,7 @@ WHERE c.relkind = 't' AND a.attacl IS NOT NULL AND NOT a.attisdropped AND c.relp
 """.format(table=EXPLODED.format(acl="c.relacl"), column=EXPLODED.format(acl="a.attacl"))
 
 #: An object with an initial ACL: its catalog, its OID, and the column.
-Initial = Tuple[str, int, Optional[str]]
+Initial = tuple[str, int, Optional[str]]
 
 
 @dataclass(frozen=True)
@@ -84,18 +85,18 @@ class Extras:
     """
 
     initial: Mapping[Initial, Acl] = field(default_factory=dict)
-    extension_schemas: FrozenSet[int] = frozenset()
-    database_settings: Tuple[Tuple[int, str, Tuple[str, ...]], ...] = ()
-    passwords: FrozenSet[int] = frozenset()
-    uncovered: Tuple[Tuple[str, str, str, int, Acl], ...] = ()
-    toast: Tuple[Tuple[str, Optional[str], int, Acl], ...] = ()
-    untrusted: FrozenSet[str] = frozenset()
-    serials: Mapping[int, Tuple[int, ...]] = field(default_factory=dict)
+    extension_schemas: frozenset[int] = frozenset()
+    database_settings: tuple[tuple[int, str, tuple[str, ...]], ...] = ()
+    passwords: frozenset[int] = frozenset()
+    uncovered: tuple[tuple[str, str, str, int, Acl], ...] = ()
+    toast: tuple[tuple[str, str | None, int, Acl], ...] = ()
+    untrusted: frozenset[str] = frozenset()
+    serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
 
 
 def read_extras(connection: Connection, schemas: Sequence[int]) -> Extras:
     """Read it in two round trips, or in three if the admin login can see which roles have a password."""
-    queries: List[Query] = [
+    queries: list[Query] = [
         (_INITIAL, ()),
         (_EXTENSION_SCHEMAS, ()),
         (UNTRUSTED, ()),
@@ -105,7 +106,7 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> Extras:
         (_MAY_SEE_PASSWORDS, ()),
     ]
     initial, of_extensions, untrusted, settings, uncovered, toast, may_see = fetch(connection, queries)
-    passwords: FrozenSet[int] = frozenset()
+    passwords: frozenset[int] = frozenset()
     if may_see[0][0]:
         passwords = frozenset(row[0] for row in fetch(connection, [(_PASSWORDS, ())])[0])
     acls = Acls()

@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple, Optional
 
 from ..common.privileges import KINDS
 from .acl import Acl
@@ -25,7 +26,7 @@ _RELATIONS = (*TABLE_KINDS, "sequence")
 
 #: What predefined roles can do everywhere, whatever ACLs say: privilege and kinds (pg_class_aclmask_ext and its like in
 #: aclchk.c). On a sequence, UPDATE is what UPDATE on a table is.
-EVERYWHERE: Mapping[str, Sequence[Tuple[str, Sequence[str]]]] = {
+EVERYWHERE: Mapping[str, Sequence[tuple[str, Sequence[str]]]] = {
     "pg_read_all_data": (("SELECT", (*_RELATIONS, "large_object")), ("USAGE", ("schema",))),
     "pg_write_all_data": (
         ("INSERT", TABLE_KINDS),
@@ -40,11 +41,11 @@ EVERYWHERE: Mapping[str, Sequence[Tuple[str, Sequence[str]]]] = {
 REACHED_SINCE = {"large_object": 19}
 
 #: What a group of objects is: kind, name of the schema, and column.
-Key = Tuple[str, Optional[str], Optional[str]]
+Key = tuple[str, Optional[str], Optional[str]]
 
 
 #: Sets of roles by privilege. Privileges with an empty set are omitted.
-RolesByPrivilege = Tuple[Tuple[str, RoleSet], ...]
+RolesByPrivilege = tuple[tuple[str, RoleSet], ...]
 
 
 class Conditions(NamedTuple):
@@ -57,7 +58,7 @@ class Conditions(NamedTuple):
         referenced: Stored expressions use the object, which takes no USAGE on its schema.
     """
 
-    limits: Tuple[Tuple[str, Tuple[RoleSet, ...]], ...] = ()
+    limits: tuple[tuple[str, tuple[RoleSet, ...]], ...] = ()
     failing: RolesByPrivilege = ()
     no_policy: RolesByPrivilege = ()
     referenced: bool = False
@@ -66,7 +67,7 @@ class Conditions(NamedTuple):
 UNCONDITIONAL = Conditions()
 
 #: By privilege, the roles that hold it, and those that hold its grant option.
-_Holders = Tuple[Mapping[str, RoleSet], Mapping[str, RoleSet]]
+_Holders = tuple[Mapping[str, RoleSet], Mapping[str, RoleSet]]
 
 _SYSTEM_COLUMNS = frozenset({"tableoid", "cmax", "xmax", "cmin", "xmin", "ctid"})
 
@@ -92,18 +93,18 @@ class Grants:
         names: See ``Roles``.
     """
 
-    def __init__(self, state: State, names: Optional[List[str]] = None) -> None:
+    def __init__(self, state: State, names: list[str] | None = None) -> None:
         self.state = state
         self.roles = Roles(state, names)
         self._version = state.server.version
         #: By kind and privilege, the predefined roles that have it on all objects.
         self.everywhere = {kind: self._find_everywhere(state, kind) for kind in KINDS}
-        self._holders: Dict[Tuple[str, Optional[str], int], Tuple[Acl, _Holders]] = {}
-        self.objects: Dict[Key, List[Alike]] = defaultdict(list)
+        self._holders: dict[tuple[str, str | None, int], tuple[Acl, _Holders]] = {}
+        self.objects: dict[Key, list[Alike]] = defaultdict(list)
         #: By name.
-        self.schemas: Dict[str, Alike] = {}
-        self._indexes: Dict[Key, Mapping[int, Alike]] = {}
-        self._columns: Optional[Dict[Tuple[str, Optional[str]], Dict[int, Tuple[Alike, ...]]]] = None
+        self.schemas: dict[str, Alike] = {}
+        self._indexes: dict[Key, Mapping[int, Alike]] = {}
+        self._columns: dict[tuple[str, str | None], dict[int, tuple[Alike, ...]]] | None = None
         for group in (*shared_groups(state), *state.groups):
             schema = None if group.schema is None else state.schemas[group.schema].name
             holders, options = self._find_holders(group.kind, group.column, group.acl)
@@ -112,8 +113,8 @@ class Grants:
             if group.kind == "schema":
                 self.schemas[group.members.objects()[0].name] = alike
 
-    def _find_everywhere(self, state: State, kind: str) -> Dict[str, RoleSet]:
-        found: Dict[str, RoleSet] = defaultdict(int)
+    def _find_everywhere(self, state: State, kind: str) -> dict[str, RoleSet]:
+        found: dict[str, RoleSet] = defaultdict(int)
         if self._version >= REACHED_SINCE.get(kind, 0):
             for name, rights in EVERYWHERE.items():
                 role = state.role_oid(name)
@@ -122,12 +123,12 @@ class Grants:
                         found[privilege] |= self.roles.bits[role]
         return found
 
-    def _find_holders(self, kind: str, column: Optional[str], acl: Acl) -> _Holders:
+    def _find_holders(self, kind: str, column: str | None, acl: Acl) -> _Holders:
         """Return who holds each privilege, once for each ACL: groups of several schemas often share it."""
         key = kind, column, id(acl)
         if key not in self._holders:
-            found: Dict[str, RoleSet] = {} if column else dict(self.everywhere[kind])
-            options: Dict[str, RoleSet] = {}
+            found: dict[str, RoleSet] = {} if column else dict(self.everywhere[kind])
+            options: dict[str, RoleSet] = {}
             for (grantee, privilege, _grantor), has_option in acl.entries.items():
                 role = self.roles.bits.get(grantee, 0)
                 found[privilege] = found.get(privilege, 0) | role
@@ -144,7 +145,7 @@ class Grants:
             self._indexes[key] = {item.oid: alike for alike in found for item in alike.members.objects()}
         return self._indexes[key]
 
-    def find_columns(self, kind: str, schema: Optional[str]) -> Mapping[int, Tuple[Alike, ...]]:
+    def find_columns(self, kind: str, schema: str | None) -> Mapping[int, tuple[Alike, ...]]:
         """Return the user columns with an ACL, by the OIDs of their tables."""
         if self._columns is None:
             self._columns = defaultdict(lambda: defaultdict(tuple))

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import Dict, FrozenSet, List, Sequence, Tuple
+from collections.abc import Sequence
 
 from ..common.driver import Connection
 from .queries import Query, fetch
@@ -69,19 +69,19 @@ SELECT pg_has_role('pg_signal_backend', 'USAGE'), current_setting('max_prepared_
 """
 
 
-def read_abilities(connection: Connection) -> Tuple[bool, ...]:
+def read_abilities(connection: Connection) -> tuple[bool, ...]:
     """Return whether the admin login can terminate sessions, and whether prepared transactions are enabled."""
     ((row,),) = fetch(connection, [(_ABILITIES, ())])
     return tuple(row)
 
 
-def read_databases(connection: Connection, roles: Sequence[int]) -> List[str]:
+def read_databases(connection: Connection, roles: Sequence[int]) -> list[str]:
     """Return the other databases in which roles have privileges."""
     (rows,) = fetch(connection, [(_ELSEWHERE, (list(roles),))])
     return [name for (name,) in rows]
 
 
-def read_lasting(connection: Connection, roles: Sequence[int]) -> Dict[int, str]:
+def read_lasting(connection: Connection, roles: Sequence[int]) -> dict[int, str]:
     """Return which roles have privileges in the connected database that can leave access for good, with one of them.
 
     This takes about 0.1 s with 10,000 tables.
@@ -94,7 +94,7 @@ def read_lasting(connection: Connection, roles: Sequence[int]) -> Dict[int, str]
     return dict(rows)
 
 
-def count_owned(connection: Connection, roles: Sequence[int]) -> Dict[int, int]:
+def count_owned(connection: Connection, roles: Sequence[int]) -> dict[int, int]:
     """Return how many objects in all databases belong to roles. Those that own nothing are left out."""
     (rows,) = fetch(connection, [(_OWNED, (list(roles),))])
     return dict(rows)
@@ -105,7 +105,7 @@ SELECT DISTINCT refobjid::int8 FROM pg_shdepend WHERE refclassid = 'pg_authid'::
 """
 
 
-def read_used_roles(connection: Connection, roles: Sequence[int]) -> FrozenSet[int]:
+def read_used_roles(connection: Connection, roles: Sequence[int]) -> frozenset[int]:
     """Return the roles that own something or have privileges on something, in any database."""
     (rows,) = fetch(connection, [(_USED, (list(roles),))])
     return frozenset(oid for (oid,) in rows)
@@ -130,7 +130,7 @@ WHERE o.identity IS NOT NULL ORDER BY 1
 """
 
 
-def read_grantors(connection: Connection, group: int, member: int) -> List[str]:
+def read_grantors(connection: Connection, group: int, member: int) -> list[str]:
     """Return who has granted a membership."""
     query = "SELECT pg_get_userbyid(grantor) FROM pg_auth_members WHERE roleid = %s AND member = %s ORDER BY 1"
     (rows,) = fetch(connection, [(query, (group, member))])
@@ -139,16 +139,16 @@ def read_grantors(connection: Connection, group: int, member: int) -> List[str]:
 
 def read_created(
     connection: Connection, owners: Sequence[int], member: int, row_version: str
-) -> Dict[str, List[Tuple[int, int]]]:
+) -> dict[str, list[tuple[int, int]]]:
     """Return what roles have come to own since ``member`` became a member, by database: catalog and OID of each."""
     (rows,) = fetch(connection, [(_LEFT, (list(owners), member, row_version))])
-    found: Dict[str, List[Tuple[int, int]]] = {}
+    found: dict[str, list[tuple[int, int]]] = {}
     for database, catalog, oid in rows:
         found.setdefault(database, []).append((catalog, oid))
     return found
 
 
-def read_names(connection: Connection, objects: Sequence[Tuple[int, int]]) -> List[str]:
+def read_names(connection: Connection, objects: Sequence[tuple[int, int]]) -> list[str]:
     """Return the types and names of objects in the connected database."""
     query: Query = (_NAMES, ([catalog for catalog, _oid in objects], [oid for _catalog, oid in objects]))
     (rows,) = fetch(connection, [query])

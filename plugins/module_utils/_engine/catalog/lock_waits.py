@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import List, NamedTuple, Tuple
+from typing import NamedTuple
 
 from ..common.driver import Connection
 from .queries import fetch
@@ -57,7 +57,7 @@ class Holder(NamedTuple):
     able: bool
 
 
-def read_turn_holders(connection: Connection, turn: Tuple[int, int]) -> List[Holder]:
+def read_turn_holders(connection: Connection, turn: tuple[int, int]) -> list[Holder]:
     """Return the sessions that hold an advisory lock in this database. This takes one round trip."""
     # Sessions are otherwise shown as they were when the transaction first looked.
     _, rows = fetch(connection, [("SELECT pg_stat_clear_snapshot()", ()), (_TURN_HOLDERS, turn)])

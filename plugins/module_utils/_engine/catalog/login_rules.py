@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from typing import Dict, FrozenSet, Iterable, List, NamedTuple, Optional, Sequence, Tuple
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 from ..common.driver import Connection
 from .memberships import Memberships
@@ -31,20 +32,20 @@ WHERE error IS NULL AND database <> '{replication}' ORDER BY %s
 class LoginRule(NamedTuple):
     """A line of pg_hba.conf. ``where``: connection type, address and netmask. ``how``: the method with its options."""
 
-    databases: FrozenSet[str]
-    users: FrozenSet[str]
-    where: Tuple[Optional[str], ...]
-    how: Tuple[str, ...]
+    databases: frozenset[str]
+    users: frozenset[str]
+    where: tuple[str | None, ...]
+    how: tuple[str, ...]
 
 
 class Moved(NamedTuple):
     """The roles of pg_hba.conf that a login joins, or if it joins none, those that it leaves."""
 
     joined: bool
-    groups: Tuple[str, ...]
+    groups: tuple[str, ...]
 
 
-def read_login_rules(connection: Connection) -> Optional[List[LoginRule]]:
+def read_login_rules(connection: Connection) -> list[LoginRule] | None:
     """Return the lines of pg_hba.conf in their order, or None if the login cannot read them.
 
     This takes two round trips, so only ask if a plan changes memberships.
@@ -61,13 +62,13 @@ def read_login_rules(connection: Connection) -> Optional[List[LoginRule]]:
 
 
 def find_login_changes(
-    rules: Optional[Sequence[LoginRule]], before: State, after: State, logins: Iterable[str]
-) -> Dict[str, Moved]:
+    rules: Sequence[LoginRule] | None, before: State, after: State, logins: Iterable[str]
+) -> dict[str, Moved]:
     """Return the logins that will log in differently, and why."""
     special = {name[1:] for rule in rules or () for name in rule.users if name.startswith("+")}
     special |= {name for name in _KNOWN if rules is None}
     sides = [(state, Memberships(state)) for state in (before, after)]
-    found: Dict[str, Moved] = {}
+    found: dict[str, Moved] = {}
     for login in logins if special else ():
         groups = [_find_groups(state, memberships, login) for state, memberships in sides]
         moved = special & (groups[0] ^ groups[1])
@@ -78,15 +79,15 @@ def find_login_changes(
     return found
 
 
-def _find_groups(state: State, memberships: Memberships, login: str) -> FrozenSet[str]:
+def _find_groups(state: State, memberships: Memberships, login: str) -> frozenset[str]:
     """Return the role and all roles that it is a member of, whatever the options (is_member_of_role_nosuper)."""
     role = state.role_oid(login)
     return frozenset() if role is None else frozenset(state.ref(oid).name for oid in memberships.find_groups(role))
 
 
-def _find_methods(rules: Iterable[LoginRule], login: str, groups: FrozenSet[str], database: str) -> FrozenSet[object]:
+def _find_methods(rules: Iterable[LoginRule], login: str, groups: frozenset[str], database: str) -> frozenset[object]:
     """Return the methods by which a login can be asked to prove who it is. The first line for an address counts."""
-    found: Dict[Tuple[Optional[str], ...], Tuple[str, ...]] = {}
+    found: dict[tuple[str | None, ...], tuple[str, ...]] = {}
     for rule in rules:
         names = {
             "all",

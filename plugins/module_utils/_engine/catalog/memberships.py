@@ -12,7 +12,8 @@ A superuser can do all this without any membership, which callers have to ask fo
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import AbstractSet, Collection, Dict, List, NamedTuple, Optional, Set, Tuple
+from collections.abc import Collection, Set
+from typing import NamedTuple
 
 from ..common.privileges import BOOTSTRAP_OID
 from .state import Membership, State
@@ -26,8 +27,8 @@ class Way(NamedTuple):
     group that a session has to set first, None if the role inherits them all.
     """
 
-    path: Tuple[int, ...] = ()
-    set_role: Optional[int] = None
+    path: tuple[int, ...] = ()
+    set_role: int | None = None
 
 
 class Memberships:
@@ -39,8 +40,8 @@ class Memberships:
 
     def __init__(self, state: State) -> None:
         self._state = state
-        self._rows: Dict[int, List[Membership]] = defaultdict(list)
-        self._admin_rows: Dict[Tuple[int, int], List[Membership]] = defaultdict(list)
+        self._rows: dict[int, list[Membership]] = defaultdict(list)
+        self._admin_rows: dict[tuple[int, int], list[Membership]] = defaultdict(list)
         for row in state.memberships:
             self._rows[row.member].append(row)
             if row.admin:
@@ -51,21 +52,21 @@ class Memberships:
             options = (True, True) if state.server.version >= 16 else (None, None)
             owner = state.database.owner
             self._rows[owner].append(Membership(database_owner, owner, BOOTSTRAP_OID, False, *options))
-        self._reached: Dict[Tuple[int, str], Dict[int, int]] = {}
+        self._reached: dict[tuple[int, str], dict[int, int]] = {}
 
-    def find_inherited(self, role: int) -> AbstractSet[int]:
+    def find_inherited(self, role: int) -> Set[int]:
         """Return the roles whose privileges a role has: itself, then its groups, nearest first (has_privs_of_role)."""
         return self._reach(role, "inherit").keys()
 
-    def find_settable(self, role: int) -> AbstractSet[int]:
+    def find_settable(self, role: int) -> Set[int]:
         """Return the roles that a session of this role can SET ROLE to, itself included (member_can_set_role)."""
         return self._reach(role, "set").keys()
 
-    def find_groups(self, role: int) -> AbstractSet[int]:
+    def find_groups(self, role: int) -> Set[int]:
         """Return the role and all groups that it is a member of, directly or through others (is_member_of_role)."""
         return self._reach(role, "member").keys()
 
-    def find_ways(self, role: int) -> Dict[int, Way]:
+    def find_ways(self, role: int) -> dict[int, Way]:
         """Return whose privileges a role has, itself included, or has after SET ROLE, with the shortest way to each."""
         found = {group: Way(path) for group, path in self.find_paths(role, "inherit").items()}
         for other, path in self.find_paths(role, "set").items():
@@ -74,7 +75,7 @@ class Memberships:
                     found.setdefault(group, Way(path + further, other))
         return found
 
-    def find_reached(self, role: int) -> Tuple[AbstractSet[int], AbstractSet[int]]:
+    def find_reached(self, role: int) -> tuple[Set[int], Set[int]]:
         """Return whose privileges a role has, itself included, and whose it has at least after SET ROLE.
 
         Much faster than find_ways() in long chains of groups, because it keeps no paths.
@@ -86,13 +87,13 @@ class Memberships:
                 reached |= self.find_inherited(other)
         return inherited, reached
 
-    def find_takeable(self, role: int) -> Set[int]:
+    def find_takeable(self, role: int) -> set[int]:
         """Return the groups that a role can grant itself, one after the other, because it has ADMIN OPTION on them.
 
         Until PostgreSQL 15, CREATEROLE is enough. No role can grant itself a superuser.
         """
         roles = self._state.roles
-        found: Set[int] = set()
+        found: set[int] = set()
         pending = [role]
         for taken in pending:
             if self._state.server.version < 16 and any(roles[other].createrole for other in self.find_settable(taken)):
@@ -105,19 +106,19 @@ class Memberships:
             pending += sorted(new)
         return found
 
-    def find_paths(self, role: int, by: str) -> Dict[int, Tuple[int, ...]]:
+    def find_paths(self, role: int, by: str) -> dict[int, tuple[int, ...]]:
         """Return each group that a role reaches with the shortest path there: the groups on the way, that one last.
 
         The role itself is among them, with an empty path.
         """
-        paths: Dict[int, Tuple[int, ...]] = {}
+        paths: dict[int, tuple[int, ...]] = {}
         for group, member in self._reach(role, by).items():
             paths[group] = () if group == role else (*paths[member], group)
         return paths
 
-    def find_direct_groups(self, role: int, by: str) -> List[int]:
+    def find_direct_groups(self, role: int, by: str) -> list[int]:
         """Return the groups of a role's own memberships. A group occurs once for each grantor."""
-        groups: List[int] = []
+        groups: list[int] = []
         for row in self._rows[role]:
             counts = True if by == "member" else getattr(row, by)
             if counts is None:
@@ -127,11 +128,11 @@ class Memberships:
                 groups.append(row.group)
         return groups
 
-    def find_administered(self, role: int) -> Set[int]:
+    def find_administered(self, role: int) -> set[int]:
         """Return the groups on which a role itself has ADMIN OPTION."""
         return {row.group for row in self._rows[role] if row.admin}
 
-    def find_best_admin(self, role: int, group: int) -> Optional[int]:
+    def find_best_admin(self, role: int, group: int) -> int | None:
         """Return in whose name a role grants a group, or None if it cannot (select_best_admin).
 
         That is the role itself if it has ADMIN OPTION, else the nearest group that has it and that the role inherits.
@@ -141,11 +142,11 @@ class Memberships:
             return role
         return next((member for member in self.find_inherited(role) if self.find_admin_rows(member, group)), None)
 
-    def find_admin_rows(self, role: int, group: int) -> List[Membership]:
+    def find_admin_rows(self, role: int, group: int) -> list[Membership]:
         """Return the rows that give a role itself ADMIN OPTION on a group, one for each grantor."""
         return self._admin_rows.get((role, group), [])
 
-    def _reach(self, role: int, by: str) -> Dict[int, int]:
+    def _reach(self, role: int, by: str) -> dict[int, int]:
         """Return the role and all groups that it reaches, nearest first, each with the member that led there."""
         if (role, by) not in self._reached:
             reached = {role: role}
@@ -159,9 +160,9 @@ class Memberships:
         return self._reached[role, by]
 
 
-def find_inheriting(state: State, groups: AbstractSet[int]) -> Set[int]:
+def find_inheriting(state: State, groups: Set[int]) -> set[int]:
     """Return these roles and all that inherit their privileges, over any number of steps."""
-    members: Dict[int, List[int]] = defaultdict(list)
+    members: dict[int, list[int]] = defaultdict(list)
     for row in state.memberships:
         member = state.roles.get(row.member)
         if member is not None and (member.inherit if row.inherit is None else row.inherit):
@@ -174,13 +175,13 @@ def find_inheriting(state: State, groups: AbstractSet[int]) -> Set[int]:
     return found
 
 
-def find_admins(rows: Collection[Membership]) -> Dict[Tuple[int, int], int]:
+def find_admins(rows: Collection[Membership]) -> dict[tuple[int, int], int]:
     """Return who has ADMIN OPTION, as group and role, each with its distance from the bootstrap superuser.
 
     ADMIN OPTION begins with the bootstrap superuser, and each role can give it to others. If postgres gave it on g to
     a, and a to b, the result is ``{(g, postgres): 0, (g, a): 1, (g, b): 2}``.
     """
-    granted: Dict[Tuple[int, int], List[int]] = defaultdict(list)
+    granted: dict[tuple[int, int], list[int]] = defaultdict(list)
     for row in rows:
         if row.admin:
             granted[row.group, row.grantor].append(row.member)

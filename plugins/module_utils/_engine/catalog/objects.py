@@ -14,7 +14,8 @@ of a group come as one JSON text, which is only decoded if the plan has to name 
 from __future__ import annotations
 
 import json
-from typing import Any, FrozenSet, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
@@ -246,7 +247,7 @@ WHERE NOT t.tgisinternal AND t.tgenabled <> 'D' AND t.tgparentid = 0 AND c.relna
 
 def read_objects(
     connection: Connection, schemas: Sequence[int]
-) -> Tuple[Tuple[Group, ...], Tuple[DefaultAcl, ...], Tuple[Trigger, ...]]:
+) -> tuple[tuple[Group, ...], tuple[DefaultAcl, ...], tuple[Trigger, ...]]:
     """Return the objects of some schemas in groups, all default privileges, and the triggers that call a function of
     another role than the table's owner. This takes one round trip.
     """
@@ -287,9 +288,9 @@ def read_objects(
     return groups, default_acls, strange
 
 
-def read_named(connection: Connection, names: Mapping[str, Sequence[str]]) -> Tuple[Tuple[Group, ...], Set[str]]:
+def read_named(connection: Connection, names: Mapping[str, Sequence[str]]) -> tuple[tuple[Group, ...], set[str]]:
     """Return objects outside schemas by kind and name, and the untrusted languages. This takes one round trip."""
-    queries: List[Query] = []
+    queries: list[Query] = []
     for kind, wanted in names.items():
         if kind == "parameter":
             queries.append((_PARAMETERS, (list(wanted),)))
@@ -303,7 +304,7 @@ def read_named(connection: Connection, names: Mapping[str, Sequence[str]]) -> Tu
     return _named_groups(families), {row[0] for row in untrusted}
 
 
-def read_all_named(connection: Connection) -> Tuple[Group, ...]:
+def read_all_named(connection: Connection) -> tuple[Group, ...]:
     """Return all objects outside schemas that can have grants, in one round trip. Large objects are left out, and
     parameters without a grant.
     """
@@ -311,14 +312,14 @@ def read_all_named(connection: Connection) -> Tuple[Group, ...]:
     return _named_where(connection, {kind: "o.lanpltrusted" if kind == "language" else "true" for kind in kinds})
 
 
-def read_granted_named(connection: Connection) -> Tuple[Group, ...]:
+def read_granted_named(connection: Connection) -> tuple[Group, ...]:
     """Return all objects outside schemas that have an ACL, large objects included. This takes one round trip."""
     return _named_where(connection, {kind: f"o.{acl} IS NOT NULL" for kind, (*_names, acl, _letter) in _NAMED.items()})
 
 
-def _named_where(connection: Connection, which: Mapping[str, str]) -> Tuple[Group, ...]:
+def _named_where(connection: Connection, which: Mapping[str, str]) -> tuple[Group, ...]:
     """Return the objects of each kind that fulfil its condition, and all parameters with an ACL."""
-    queries: List[Query] = [(_named_query(kind, condition), ()) for kind, condition in which.items()]
+    queries: list[Query] = [(_named_query(kind, condition), ()) for kind, condition in which.items()]
     if connection.info.server_version >= 150000:
         queries.append((_ALL_PARAMETERS, ()))
     return _named_groups(fetch(connection, queries))
@@ -338,7 +339,7 @@ def _named_query(kind: str, which: str) -> str:
     )
 
 
-def _named_groups(families: Iterable[Sequence[Tuple[Any, ...]]]) -> Tuple[Group, ...]:
+def _named_groups(families: Iterable[Sequence[tuple[Any, ...]]]) -> tuple[Group, ...]:
     acls = Acls()
     return tuple(
         Group(kind, None, owner, acls(exploded, explicit), Members.of([Object(oid, name)]), extension)
@@ -355,15 +356,15 @@ def count_columns(connection: Connection, tables: Iterable[int]) -> Mapping[int,
 
 def read_attributes(
     connection: Connection, schemas: Sequence[int], names: Sequence[str]
-) -> Mapping[str, FrozenSet[int]]:
+) -> Mapping[str, frozenset[int]]:
     """Return the relations with each of these columns. This takes one round trip."""
     (rows,) = fetch(connection, [(_ATTRIBUTES, (list(schemas), list(names)))])
     return {name: frozenset(json.loads(oids)) for name, oids in rows}
 
 
 def read_routine_types(
-    connection: Connection, schemas: Sequence[int], names: Sequence[str], types: Mapping[str, Optional[str]]
-) -> Tuple[List[Tuple[int, int, str, Tuple[int, ...]]], Mapping[str, Optional[int]]]:
+    connection: Connection, schemas: Sequence[int], names: Sequence[str], types: Mapping[str, str | None]
+) -> tuple[list[tuple[int, int, str, tuple[int, ...]]], Mapping[str, int | None]]:
     """Return the routines with these names and their input types, and the OID of each type name. This takes one round
     trip. Types in schemas that the admin login cannot use are not found.
 
@@ -381,13 +382,13 @@ def read_routine_types(
     )
 
 
-def read_serials(connection: Connection, schemas: Sequence[int]) -> Mapping[int, Tuple[int, ...]]:
+def read_serials(connection: Connection, schemas: Sequence[int]) -> Mapping[int, tuple[int, ...]]:
     """Return the sequences that column defaults use, by table. This takes one round trip."""
     (rows,) = fetch(connection, [(_SERIALS, (schemas,))])
     return {table: tuple(sorted(set(json.loads(sequences)))) for table, sequences in rows}
 
 
-def read_event_triggers(connection: Connection, statements: Sequence[str]) -> List[str]:
+def read_event_triggers(connection: Connection, statements: Sequence[str]) -> list[str]:
     """Return the event triggers that fire for any of these statements, as SQL names them."""
     (rows,) = fetch(connection, [(_EVENT_TRIGGERS, ())])
     return [name for name, tags in rows if tags is None or any(sql.startswith(tuple(tags)) for sql in statements)]
@@ -401,7 +402,7 @@ def is_used(connection: Connection) -> bool:
 
 def read_role_usage(
     connection: Connection,
-) -> Tuple[Mapping[int, bool], Mapping[int, str], Sequence[Tuple[int, str]]]:
+) -> tuple[Mapping[int, bool], Mapping[int, str], Sequence[tuple[int, str]]]:
     """Return the connected roles, each with whether a session of it is in this database, and the name of a SECURITY
     DEFINER routine or a rule of each role that owns one. The third are the owners of the tables of foreign keys,
     each with the schema. This takes one round trip.

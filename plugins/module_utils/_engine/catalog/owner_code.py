@@ -12,7 +12,8 @@ with triggers take 3 s.
 
 from __future__ import annotations
 
-from typing import Any, Iterable, Sequence, Tuple
+from collections.abc import Iterable, Sequence
+from typing import Any
 
 from ..common.driver import Connection
 from .dependencies import Code
@@ -277,7 +278,7 @@ def code_query(owned: str, version: int) -> str:
     return query if version >= 16 else query.replace("s.subrunasowner", "true")
 
 
-def read_handed_code(connection: Connection, heirs: Iterable[str]) -> Tuple[Code, ...]:
+def read_handed_code(connection: Connection, heirs: Iterable[str]) -> tuple[Code, ...]:
     """Return the code that these roles have come to own in this transaction, and theirs with changed privileges.
 
     One round trip.
@@ -287,7 +288,7 @@ def read_handed_code(connection: Connection, heirs: Iterable[str]) -> Tuple[Code
     return code_of(rows)
 
 
-def code_of(rows: Iterable[Sequence[Any]]) -> Tuple[Code, ...]:
+def code_of(rows: Iterable[Sequence[Any]]) -> tuple[Code, ...]:
     """Convert the rows of the query."""
     return tuple(
         Code(

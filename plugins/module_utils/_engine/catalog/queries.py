@@ -10,13 +10,14 @@ from __future__ import annotations
 
 import contextlib
 import json
-from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
+from collections.abc import Iterator, Sequence
+from typing import Any
 
 from ..common.driver import Connection, psycopg
 from .acl import Acl, Entry
 
 #: A query and its parameters.
-Query = Tuple[str, Sequence[Any]]
+Query = tuple[str, Sequence[Any]]
 
 #: An ACL as JSON, one list for each entry. PostgreSQL compresses a long ACL, and aclexplode would decompress it for
 #: every entry. A slice is not compressed, but of an empty ACL it would have no dimension.
@@ -48,7 +49,7 @@ def pipelined(connection: Connection) -> Iterator[None]:
         yield
 
 
-def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = False) -> List[List[Tuple[Any, ...]]]:
+def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = False) -> list[list[tuple[Any, ...]]]:
     """Return the rows of several queries, in one round trip. No other function sends a query.
 
     Outside a transaction, or with another ``search_path``, a name in a query could mean what another role has created.
@@ -75,9 +76,9 @@ class Acls:
     """Decodes exploded ACLs, each different one once."""
 
     def __init__(self) -> None:
-        self._known: Dict[Tuple[Optional[str], bool], Acl] = {}
+        self._known: dict[tuple[str | None, bool], Acl] = {}
 
-    def __call__(self, text: Optional[str], explicit: bool = True) -> Acl:
+    def __call__(self, text: str | None, explicit: bool = True) -> Acl:
         key = (text, explicit)
         if key not in self._known:
             found = json.loads(text) if text else ()

@@ -12,7 +12,7 @@ A set of roles is an int with one bit for each role, so that no result grows wit
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Dict, Iterator, List, Optional, Tuple
+from collections.abc import Iterator
 
 from ..common.privileges import PUBLIC_OID, is_predefined
 from .memberships import Memberships
@@ -47,7 +47,7 @@ class Roles:
     Roles with the same memberships are followed once: 500 logins take 10 ms, and 10,500 in ten groups each 0.4 s.
     """
 
-    def __init__(self, state: State, names: Optional[List[str]] = None) -> None:
+    def __init__(self, state: State, names: list[str] | None = None) -> None:
         self.names = [] if names is None else names
         self._state = state
         self._memberships = Memberships(state)
@@ -56,7 +56,7 @@ class Roles:
             self.names.append("PUBLIC")
         self.names += sorted(role.name for role in state.roles.values() if role.name not in known)
         numbers = {name: number for number, name in enumerate(self.names)}
-        self.bits: Dict[int, RoleSet] = {role.oid: 1 << numbers[role.name] for role in state.roles.values()}
+        self.bits: dict[int, RoleSet] = {role.oid: 1 << numbers[role.name] for role in state.roles.values()}
         self.bits[PUBLIC_OID] = EVERYBODY
         #: All roles and PUBLIC, those that can log in, and those whose access is not reported: PostgreSQL's own and the
         #: one for pgaudit.
@@ -64,11 +64,11 @@ class Roles:
         self.logins: RoleSet = 0
         self.unseen: RoleSet = 0
         #: By level, the superusers, and who can become one.
-        self.superusers: List[RoleSet] = [0 for _level in LEVELS]
+        self.superusers: list[RoleSet] = [0 for _level in LEVELS]
         #: By level and role, who has its privileges, and who can become it.
-        self._reaching: List[Dict[RoleSet, RoleSet]] = [defaultdict(int) for _level in LEVELS]
-        self._becoming: List[Dict[RoleSet, RoleSet]] = [defaultdict(int) for _level in LEVELS]
-        self._known: Dict[Tuple[int, RoleSet], RoleSet] = {}
+        self._reaching: list[dict[RoleSet, RoleSet]] = [defaultdict(int) for _level in LEVELS]
+        self._becoming: list[dict[RoleSet, RoleSet]] = [defaultdict(int) for _level in LEVELS]
+        self._known: dict[tuple[int, RoleSet], RoleSet] = {}
         self._find_reach()
         #: The roles that a member can SET ROLE to.
         self.settable: RoleSet = sum(self._becoming[AFTER_SET_ROLE])
@@ -136,7 +136,7 @@ class Roles:
         """Return a role and the roles that can SET ROLE to it through memberships, rather than as superusers."""
         return role | self._becoming[level].get(role, 0)
 
-    def find_able(self, holders: RoleSet) -> Tuple[RoleSet, RoleSet]:
+    def find_able(self, holders: RoleSet) -> tuple[RoleSet, RoleSet]:
         """Return who has what these roles hold, and who has it at least after SET ROLE."""
         return self.reach(HAS, holders), self.reach(AFTER_SET_ROLE, holders)
 

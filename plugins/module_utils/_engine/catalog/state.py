@@ -10,8 +10,9 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Dict, FrozenSet, Iterable, List, Mapping, NamedTuple, Optional, Tuple
+from typing import NamedTuple
 
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID
 from ..common.timestamps import INFINITY, Instant
@@ -48,7 +49,7 @@ class Role:
     bypassrls: bool = False
     connection_limit: int = -1
     valid_until: Instant = INFINITY
-    comment: Optional[str] = None
+    comment: str | None = None
     config: Mapping[str, str] = field(default_factory=dict)
 
     @property
@@ -68,16 +69,16 @@ class Membership:
     member: int
     grantor: int
     admin: bool
-    inherit: Optional[bool] = None
-    set: Optional[bool] = None
+    inherit: bool | None = None
+    set: bool | None = None
 
     @property
-    def key(self) -> Tuple[int, int, Optional[int]]:
+    def key(self) -> tuple[int, int, int | None]:
         """What identifies the row: group, member and, from PostgreSQL 16 on, grantor."""
         return self.group, self.member, None if self.inherit is None else self.grantor
 
     @property
-    def options(self) -> FrozenSet[str]:
+    def options(self) -> frozenset[str]:
         """The options that the row gives."""
         return frozenset(name for name in MEMBERSHIP_OPTIONS if getattr(self, name))
 
@@ -108,7 +109,7 @@ class Object(NamedTuple):
 
     oid: int
     name: str
-    arguments: Optional[str] = None
+    arguments: str | None = None
     overloaded: bool = False
 
     @property
@@ -126,7 +127,7 @@ class Members:
 
     count: int
     text: str
-    _decoded: List[Object] = field(default_factory=list, compare=False, repr=False)
+    _decoded: list[Object] = field(default_factory=list, compare=False, repr=False)
 
     @classmethod
     def of(cls, objects: Iterable[Object]) -> Members:
@@ -134,7 +135,7 @@ class Members:
         decoded = sorted(objects)
         return cls(len(decoded), "", decoded)
 
-    def objects(self) -> List[Object]:
+    def objects(self) -> list[Object]:
         """Return the objects, sorted by OID."""
         if not self._decoded and self.count:
             items = json.loads(self.text)
@@ -153,12 +154,12 @@ class Group:
     """
 
     kind: str
-    schema: Optional[int]
+    schema: int | None
     owner: int
     acl: Acl
     members: Members
     extension: bool = False
-    column: Optional[str] = None
+    column: str | None = None
 
 
 @dataclass(frozen=True)
@@ -186,7 +187,7 @@ class DefaultAcl:
     """A row of pg_default_acl. ``schema``: an OID, None for default privileges in all schemas."""
 
     owner: int
-    schema: Optional[int]
+    schema: int | None
     kind: str
     acl: Acl
 
@@ -203,7 +204,7 @@ class Trigger(NamedTuple):
     table: int
     schema: int
     owner: int
-    rows: FrozenSet[Tuple[int, str, int]]
+    rows: frozenset[tuple[int, str, int]]
     drop: str
 
 
@@ -218,10 +219,10 @@ class ViewUse(NamedTuple):
     view: int
     schema: int
     by_user: bool
-    updatable: Tuple[int, int]
-    relations: Tuple[Tuple[int, int, Tuple[str, ...]], ...]
+    updatable: tuple[int, int]
+    relations: tuple[tuple[int, int, tuple[str, ...]], ...]
     instead: int = 0
-    sources: Mapping[int, Tuple[str, ...]] = {}
+    sources: Mapping[int, tuple[str, ...]] = {}
 
 
 class Clause(NamedTuple):
@@ -241,8 +242,8 @@ class RowPolicy(NamedTuple):
     commands: tuple[str, ...]
     permissive: bool
     roles: tuple[int, ...]
-    using: Optional[Clause]
-    check: Optional[Clause]
+    using: Clause | None
+    check: Clause | None
 
 
 class RowSecurity(NamedTuple):
@@ -273,8 +274,8 @@ class CodeUse(NamedTuple):
         parents: By table, each table that it inherits from, and whether it is a partition of that table.
     """
 
-    views: Tuple[ViewUse, ...] = ()
-    trigger_functions: FrozenSet[int] = frozenset()
+    views: tuple[ViewUse, ...] = ()
+    trigger_functions: frozenset[int] = frozenset()
     referenced: frozenset[int] = frozenset()
     relation_calls: Mapping[tuple[int, str], list[tuple[int, str]]] = {}
     function_calls: Mapping[int, list[tuple[int, bool]]] = {}
@@ -310,7 +311,7 @@ class LockTable(NamedTuple):
 
     each: int = 64
     transactions: int = 100
-    processes: Optional[int] = None
+    processes: int | None = None
 
     @property
     def locks(self) -> int:
@@ -346,12 +347,12 @@ class Server:
     in_recovery: bool
     session_user: int
     current_user: int
-    clock: Optional[int] = None
+    clock: int | None = None
     process: int = 0
     #: The options in createrole_self_grant (PostgreSQL 16): ``inherit`` and ``set``.
-    self_grant: FrozenSet[str] = frozenset()
+    self_grant: frozenset[str] = frozenset()
     #: What the role in ``pgaudit.role`` is granted gives it no access: it says what the extension pgaudit logs.
-    audit_role: Optional[str] = None
+    audit_role: str | None = None
     #: Whether a COMMIT waits for standbys, and the login can see which ones are there.
     synchronous: bool = False
     lock_table: LockTable = field(default_factory=LockTable)
@@ -393,11 +394,11 @@ class PasswordFacts:
         logs: The settings in ``NESTED_LOGS`` that are on and that the admin login cannot turn off.
     """
 
-    fingerprints: Mapping[str, Optional[bytes]] = field(default_factory=dict, repr=False)
-    verifiers: Optional[Mapping[int, Optional[str]]] = field(default=None, repr=False)
+    fingerprints: Mapping[str, bytes | None] = field(default_factory=dict, repr=False)
+    verifiers: Mapping[int, str | None] | None = field(default=None, repr=False)
     encryption: str = "scram-sha-256"
     sealing: bool = True
-    logs: Tuple[str, ...] = ()
+    logs: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -409,8 +410,8 @@ class Uninspected:
         owners: The OIDs of each schema and each of these roles that owns an object in it.
     """
 
-    groups: Tuple[Group, ...] = ()
-    owners: FrozenSet[Tuple[int, int]] = frozenset()
+    groups: tuple[Group, ...] = ()
+    owners: frozenset[tuple[int, int]] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -419,16 +420,16 @@ class State:
 
     server: Server
     roles: Mapping[int, Role]
-    memberships: Tuple[Membership, ...]
+    memberships: tuple[Membership, ...]
     schemas: Mapping[int, Schema]
     databases: Mapping[int, Database]
-    groups: Tuple[Group, ...] = ()
+    groups: tuple[Group, ...] = ()
     #: Objects outside schemas that rules name, one group each. Schemas and databases have their own fields.
-    named: Tuple[Group, ...] = ()
-    default_acls: Tuple[DefaultAcl, ...] = ()
-    triggers: Tuple[Trigger, ...] = ()
+    named: tuple[Group, ...] = ()
+    default_acls: tuple[DefaultAcl, ...] = ()
+    triggers: tuple[Trigger, ...] = ()
     #: Only read if a plan changes something, or for an explanation.
-    code_use: CodeUse = CodeUse()
+    code_use: CodeUse = field(default_factory=CodeUse)
     #: How many columns tables have, by OID. Only those are here of which a column has or gets an ACL.
     column_counts: Mapping[int, int] = field(default_factory=dict)
     passwords: PasswordFacts = field(default_factory=PasswordFacts)
@@ -436,24 +437,24 @@ class State:
     #: with a dot in their names are only here if SET on them is granted. Their context is ``custom``.
     settings: Mapping[str, Setting] = field(default_factory=dict)
     #: Descriptions of sessions whose role no longer exists.
-    stray_sessions: Tuple[str, ...] = ()
+    stray_sessions: tuple[str, ...] = ()
     #: What belongs to the roles that the run may drop.
     belongings: Belongings = field(default_factory=Belongings)
     #: The states of other databases in which these roles own something, by name; and why others could not be read.
     elsewhere: Mapping[str, State] = field(default_factory=dict)
     unread: Mapping[str, str] = field(default_factory=dict)
     #: Only read if the run reports undeclared privileges outside managed schemas.
-    uninspected: Optional[Uninspected] = None
-    _names: Dict[str, int] = field(default_factory=dict, compare=False, repr=False)
-    _schema_names: Dict[str, int] = field(default_factory=dict, compare=False, repr=False)
+    uninspected: Uninspected | None = None
+    _names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
+    _schema_names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
 
-    def role_oid(self, name: str) -> Optional[int]:
+    def role_oid(self, name: str) -> int | None:
         """Return the OID of a role, or None."""
         if not self._names and self.roles:
             self._names.update((role.name, role.oid) for role in self.roles.values())
         return self._names.get(name)
 
-    def schema_named(self, name: str) -> Optional[Schema]:
+    def schema_named(self, name: str) -> Schema | None:
         """Return the schema with this name, or None."""
         if not self._schema_names and self.schemas:
             self._schema_names.update((schema.name, schema.oid) for schema in self.schemas.values())
@@ -473,7 +474,7 @@ class State:
         return self.databases[self.server.database_oid]
 
     @property
-    def running_as(self) -> FrozenSet[int]:
+    def running_as(self) -> frozenset[int]:
         """The roles that the run acts as: the login, and ``session_role`` if it is set."""
         return frozenset((self.server.session_user, self.server.current_user))
 
@@ -486,7 +487,7 @@ class State:
             _names={},
         )
 
-    def with_fingerprints(self, fingerprints: Mapping[str, Optional[bytes]]) -> State:
+    def with_fingerprints(self, fingerprints: Mapping[str, bytes | None]) -> State:
         """Return the state with these password fingerprints, by role name."""
         return replace(self, passwords=replace(self.passwords, fingerprints=fingerprints))
 

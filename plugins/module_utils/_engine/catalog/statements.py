@@ -14,8 +14,9 @@ much at times (a column with the name of a table), but never too little.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from functools import lru_cache
-from typing import Dict, FrozenSet, Iterator, NamedTuple, Optional, Tuple
+from typing import NamedTuple
 
 #: PostgreSQL takes every character outside of ASCII for a letter.
 _PART = re.compile(r"[0-9a-z_\x80-\U0010ffff]+")
@@ -125,7 +126,7 @@ class Reference(NamedTuple):
     """A table that a statement names as such, folded. ``privilege``: what the statement needs on it."""
 
     privilege: str
-    schema: Optional[str]
+    schema: str | None
     name: str
 
 
@@ -134,7 +135,7 @@ def fold(text: str) -> str:
     return text.casefold()
 
 
-def find_words(text: str) -> FrozenSet[str]:
+def find_words(text: str) -> frozenset[str]:
     """Return the parts of all names in a text."""
     return frozenset([ANYWHERE, *(part.lstrip("0123456789") for part in _PART.findall(fold(text)))])
 
@@ -153,7 +154,7 @@ def get_part(name: str) -> str:
     return max((part.lstrip("0123456789") for part in _PART.findall(fold(name))), key=len, default=ANYWHERE)
 
 
-def hides_names(text: Optional[str]) -> bool:
+def hides_names(text: str | None) -> bool:
     """Return whether a statement can name what its text does not show."""
     return text is None or _ESCAPED in text.lower()
 
@@ -183,13 +184,13 @@ def _unquote(name: str) -> str:
     return name[1:-1].replace('""', '"') if name.startswith('"') else name
 
 
-def _split_path(path: str) -> Tuple[Optional[str], str]:
+def _split_path(path: str) -> tuple[str | None, str]:
     """Return the schema and the name of an object."""
     names = [_unquote(name) for name in re.findall(_NAME, path)]
     return (names[-2] if len(names) > 1 else None), names[-1]
 
 
-def find_added(text: str) -> FrozenSet[str]:
+def find_added(text: str) -> frozenset[str]:
     """Return the name of the table if a statement adds rows to it and does not read it."""
     plain = _clean(text).lstrip("( \n\t")
     target = _TARGET.match(plain)
@@ -200,7 +201,7 @@ def find_added(text: str) -> FrozenSet[str]:
     return frozenset((part,)) if once and part != ANYWHERE else frozenset()
 
 
-def find_hidden(text: str) -> Dict[str, int]:
+def find_hidden(text: str) -> dict[str, int]:
     """Return the privileges that statements with this text can have used on other tables than it names.
 
     From PostgreSQL 18 on, statements that only differ in a table are one if it has the same new name in all of them.
@@ -235,7 +236,7 @@ def find_hidden(text: str) -> Dict[str, int]:
     return dict.fromkeys(privileges, level)
 
 
-def find_renamed(text: str) -> Iterator[Tuple[str, str]]:
+def find_renamed(text: str) -> Iterator[tuple[str, str]]:
     """Return old and new names from an ALTER ... RENAME TO. Texts from before have the old ones for good."""
     if "rename" in text.lower():
         for old, new in _RENAMES.findall(_clean(text)):

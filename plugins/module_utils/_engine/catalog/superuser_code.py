@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from typing import AbstractSet, Dict, Mapping, NamedTuple
+from collections.abc import Mapping, Set
+from typing import NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import PUBLIC_OID
@@ -49,9 +50,9 @@ class SuperuserCode(NamedTuple):
 
 def read_risky_users(
     connection: Connection,
-    users: Mapping[SuperuserCode, AbstractSet[int]],
-    granted: Mapping[int, AbstractSet[int]],
-) -> Dict[SuperuserCode, AbstractSet[int]]:
+    users: Mapping[SuperuserCode, Set[int]],
+    granted: Mapping[int, Set[int]],
+) -> dict[SuperuserCode, Set[int]]:
     """Return the code that lets its users do more than they can do themselves, with these users: SECURITY DEFINER
     functions, and views of relations that a user cannot read, or only under row-level security. One round trip.
 

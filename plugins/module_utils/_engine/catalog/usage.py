@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 import re
-from typing import Dict, FrozenSet, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 from zlib import crc32
 
 from ..common.driver import Connection
@@ -234,7 +235,7 @@ class Statement(NamedTuple):
     ``server``: the name of a standby, empty for the primary.
     """
 
-    text: Optional[str]
+    text: str | None
     role: int
     calls: int
     new: bool = True
@@ -289,12 +290,12 @@ class Statements(NamedTuple):
     """
 
     name: str = ""
-    problem: Optional[str] = None
+    problem: str | None = None
     since: int = 0
-    rows: Sequence[Tuple[Optional[str], int, int]] = ()
-    running: Sequence[Tuple[Optional[str], int, int]] = ()
+    rows: Sequence[tuple[str | None, int, int]] = ()
+    running: Sequence[tuple[str | None, int, int]] = ()
     tables: Sequence[Table] = ()
-    counters: Optional[Counters] = None
+    counters: Counters | None = None
     standby: bool = False
     subscribers: Sequence[int] = ()
 
@@ -316,22 +317,22 @@ class Usage(NamedTuple):
     ``counters``: what tells later whether statements got lost, by server. ``stored``: whether there is a snapshot.
     """
 
-    problem: Optional[str] = None
+    problem: str | None = None
     since: int = 0
     began: int = 0
     noted: int = 0
-    statements: Tuple[Statement, ...] = ()
-    seen: Tuple[Seen, ...] = ()
+    statements: tuple[Statement, ...] = ()
+    seen: tuple[Seen, ...] = ()
     all_levels: bool = False
     standby: bool = False
-    subscribers: FrozenSet[int] = frozenset()
-    uses: Tuple[Tuple[str, Optional[int], bool, bool, List[str]], ...] = ()
-    sources: Tuple[Tuple[str, str, Optional[int], bool, bool], ...] = ()
+    subscribers: frozenset[int] = frozenset()
+    uses: tuple[tuple[str, int | None, bool, bool, list[str]], ...] = ()
+    sources: tuple[tuple[str, str, int | None, bool, bool], ...] = ()
     finders: Mapping[str, bool] = {}
-    names: Mapping[str, List[str]] = {}
-    related: Tuple[Tuple[str, str, bool], ...] = ()
-    tables: Tuple[Table, ...] = ()
-    counters: Optional[Mapping[str, Counters]] = None
+    names: Mapping[str, list[str]] = {}
+    related: tuple[tuple[str, str, bool], ...] = ()
+    tables: tuple[Table, ...] = ()
+    counters: Mapping[str, Counters] | None = None
     stored: bool = False
 
 
@@ -390,8 +391,8 @@ def read_statements(connection: Connection, state: State, name: str = "") -> Sta
 def read_usage(
     connection: Connection,
     state: State,
-    snapshot: Optional[UsageSnapshot],
-    standbys: Optional[Sequence[Statements]] = None,
+    snapshot: UsageSnapshot | None,
+    standbys: Sequence[Statements] | None = None,
 ) -> Usage:
     """Return what is known about statements. ``standbys``: what they know, None if they were not asked.
 
@@ -402,7 +403,7 @@ def read_usage(
     problem = next((server.problem for server in servers if server.problem), None)
     if problem:
         return Usage(problem)
-    queries: Dict[str, Query] = {
+    queries: dict[str, Query] = {
         "uses": (_USES, ()),
         "sources": (_SOURCES, ()),
         "finders": (_FINDERS, ()),
@@ -427,7 +428,7 @@ def read_usage(
     counted = {name for name, now in counters.items() if name in then and then[name].reset == now.reset}
     noted_roles = {state.role_oid(row[0]) for row in recorded.seen}
 
-    def is_new(server: str, text: Optional[str], role: int, number: int) -> bool:
+    def is_new(server: str, text: str | None, role: int, number: int) -> bool:
         known = server in counted and (role in noted_roles or role not in state.roles)
         return not known or bool(_CONSTANT.search(text or "")) or calls.get(key_of(server, text, role)) != number
 
@@ -456,9 +457,9 @@ def read_usage(
     )
 
 
-def _join_tables(servers: Sequence[Statements]) -> Tuple[Table, ...]:
+def _join_tables(servers: Sequence[Statements]) -> tuple[Table, ...]:
     """Return what the statistics of all servers together say."""
-    tables: Dict[Tuple[str, str], Table] = {}
+    tables: dict[tuple[str, str], Table] = {}
     for server in servers:
         for table in server.tables:
             other = tables.get(table[:2], table)
@@ -466,7 +467,7 @@ def _join_tables(servers: Sequence[Statements]) -> Tuple[Table, ...]:
     return tuple(tables.values())
 
 
-def key_of(server: str, text: Optional[str], role: int) -> str:
+def key_of(server: str, text: str | None, role: int) -> str:
     """Return what stands for a statement of a role in the notes, which have no texts.
 
     A constant can be a password, and a checksum would tell who guesses right.

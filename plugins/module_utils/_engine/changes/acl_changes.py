@@ -9,14 +9,15 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Any, Dict, FrozenSet, Iterable, List, Optional, Set, Tuple, Union
+from collections.abc import Iterable
+from typing import Any
 
 from ..catalog.acl import Entries, Entry, MutableEntries, grant, revoke
 from ..catalog.state import State
 from .model import DefaultChange, Grant, GrantDefault, PrivilegeChange, Revoke, Target
 
 
-def list_entries(change: Union[PrivilegeChange, DefaultChange], grantor: Optional[int] = None) -> List[Entry]:
+def list_entries(change: PrivilegeChange | DefaultChange, grantor: int | None = None) -> list[Entry]:
     """Return the entries that a change is about. A GRANT is recorded for the owner, or for another ``grantor``."""
     if isinstance(change, Revoke):
         owner = change.grantor
@@ -26,7 +27,7 @@ def list_entries(change: Union[PrivilegeChange, DefaultChange], grantor: Optiona
     return [Entry(change.grantee.oid, privilege, role) for privilege in change.privileges]
 
 
-def apply_change(entries: MutableEntries, change: Union[PrivilegeChange, DefaultChange]) -> None:
+def apply_change(entries: MutableEntries, change: PrivilegeChange | DefaultChange) -> None:
     """Grant or revoke entries as the change does, without anything that depends on them."""
     for entry in list_entries(change):
         if isinstance(change, (Grant, GrantDefault)):
@@ -35,22 +36,22 @@ def apply_change(entries: MutableEntries, change: Union[PrivilegeChange, Default
             revoke(entries, entry, option_only=change.option_only)
 
 
-def group_by_grantee(entries: Entries) -> List[Tuple[int, FrozenSet[str], bool]]:
+def group_by_grantee(entries: Entries) -> list[tuple[int, frozenset[str], bool]]:
     """Return the privileges that each grantee has alike: all with grant option, or all without."""
-    privileges: Dict[Tuple[int, bool], Set[str]] = defaultdict(set)
+    privileges: dict[tuple[int, bool], set[str]] = defaultdict(set)
     for entry, option in entries.items():
         privileges[entry.grantee, option].add(entry.privilege)
     return [(grantee, frozenset(names), option) for (grantee, option), names in sorted(privileges.items())]
 
 
-def make_grants(target: Target, entries: Entries, state: State, **flags: Any) -> List[Grant]:
+def make_grants(target: Target, entries: Entries, state: State, **flags: Any) -> list[Grant]:
     """Compose the GRANTs for these entries."""
     return [Grant(target, state.ref(role), names, option, **flags) for role, names, option in group_by_grantee(entries)]
 
 
-def make_revokes(target: Target, entries: Iterable[Entry], state: State, **flags: Any) -> List[Revoke]:
+def make_revokes(target: Target, entries: Iterable[Entry], state: State, **flags: Any) -> list[Revoke]:
     """Compose the REVOKEs for these entries, one for each grantee and grantor."""
-    privileges: Dict[Tuple[int, int], Set[str]] = defaultdict(set)
+    privileges: dict[tuple[int, int], set[str]] = defaultdict(set)
     for entry in entries:
         privileges[entry.grantee, entry.grantor].add(entry.privilege)
     return [

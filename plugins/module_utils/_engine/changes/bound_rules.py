@@ -11,20 +11,11 @@ from __future__ import annotations
 import difflib
 import re
 from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from typing import (
-    AbstractSet,
-    Collection,
-    Dict,
-    FrozenSet,
-    Iterable,
-    List,
-    Mapping,
     NamedTuple,
     Optional,
-    Sequence,
-    Set,
-    Tuple,
     Union,
 )
 
@@ -36,7 +27,7 @@ from ..common.signatures import split_signature
 from ..manifest.policy import Policy, Rule
 
 #: Kind, schema (empty for kinds outside schemas), and the column, None for the objects themselves.
-Place = Tuple[str, str, Optional[str]]
+Place = tuple[str, str, Optional[str]]
 #: What identifies an object in its place: its name, or a routine's OID.
 Key = Union[str, int]
 
@@ -54,15 +45,15 @@ class Wanted:
     privilege. ``without_option``: those whose grant option is revoked even if the object is not managed.
     """
 
-    given: Set[str] = field(default_factory=set)
-    absent: Set[str] = field(default_factory=set)
-    option: Set[str] = field(default_factory=set)
-    needed: Set[str] = field(default_factory=set)
-    ended: Set[str] = field(default_factory=set)
-    without_option: Set[str] = field(default_factory=set)
-    rules: Dict[str, List[str]] = field(default_factory=dict, compare=False)
+    given: set[str] = field(default_factory=set)
+    absent: set[str] = field(default_factory=set)
+    option: set[str] = field(default_factory=set)
+    needed: set[str] = field(default_factory=set)
+    ended: set[str] = field(default_factory=set)
+    without_option: set[str] = field(default_factory=set)
+    rules: dict[str, list[str]] = field(default_factory=dict, compare=False)
 
-    def sources(self, privileges: Iterable[str]) -> Tuple[str, ...]:
+    def sources(self, privileges: Iterable[str]) -> tuple[str, ...]:
         """Return the sources of the rules for some privileges, each once."""
         return tuple(dict.fromkeys(source for name in sorted(privileges) for source in self.rules.get(name, ())))
 
@@ -75,11 +66,11 @@ class Line(NamedTuple):
     may have the privileges. ``recorded``: it enforces a recorded expiry, and columns have records of their own.
     """
 
-    grantees: Tuple[int, ...]
-    privileges: FrozenSet[str]
+    grantees: tuple[int, ...]
+    privileges: frozenset[str]
     source: str
     present: bool = True
-    option: Optional[bool] = None
+    option: bool | None = None
     needed: bool = False
     exclusive: bool = False
     ended: bool = False
@@ -92,7 +83,7 @@ def combine(lines: Sequence[Line], on_tables: Sequence[Line] = ()) -> Grantees:
     ``on_tables``: for columns, the lines about their tables. A REVOKE on a table applies to its columns, too.
     """
     taking = [line for line in on_tables if not line.present and not line.recorded]
-    found: Dict[int, Wanted] = {}
+    found: dict[int, Wanted] = {}
     for line in (*lines, *taking):
         for grantee in line.grantees:
             wanted = found.setdefault(grantee, Wanted())
@@ -134,13 +125,13 @@ class BoundRules:
     """
 
     lines: Sequence[Line] = ()
-    everywhere: Mapping[Place, Tuple[int, ...]] = field(default_factory=dict)
-    named: Mapping[Place, Mapping[Key, Tuple[int, ...]]] = field(default_factory=dict)
-    matched: Mapping[Place, Mapping[Key, Tuple[int, ...]]] = field(default_factory=dict)
-    columns: Mapping[Tuple[str, str], Set[str]] = field(default_factory=dict)
-    _combined: Dict[Tuple[Tuple[int, ...], Tuple[int, ...]], Grantees] = field(default_factory=dict, compare=False)
+    everywhere: Mapping[Place, tuple[int, ...]] = field(default_factory=dict)
+    named: Mapping[Place, Mapping[Key, tuple[int, ...]]] = field(default_factory=dict)
+    matched: Mapping[Place, Mapping[Key, tuple[int, ...]]] = field(default_factory=dict)
+    columns: Mapping[tuple[str, str], set[str]] = field(default_factory=dict)
+    _combined: dict[tuple[tuple[int, ...], tuple[int, ...]], Grantees] = field(default_factory=dict, compare=False)
 
-    def combine(self, numbers: Tuple[int, ...], of_tables: Tuple[int, ...] = ()) -> Grantees:
+    def combine(self, numbers: tuple[int, ...], of_tables: tuple[int, ...] = ()) -> Grantees:
         """Return what some lines say. ``of_tables``: lines about the tables of columns."""
         key = numbers, of_tables
         if key not in self._combined:
@@ -150,7 +141,7 @@ class BoundRules:
 
     def find_exclusive(self, numbers: Iterable[int]) -> Mapping[str, str]:
         """Return the privileges that only roles with a line may have, with the first line that says so."""
-        found: Dict[str, str] = {}
+        found: dict[str, str] = {}
         for line in (self.lines[number] for number in numbers):
             for name in line.privileges if line.exclusive else ():
                 found.setdefault(name, line.source)
@@ -166,21 +157,21 @@ class Lookups:
     ``serials``: the sequences behind the serial columns of each table, by OID.
     """
 
-    arguments: Mapping[int, Tuple[int, ...]] = field(default_factory=dict)
-    types: Mapping[str, Optional[int]] = field(default_factory=dict)
-    columns: Mapping[str, FrozenSet[int]] = field(default_factory=dict)
-    untrusted: AbstractSet[str] = frozenset()
-    serials: Mapping[int, Tuple[int, ...]] = field(default_factory=dict)
+    arguments: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
+    types: Mapping[str, int | None] = field(default_factory=dict)
+    columns: Mapping[str, frozenset[int]] = field(default_factory=dict)
+    untrusted: Set[str] = frozenset()
+    serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
 
 
-def privileges_of(rule_privileges: FrozenSet[str], kind: str, version: int) -> FrozenSet[str]:
+def privileges_of(rule_privileges: frozenset[str], kind: str, version: int) -> frozenset[str]:
     """Return a rule's privileges, with ALL expanded for this server version."""
     return KINDS[kind].privileges_on(version) if ALL in rule_privileges else rule_privileges
 
 
 def version_problem(
-    privileges: FrozenSet[str], kind: str, version: int, source: str, *, default: bool = False
-) -> Optional[Problem]:
+    privileges: frozenset[str], kind: str, version: int, source: str, *, default: bool = False
+) -> Problem | None:
     """Return a problem if the server is too old for the kind or for one of the privileges.
 
     ``default``: the rule is about default privileges, which some kinds got in a later version.
@@ -205,7 +196,7 @@ def version_problem(
     )
 
 
-def bind(policy: Policy, state: State, lookups: Lookups) -> Tuple[BoundRules, List[Problem]]:
+def bind(policy: Policy, state: State, lookups: Lookups) -> tuple[BoundRules, list[Problem]]:
     """Return the rules for what exists, and a problem for each rule that names something else."""
     binding = _Binding(policy, state, lookups)
     for rule in policy.rules:
@@ -222,17 +213,17 @@ class _Binding:
         self._state = state
         self._lookups = lookups
         self._finder = _Finder(policy, state, lookups)
-        self._lines: List[Line] = []
-        self._everywhere: Dict[Place, List[int]] = defaultdict(list)
-        self._named: Dict[Place, Dict[Key, List[int]]] = defaultdict(lambda: defaultdict(list))
-        self._matched: Dict[Place, Dict[Key, List[int]]] = defaultdict(lambda: defaultdict(list))
-        self._columns: Dict[Tuple[str, str], Set[str]] = defaultdict(set)
-        self._problems: List[Problem] = []
+        self._lines: list[Line] = []
+        self._everywhere: dict[Place, list[int]] = defaultdict(list)
+        self._named: dict[Place, dict[Key, list[int]]] = defaultdict(lambda: defaultdict(list))
+        self._matched: dict[Place, dict[Key, list[int]]] = defaultdict(lambda: defaultdict(list))
+        self._columns: dict[tuple[str, str], set[str]] = defaultdict(set)
+        self._problems: list[Problem] = []
         #: By line of the manifest and name, if a pattern for schemas allows that the object is missing in some.
-        self._missing: Dict[Tuple[str, Optional[str]], Problem] = {}
-        self._found: Set[Tuple[str, Optional[str]]] = set()
+        self._missing: dict[tuple[str, str | None], Problem] = {}
+        self._found: set[tuple[str, str | None]] = set()
         #: Who needs USAGE on each schema, and because of which lines.
-        self._users: Dict[str, Dict[int, List[str]]] = defaultdict(dict)
+        self._users: dict[str, dict[int, list[str]]] = defaultdict(dict)
 
     def add(self, rule: Rule) -> None:
         """Add a rule."""
@@ -281,16 +272,14 @@ class _Binding:
         if rule.schema is not None and rule.present and not rule.alone:
             self._add_needs(rule, grantees, objects)
 
-    def _find_grantee(self, role: str) -> Optional[int]:
+    def _find_grantee(self, role: str) -> int | None:
         return PUBLIC_OID if role == PUBLIC else self._state.role_oid(role)
 
     def _add_line(self, line: Line) -> int:
         self._lines.append(line)
         return len(self._lines) - 1
 
-    def _add_needs(
-        self, rule: Rule, grantees: Tuple[int, ...], objects: Mapping[str, Optional[Collection[Key]]]
-    ) -> None:
+    def _add_needs(self, rule: Rule, grantees: tuple[int, ...], objects: Mapping[str, Collection[Key] | None]) -> None:
         """Add what a rule's privileges are of no use without."""
         if not is_system_schema(str(rule.schema)):
             for grantee in grantees:
@@ -316,7 +305,7 @@ class _Binding:
                 number = self._add_line(Line((grantee,), frozenset({"USAGE"}), sources[0], needed=True))
                 self._named["schema", "", None][schema].append(number)
 
-    def finish(self) -> Tuple[BoundRules, List[Problem]]:
+    def finish(self) -> tuple[BoundRules, list[Problem]]:
         """Return the rules and the problems."""
         for key, problem in self._missing.items():
             if key not in self._found:
@@ -336,10 +325,10 @@ class _Finder:
     def __init__(self, policy: Policy, state: State, lookups: Lookups) -> None:
         self._state = state
         self._lookups = lookups
-        self._objects: Dict[Tuple[str, str], Dict[str, List[Object]]] = defaultdict(lambda: defaultdict(list))
+        self._objects: dict[tuple[str, str], dict[str, list[Object]]] = defaultdict(lambda: defaultdict(list))
         #: Objects that belong to extensions.
-        self._extension: Set[int] = set()
-        self._sequences: Dict[int, Tuple[str, str]] = {}
+        self._extension: set[int] = set()
+        self._sequences: dict[int, tuple[str, str]] = {}
         serials = {oid for oids in lookups.serials.values() for oid in oids}
         schemas = {
             rule.schema
@@ -356,7 +345,7 @@ class _Finder:
                     if item.oid in serials:
                         self._sequences[item.oid] = schema, item.name
 
-    def find(self, rule: Rule) -> Union[Mapping[str, Optional[Collection[Key]]], Problem]:
+    def find(self, rule: Rule) -> Mapping[str, Collection[Key] | None] | Problem:
         """Return the keys of a rule's objects by kind, None for all of them; or what is wrong with its names."""
         schema = str(rule.name) if rule.kind == "schema" else rule.schema
         if schema is None:
@@ -375,14 +364,14 @@ class _Finder:
             return self._find_matching(rule, schema)
         return self._find_routine(rule, schema) if rule.kind == "function" else self._find_named(rule, schema)
 
-    def list_objects(self, kind: str, schema: str, keys: Optional[Collection[Key]]) -> Iterable[Object]:
+    def list_objects(self, kind: str, schema: str, keys: Collection[Key] | None) -> Iterable[Object]:
         """Return the objects of a kind with these names in a schema, or all but those of extensions."""
         by_name = self._objects[kind, schema]
         if keys is None:
             return [item for items in by_name.values() for item in items if item.oid not in self._extension]
         return [item for name in keys for item in by_name.get(str(name), ())]
 
-    def find_sequences(self, oids: Iterable[int]) -> List[Tuple[str, str]]:
+    def find_sequences(self, oids: Iterable[int]) -> list[tuple[str, str]]:
         """Return the schemas and names of sequences."""
         return [self._sequences[oid] for oid in oids if oid in self._sequences]
 
@@ -392,7 +381,7 @@ class _Finder:
         routines = [item for overloads in self._objects[rule.kind, schema].values() for item in overloads]
         return [item.oid for item in routines if item.label in rule.recorded_objects]
 
-    def _find_outside(self, rule: Rule) -> Union[Mapping[str, Collection[Key]], Problem]:
+    def _find_outside(self, rule: Rule) -> Mapping[str, Collection[Key]] | Problem:
         name = self._state.server.database if rule.name is None else rule.name
         if rule.kind == "database":
             exists = any(database.name == name for database in self._state.databases.values())
@@ -404,7 +393,7 @@ class _Finder:
             return self._problem(rule, f'{KINDS[rule.kind].keyword.lower()} "{name}" does not exist')
         return {rule.kind: (name,)}
 
-    def _find_matching(self, rule: Rule, schema: str) -> Union[Mapping[str, Optional[Collection[Key]]], Problem]:
+    def _find_matching(self, rule: Rule, schema: str) -> Mapping[str, Collection[Key] | None] | Problem:
         """Find what a pattern matches. That can be nothing."""
         if rule.columns:
             relations = {item.oid for kind in rule.kinds for item in self._match(rule, kind, schema)}
@@ -431,7 +420,7 @@ class _Finder:
             if item.oid not in self._extension
         ]
 
-    def _find_named(self, rule: Rule, schema: str) -> Union[Mapping[str, Collection[Key]], Problem]:
+    def _find_named(self, rule: Rule, schema: str) -> Mapping[str, Collection[Key]] | Problem:
         """Find a relation or type."""
         name, word = str(rule.name), rule.kind.replace("_", " ")
         kind = next((kind for kind in rule.kinds if name in self._objects[kind, schema]), None)
@@ -450,7 +439,7 @@ class _Finder:
             return self._problem(rule, f"{label} has no column {', '.join(absent)}", field="columns")
         return {kind: (name,)}
 
-    def _find_routine(self, rule: Rule, schema: str) -> Union[Mapping[str, Collection[Key]], Problem]:
+    def _find_routine(self, rule: Rule, schema: str) -> Mapping[str, Collection[Key]] | Problem:
         routines = self._objects["function", schema]
         name = str(rule.name)
         same_name = routines.get(name, [])
@@ -473,17 +462,17 @@ class _Finder:
             hint = f"Did you mean {routines[near[0]][0].label}?"
         return self._problem(rule, f"routine {schema}.{name} does not exist", hint)
 
-    def _find_type(self, name: str, schema: str) -> Optional[int]:
+    def _find_type(self, name: str, schema: str) -> int | None:
         oid = self._lookups.types.get(name)
         return oid if oid is not None else self._lookups.types.get(qualify_type(name, schema) or "")
 
-    def _problem(self, rule: Rule, message: str, hint: Optional[str] = None, *, field: str = "object.name") -> Problem:
+    def _problem(self, rule: Rule, message: str, hint: str | None = None, *, field: str = "object.name") -> Problem:
         path = f"{rule.source}.{field}" if rule.place is None else rule.place
         name = f"{rule.schema}.{rule.name}" if rule.schema else str(rule.name)
         return Problem(path=path, role=rule.role, object=name, message=message, hint=hint, code="object_missing")
 
 
-def qualify_type(name: str, schema: str) -> Optional[str]:
+def qualify_type(name: str, schema: str) -> str | None:
     """Return a type's name with the schema of the routine, which an unqualified name may mean. None for other names."""
     if not _UNQUALIFIED.fullmatch(name):
         return None

@@ -13,8 +13,9 @@ PostgreSQL's aclchk.c). So what a plan keeps on columns has to be granted again 
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import Any, Dict, Iterable, Iterator, List, Sequence, Set, Tuple, TypeVar, Union
+from typing import Any, TypeVar
 
 from ..catalog.acl import Entry, MutableEntries, find_missing
 from ..catalog.state import Group, Object, State
@@ -29,7 +30,7 @@ class TableRevokes:
 
     def __init__(self, changes: Iterable[Change]) -> None:
         #: The tables where an entry goes (with False), and those where its grant option does (with True).
-        self._tables: Dict[Tuple[Entry, bool], Set[int]] = defaultdict(set)
+        self._tables: dict[tuple[Entry, bool], set[int]] = defaultdict(set)
         for change in changes:
             if isinstance(change, Revoke) and not change.target.columns:
                 tables = {item.oid for item in change.target.objects}
@@ -42,7 +43,7 @@ class TableRevokes:
         return not self._tables.get((entry, option), set()).isdisjoint(tables)
 
 
-def keep_columns(changes: Sequence[Change], state: State) -> List[Change]:
+def keep_columns(changes: Sequence[Change], state: State) -> list[Change]:
     """Return the changes so that columns keep what a REVOKE on their table would take.
 
     It is granted again after the revokes, and new grants that would be lost wait for them too.
@@ -64,7 +65,7 @@ def _delay_grant(change: Change, revokes: TableRevokes) -> Change:
 
 def _compose_regrants(changes: Sequence[Change], revokes: TableRevokes, state: State) -> Iterator[Grant]:
     """Compose the GRANTs for what only the revokes on tables take from columns."""
-    planned: Dict[Tuple[str, int], List[Union[Grant, Revoke]]] = defaultdict(list)
+    planned: dict[tuple[str, int], list[Grant | Revoke]] = defaultdict(list)
     for change in changes:
         if isinstance(change, (Grant, Revoke)):
             for column in change.target.columns:
@@ -74,7 +75,7 @@ def _compose_regrants(changes: Sequence[Change], revokes: TableRevokes, state: S
         if group.column is None or group.schema is None:
             continue
         #: The tables where the column loses the same entries.
-        tables: Dict[Tuple[Tuple[Entry, bool], ...], List[Object]] = defaultdict(list)
+        tables: dict[tuple[tuple[Entry, bool], ...], list[Object]] = defaultdict(list)
         for item in group.members.objects():
             on_column = planned.get((group.column, item.oid), ())
             tables[tuple(_find_lost_entries(group, item.oid, on_column, revokes))].append(item)
@@ -85,8 +86,8 @@ def _compose_regrants(changes: Sequence[Change], revokes: TableRevokes, state: S
 
 
 def _find_lost_entries(
-    group: Group, table: int, planned: Iterable[Union[Grant, Revoke]], revokes: TableRevokes
-) -> Iterator[Tuple[Entry, bool]]:
+    group: Group, table: int, planned: Iterable[Grant | Revoke], revokes: TableRevokes
+) -> Iterator[tuple[Entry, bool]]:
     """Return a column's entries that the plan keeps, and that only the revokes on its table take."""
     kept = dict(group.acl.entries)
     granted: MutableEntries = {}
@@ -101,9 +102,9 @@ def _find_lost_entries(
             yield entry, option
 
 
-def merge_columns(changes: Sequence[_Change]) -> List[_Change]:
+def merge_columns(changes: Sequence[_Change]) -> list[_Change]:
     """Make one change of those that differ only in the column."""
-    alike: Dict[Any, List[Any]] = {}
+    alike: dict[Any, list[Any]] = {}
     for number, change in enumerate(changes):
         on_columns = isinstance(change, (Grant, Revoke)) and change.target.columns
         alike.setdefault(_replace_columns(change, ()) if on_columns else number, []).append(change)

@@ -8,16 +8,14 @@
 
 from __future__ import annotations
 
-from typing import Dict, List
-
 from ..catalog.state import State
 from ..common.problems import Problem
 from ..manifest.policy import Policy
 
 
-def find_wrong_databases(policy: Policy, state: State) -> List[Problem]:
+def find_wrong_databases(policy: Policy, state: State) -> list[Problem]:
     """Return a problem for each manifest of another database, and for each missing database or wrong owner."""
-    problems: Dict[str, Problem] = {}
+    problems: dict[str, Problem] = {}
     owners = {database.name: state.ref(database.owner).name for database in state.databases.values()}
     for entry in policy.databases:
         name, owner, code = entry.name, owners.get(entry.name), "manifest_invalid"

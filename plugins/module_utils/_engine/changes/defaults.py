@@ -13,7 +13,8 @@ only what is added to that (PostgreSQL documentation, "pg_default_acl").
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import AbstractSet, Dict, Iterable, List, Mapping, NamedTuple, Optional, Set, Tuple, Union
+from collections.abc import Iterable, Mapping, Set
+from typing import NamedTuple, Optional
 
 from ..catalog.acl import Acl, MutableEntries, default_acl
 from ..catalog.state import State
@@ -29,15 +30,15 @@ from .roles import find_declared_roles
 from .scope import Scope
 
 #: Owner, schema name or None for the global layer, and kind.
-Layer = Tuple[int, Optional[str], str]
+Layer = tuple[int, Optional[str], str]
 
 #: The kind of default privileges that new objects of each kind get.
 _COVERED_BY = {kind: default for default, kinds in DEFAULT_COVERS.items() for kind in kinds}
 
 
-def read_layers(state: State) -> Dict[Layer, Acl]:
+def read_layers(state: State) -> dict[Layer, Acl]:
     """Return the layers that have a row in the catalog."""
-    layers: Dict[Layer, Acl] = {}
+    layers: dict[Layer, Acl] = {}
     for row in state.default_acls:
         schema = None if row.schema is None else state.schemas.get(row.schema)
         if row.schema is None or schema is not None:
@@ -55,11 +56,11 @@ def find_layer_acl(layer: Layer, layers: Mapping[Layer, Acl], version: int) -> A
 
 def change_layers(
     layers: Mapping[Layer, Acl], changes: Iterable[Change], version: int
-) -> Dict[Layer, Tuple[MutableEntries, MutableEntries]]:
+) -> dict[Layer, tuple[MutableEntries, MutableEntries]]:
     """Return the entries of each layer that a plan changes, before and after. Grants run before revokes."""
-    entries: Dict[Layer, Tuple[MutableEntries, MutableEntries]] = {}
+    entries: dict[Layer, tuple[MutableEntries, MutableEntries]] = {}
     changes = list(changes)
-    ordered: List[Union[GrantDefault, RevokeDefault]] = [
+    ordered: list[GrantDefault | RevokeDefault] = [
         *select(changes, GrantDefault),
         *select(changes, RevokeDefault),
     ]
@@ -81,17 +82,17 @@ class BoundDefaults(NamedTuple):
 
     wanted: Mapping[Layer, Grantees]
     permitted: Mapping[Layer, Grantees]
-    claimed: AbstractSet[Layer]
-    required: AbstractSet[int]
+    claimed: Set[Layer]
+    required: Set[int]
 
 
-def bind_defaults(policy: Policy, state: State) -> Tuple[BoundDefaults, List[Problem]]:
+def bind_defaults(policy: Policy, state: State) -> tuple[BoundDefaults, list[Problem]]:
     """Return the default rules for what exists, and what is wrong with them."""
-    lines: Dict[Layer, List[Line]] = defaultdict(list)
-    permitted: Dict[Layer, List[Line]] = defaultdict(list)
-    claimed: Set[Layer] = set()
-    required: Set[int] = set()
-    problems: List[Problem] = []
+    lines: dict[Layer, list[Line]] = defaultdict(list)
+    permitted: dict[Layer, list[Line]] = defaultdict(list)
+    claimed: set[Layer] = set()
+    required: set[int] = set()
+    problems: list[Problem] = []
     for rule in policy.default_rules:
         problem = version_problem(rule.privileges, rule.kind, state.server.version, rule.source, default=True)
         if problem:
@@ -126,7 +127,7 @@ def bind_defaults(policy: Policy, state: State) -> Tuple[BoundDefaults, List[Pro
     return BoundDefaults(wanted, allowed, claimed, required), problems
 
 
-def find_allowed(rules: BoundDefaults, owner: int, schema: Optional[str], kind: str) -> List[Grantees]:
+def find_allowed(rules: BoundDefaults, owner: int, schema: str | None, kind: str) -> list[Grantees]:
     """Return what declared default privileges allow on existing objects, where it is neither granted nor revoked."""
     layers = [(owner, place, _COVERED_BY.get(kind, "")) for place in (schema, None)]
     return [rules.permitted[layer] for layer in layers if layer in rules.permitted]
@@ -134,7 +135,7 @@ def find_allowed(rules: BoundDefaults, owner: int, schema: Optional[str], kind: 
 
 def default_changes(
     policy: Policy, state: State, scope: Scope
-) -> Tuple[List[Union[GrantDefault, RevokeDefault]], List[Problem]]:
+) -> tuple[list[GrantDefault | RevokeDefault], list[Problem]]:
     """Return all differences of default privileges; those with ``claimed=False`` are only reported.
 
     Also return a problem for each rule that cannot be applied.
@@ -144,7 +145,7 @@ def default_changes(
     named = {*rules.required, *(state.role_oid(name) for name in creators if name)}
     declared = find_declared_roles(policy, state)
     layers = read_layers(state)
-    changes: List[Union[GrantDefault, RevokeDefault]] = []
+    changes: list[GrantDefault | RevokeDefault] = []
     for layer in sorted({*rules.wanted, *layers}, key=lambda key: (key[0], key[1] or "", key[1] is not None, key[2])):
         owner, schema, kind = layer
         claims = scope.schemas.get(schema or "", ())

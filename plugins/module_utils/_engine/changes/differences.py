@@ -9,15 +9,16 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import AbstractSet, Dict, FrozenSet, Iterable, Iterator, Mapping, NamedTuple, Optional, Set, Tuple
+from collections.abc import Iterable, Iterator, Mapping, Set
+from typing import NamedTuple
 
 from ..catalog.acl import Acl
 from ..common.privileges import PUBLIC_OID
 from .bound_rules import Grantees, Wanted
 
 _NOTHING = Wanted()
-_EMPTY: AbstractSet[str] = frozenset()
-_NOBODY: Mapping[int, Optional[AbstractSet[str]]] = {}
+_EMPTY: Set[str] = frozenset()
+_NOBODY: Mapping[int, Set[str] | None] = {}
 
 
 class Difference(NamedTuple):
@@ -29,12 +30,12 @@ class Difference(NamedTuple):
     """
 
     grantee: int
-    privileges: FrozenSet[str]
-    grantor: Optional[int] = None
+    privileges: frozenset[str]
+    grantor: int | None = None
     option: bool = False
     explicit: bool = False
     upgrade: bool = False
-    rules: Tuple[str, ...] = ()
+    rules: tuple[str, ...] = ()
     extension: bool = False
     exclusive: bool = False
     ended: bool = False
@@ -46,8 +47,8 @@ def compare_acl(
     grantees: Grantees,
     managed: bool,
     allowed: Iterable[Grantees] = (),
-    spared: Mapping[int, Optional[AbstractSet[str]]] = _NOBODY,
-    exclusive: AbstractSet[str] = _EMPTY,
+    spared: Mapping[int, Set[str] | None] = _NOBODY,
+    exclusive: Set[str] = _EMPTY,
     only_adds: bool = False,
 ) -> Iterator[Difference]:
     """Return what differs between an ACL and the rules about it.
@@ -90,7 +91,7 @@ def _find_lacking(
     grantee: int,
     held: Mapping[str, Mapping[int, bool]],
     wanted: Wanted,
-    needed: AbstractSet[str],
+    needed: Set[str],
     is_owner: bool,
 ) -> Iterator[Difference]:
     new = (wanted.given | needed) - held.keys()
@@ -110,12 +111,12 @@ def _find_surplus(
     grantee: int,
     held: Mapping[str, Mapping[int, bool]],
     wanted: Wanted,
-    kept: AbstractSet[str],
-    kept_option: AbstractSet[str],
+    kept: Set[str],
+    kept_option: Set[str],
     managed: bool,
-    spared: Optional[AbstractSet[str]],
+    spared: Set[str] | None,
 ) -> Iterator[Difference]:
-    surplus: Dict[Tuple[int, bool, bool, bool], Set[str]] = defaultdict(set)
+    surplus: dict[tuple[int, bool, bool, bool], set[str]] = defaultdict(set)
     for privilege, grantors in held.items():
         explicit = privilege in wanted.absent
         enforced = managed and spared is not None and privilege not in spared

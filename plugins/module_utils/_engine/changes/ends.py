@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterator
 from dataclasses import replace
-from typing import Collection, Dict, Iterator, List, Set, Tuple
 
 from ..catalog.state import State
 from ..manifest.policy import DesiredEdge, DesiredRole, Guarantee, Policy, Rule
@@ -26,8 +26,8 @@ def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection
     """
     if policy.first_end is None and not expired_roles:
         return policy
-    ended: List[str] = []
-    coming: Dict[str, int] = {}
+    ended: list[str] = []
+    coming: dict[str, int] = {}
 
     def is_over(until: object, source: str) -> bool:
         if not isinstance(until, int):
@@ -38,7 +38,7 @@ def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection
         ended.append(source)
         return True
 
-    roles: Dict[str, DesiredRole] = {}
+    roles: dict[str, DesiredRole] = {}
     member_of = dict(policy.member_of)
     for name, role in policy.roles.items():
         over = is_over(role.until, role.source)
@@ -50,8 +50,8 @@ def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection
             roles[name] = replace(role, attributes={**role.attributes, **expiry, "login": False}, ended=True)
             member_of[name] = role.source
     gone = {name for name, role in roles.items() if role.ended}.union(expired_roles)
-    edges: Dict[Tuple[str, str], DesiredEdge] = {}
-    ended_edges: Set[Tuple[str, str]] = set()
+    edges: dict[tuple[str, str], DesiredEdge] = {}
+    ended_edges: set[tuple[str, str]] = set()
     for key, edge in policy.edges.items():
         if is_over(edge.until, edge.source) or edge.member in gone:
             ended_edges.add(key)

@@ -11,8 +11,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Set
 from dataclasses import dataclass, replace
-from typing import AbstractSet, Iterable, List, Optional, Tuple, Union
 
 from ..catalog.state import RoleRef, State
 from ..common.patterns import matches_any
@@ -46,10 +46,10 @@ class Context:
     policy: Policy
     state: State
     options: PolicyOptions
-    leaving: AbstractSet[int] = frozenset()
+    leaving: Set[int] = frozenset()
 
 
-def find_reason(change: Change, context: Context) -> Optional[str]:
+def find_reason(change: Change, context: Context) -> str | None:
     """Return why the run does not make this change, or None if it makes it. The first reason that applies counts."""
     if context.options.mode == EXPIRY_MODE:
         return _keep_own_login(change, context) if change.ended else "mode"
@@ -65,7 +65,7 @@ def find_reason(change: Change, context: Context) -> Optional[str]:
     return reason or _check_mode(change, context.options)
 
 
-def _keep_own_login(change: Change, context: Context) -> Optional[str]:
+def _keep_own_login(change: Change, context: Context) -> str | None:
     """Return why something stays although its time is over: only the run's own login needs it."""
     roles = {role.oid for role in change.list_named_roles()[:1] if role is not None}
     if isinstance(change, RemoveMember):
@@ -73,7 +73,7 @@ def _keep_own_login(change: Change, context: Context) -> Optional[str]:
     return "self_protection" if roles & context.state.running_as else None
 
 
-def _check_mode(change: Change, options: PolicyOptions) -> Optional[str]:
+def _check_mode(change: Change, options: PolicyOptions) -> str | None:
     if options.mode == "ends_only":
         return "mode"
     if options.mode == "additive" and not (change.only_adds or change.created):
@@ -84,7 +84,7 @@ def _check_mode(change: Change, options: PolicyOptions) -> Optional[str]:
     return None
 
 
-def _keep_privileges(change: Union[Revoke, RevokeDefault], context: Context) -> Optional[str]:
+def _keep_privileges(change: Revoke | RevokeDefault, context: Context) -> str | None:
     grantee, policy, state = change.grantee, context.policy, context.state
     if grantee.oid != PUBLIC_OID and grantee.oid not in state.roles:
         return "dangling_grantee"
@@ -122,7 +122,7 @@ def _is_shared(target: Target, database: str) -> bool:
     return target.kind in SHARED_KINDS
 
 
-def _keep_member(change: RemoveMember, context: Context) -> Optional[str]:
+def _keep_member(change: RemoveMember, context: Context) -> str | None:
     if change.claimed:
         if BOOTSTRAP_OID in (change.member.oid, change.group.oid):
             return "predefined"
@@ -136,7 +136,7 @@ def _keep_member(change: RemoveMember, context: Context) -> Optional[str]:
     return "self_protection" if change.member.oid in context.state.running_as else None
 
 
-def _keep_attributes(change: RoleChange, context: Context) -> Optional[str]:
+def _keep_attributes(change: RoleChange, context: Context) -> str | None:
     """Attributes, settings, the comment and the password."""
     if change.external:
         return "external"
@@ -153,7 +153,7 @@ def _keep_attributes(change: RoleChange, context: Context) -> Optional[str]:
     return "password_not_ours" if isinstance(change, SetPassword) and not change.ours else None
 
 
-def _find_origin(role: RoleRef) -> Optional[str]:
+def _find_origin(role: RoleRef) -> str | None:
     """Return ``predefined`` for PostgreSQL's own roles, and ``provider`` for those of a managed service."""
     if is_predefined(role.name):
         return "predefined"
@@ -190,10 +190,10 @@ def names_ignored_role(change: Change, context: Context) -> bool:
     return any(role and role.oid != PUBLIC_OID and is_ignored(role.name, policy) for role in roles)
 
 
-def apply_filters(changes: Iterable[Change], context: Context) -> Tuple[List[Change], List[Withheld]]:
+def apply_filters(changes: Iterable[Change], context: Context) -> tuple[list[Change], list[Withheld]]:
     """Split changes into those that the run makes and those that it does not make, with the reason for each."""
-    kept: List[Change] = []
-    withheld: List[Withheld] = []
+    kept: list[Change] = []
+    withheld: list[Withheld] = []
     for change in changes:
         if names_ignored_role(change, context):
             continue
@@ -207,11 +207,11 @@ def apply_filters(changes: Iterable[Change], context: Context) -> Tuple[List[Cha
     return kept, withheld
 
 
-def wait_for_owner(changes: Iterable[Change], moves: Iterable[Withheld]) -> Tuple[List[Change], List[Withheld]]:
+def wait_for_owner(changes: Iterable[Change], moves: Iterable[Withheld]) -> tuple[list[Change], list[Withheld]]:
     """Withhold default privileges of a schema's declared owner, if the mode leaves the schema to another owner."""
     pending = {(move.change.name, move.change.owner) for move in moves if isinstance(move.change, AlterSchemaOwner)}
-    kept: List[Change] = []
-    withheld: List[Withheld] = []
+    kept: list[Change] = []
+    withheld: list[Withheld] = []
     for change in changes:
         if isinstance(change, GrantDefault) and (change.schema, change.owner) in pending:
             withheld.append(Withheld(change, "mode"))
@@ -220,11 +220,11 @@ def wait_for_owner(changes: Iterable[Change], moves: Iterable[Withheld]) -> Tupl
     return kept, withheld
 
 
-def override(changes: Iterable[Change], policy: Policy) -> Tuple[List[Change], List[Union[Revoke, RevokeDefault]]]:
+def override(changes: Iterable[Change], policy: Policy) -> tuple[list[Change], list[Revoke | RevokeDefault]]:
     """Take out the undeclared revokes that ``privilege_reconciliation: additive`` of their grantee prevents."""
     additive = {name for name, desired in policy.roles.items() if desired.additive}
-    kept: List[Change] = []
-    suppressed: List[Union[Revoke, RevokeDefault]] = []
+    kept: list[Change] = []
+    suppressed: list[Revoke | RevokeDefault] = []
     for change in changes:
         if isinstance(change, (Revoke, RevokeDefault)) and not change.explicit and change.grantee.name in additive:
             suppressed.append(change)

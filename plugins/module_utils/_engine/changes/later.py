@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import Dict, Iterable, Iterator, Optional, Sequence, Set, Tuple
 
 from ..catalog.memberships import DATABASE_OWNER, find_inheriting
 from ..catalog.state import State
@@ -74,14 +74,14 @@ class Creators:
         self._policy = policy
         self._state = state
         self._leaving = leaving
-        self._found: Dict[str, Sequence[str]] = {}
+        self._found: dict[str, Sequence[str]] = {}
         self._owners = find_owners(state.groups, state, leaving)
         for schema in state.schemas.values():
             self._owners[schema.name].add(schema.owner)
             creating = {entry.grantee for entry in schema.acl.entries if entry.privilege == "CREATE"}
             self._owners[schema.name] |= creating & state.roles.keys()
 
-    def _find_oids(self, names: Iterable[str]) -> Set[int]:
+    def _find_oids(self, names: Iterable[str]) -> set[int]:
         return {oid for oid in map(self._state.role_oid, names) if oid is not None}
 
     def find(self, schema: str) -> Sequence[str]:
@@ -101,7 +101,7 @@ class Creators:
 
     def warn_about_public(self, policy: Policy) -> Iterator[str]:
         """Return a warning for each line that takes from PUBLIC what it has on new objects by default."""
-        closed: Set[Tuple[Optional[int], str]] = {
+        closed: set[tuple[int | None, str]] = {
             (row.owner, row.kind)
             for row in self._state.default_acls
             if row.schema is None and not row.acl.of(PUBLIC_OID)

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Collection, Dict, Iterator, List, Mapping, Optional, Sequence, Set, Tuple
 
 from ..catalog.memberships import Memberships
 from ..catalog.state import State
@@ -37,8 +37,8 @@ def apply_loans(
     Those in ``revoked_ids`` are marked for revocation, and the others are protected from it. A membership that the
     manifest declares or no longer allows is left to the ordinary comparison.
     """
-    loans: Dict[RowKey, Loan] = {}
-    lent: Set[RowKey] = set()
+    loans: dict[RowKey, Loan] = {}
+    lent: set[RowKey] = set()
     # An interrupted renewal leaves two records, of which the earlier one applies.
     for record in sorted(records, key=lambda record: (record.id not in revoked_ids, record.until)):
         group, member = state.role_oid(record.group), state.role_oid(record.member)
@@ -70,7 +70,7 @@ def _remains_temporary(record: TemporaryAccess, policy: Policy, now: int) -> boo
     return limit >= record.until or limit > now
 
 
-def close_revoked(changes: Sequence[Change], records: Sequence[TemporaryAccess]) -> List[CloseTemporaryAccess]:
+def close_revoked(changes: Sequence[Change], records: Sequence[TemporaryAccess]) -> list[CloseTemporaryAccess]:
     """Return the state changes that close the records of the temporary memberships that ``changes`` remove."""
     dropped = {change.role.name for change in select(changes, DropRole)}
     revoked = set()
@@ -89,7 +89,7 @@ def _is_declared(name: str, policy: Policy) -> bool:
     return name in policy.roles and not policy.roles[name].external
 
 
-def list_lasting(policy: Policy, plan: Plan) -> Tuple[Loan, ...]:
+def list_lasting(policy: Policy, plan: Plan) -> tuple[Loan, ...]:
     """Return the temporary memberships that exist after a plan."""
     lasting = {(loan.group, loan.member): loan for loan in policy.loans.values() if not loan.over}
     for grant in select(plan.state_changes, OpenTemporaryAccess):
@@ -107,7 +107,7 @@ def judge_request(
     policy: Policy,
     state: State,
     renewal: bool,
-    first: Optional[int],
+    first: int | None,
     owned: Mapping[int, int],
     lasting: Mapping[int, str],
 ) -> Iterator[Problem]:
@@ -168,10 +168,10 @@ def _find_ways_to_keep(
     request: LoanRequest, state: State, reached: Collection[int], owned: Mapping[int, int], lasting: Mapping[int, str]
 ) -> Iterator[Problem]:
     """Return problems with a group whose members can give themselves something that stays."""
-    administered: Set[int] = {row.member for row in state.memberships if row.admin}
+    administered: set[int] = {row.member for row in state.memberships if row.admin}
     for oid in reached:
         role = state.roles[oid]
-        reasons: List[str] = []
+        reasons: list[str] = []
         if owned.get(oid):
             reasons.append(f"owns {owned[oid]} object{'s' if owned[oid] > 1 else ''}")
         if oid in lasting:

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import List, Sequence, Tuple
 
 from ..catalog.memberships import Memberships
 from ..catalog.state import State
@@ -18,7 +18,7 @@ from .memberships import with_membership_changes
 from .model import AddMember, Change, RemoveMember
 
 
-def prevent_cycles(changes: Sequence[Change], state: State) -> Tuple[List[Change], List[Problem]]:
+def prevent_cycles(changes: Sequence[Change], state: State) -> tuple[list[Change], list[Problem]]:
     """Return the changes with removals marked that have to go first, and a problem for each cycle that would remain.
 
     With one removal all others from the same group are marked: some of them may have to go before it.
@@ -27,7 +27,7 @@ def prevent_cycles(changes: Sequence[Change], state: State) -> Tuple[List[Change
     if not additions:
         return list(changes), []
     after = Memberships(with_membership_changes(state, changes))
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     for change in additions:
         group, member = change.group.oid, change.member.oid
         if member in after.find_groups(group):

@@ -13,8 +13,8 @@ Before, grantors mean nothing.
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Container, Iterable, Mapping, Sequence, Set
 from dataclasses import replace
-from typing import AbstractSet, Container, Dict, Iterable, List, Mapping, Sequence, Set, Tuple
 
 from ..catalog.memberships import Memberships, find_admins
 from ..catalog.state import MEMBERSHIP_OPTIONS, Membership, State
@@ -24,7 +24,7 @@ from .memberships import Edge, find_default_grantor, granted_options, key_of, re
 from .model import AddMember, Change, RemoveMember
 
 
-def choose_grantors(changes: Sequence[Change], state: State, leaving: AbstractSet[int] = frozenset()) -> List[Change]:
+def choose_grantors(changes: Sequence[Change], state: State, leaving: Set[int] = frozenset()) -> list[Change]:
     """Return the changes with the grantor of each new membership, and with replacements for those that lose theirs.
 
     A role that loses ADMIN OPTION on a group, or that is ``leaving`` because the plan drops it, cannot remain grantor.
@@ -65,8 +65,8 @@ def choose_grantors(changes: Sequence[Change], state: State, leaving: AbstractSe
 
 
 def _split_rows(
-    removals: Sequence[RemoveMember], additions: Mapping[Edge, AddMember], state: State, leaving: AbstractSet[int]
-) -> Tuple[Mapping[Edge, Sequence[Membership]], Mapping[Edge, Sequence[Membership]]]:
+    removals: Sequence[RemoveMember], additions: Mapping[Edge, AddMember], state: State, leaving: Set[int]
+) -> tuple[Mapping[Edge, Sequence[Membership]], Mapping[Edge, Sequence[Membership]]]:
     """Return the rows that are left after the removals: those that keep their grantor, and those that lose it."""
     groups = {change.group.oid for change in removals} | {group for group, _member in additions}
     groups |= {row.group for row in state.memberships if row.grantor in leaving}
@@ -78,8 +78,8 @@ def _split_rows(
     # If an admin's own row is lost, it is replaced before, so that admin can remain grantor.
     admins = {(row.group, row.member) for row in rows if row.admin}
     admins |= {edge for edge, change in additions.items() if change.options.get("admin")}
-    kept: Dict[Edge, List[Membership]] = defaultdict(list)
-    lost: Dict[Edge, List[Membership]] = defaultdict(list)
+    kept: dict[Edge, list[Membership]] = defaultdict(list)
+    lost: dict[Edge, list[Membership]] = defaultdict(list)
     for row in rows:
         stays = row.grantor == BOOTSTRAP_OID or (row.group, row.grantor) in admins
         (kept if stays else lost)[row.group, row.member].append(row)
@@ -95,7 +95,7 @@ def _with_grantor(
     """
     group, member = change.group.oid, state.roles[change.member.oid]
     default = grantor = find_default_grantor(state)
-    unfounded: Set[int] = set()
+    unfounded: set[int] = set()
     if default == BOOTSTRAP_OID:
         if member.createrole and any(row.automatic for row in rows):
             # As createrole_self_grant does it. A superuser's GRANT would change the row that CREATE ROLE made.
@@ -121,7 +121,7 @@ def _with_grantor(
     )
 
 
-def in_order(removals: Iterable[RemoveMember], state: State) -> List[RemoveMember]:
+def in_order(removals: Iterable[RemoveMember], state: State) -> list[RemoveMember]:
     """Return the removals with the numbers that ``sql/memberships.py`` sorts them by.
 
     ``depth``: what a grantor granted goes before the grantor's own membership. ``late``: the admin login may need the

@@ -13,8 +13,9 @@ member has an option if any of the rows gives it. ``membership_grantors.py`` cho
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Set, Tuple
+from typing import Any, Optional
 
 from ..catalog.memberships import Memberships
 from ..catalog.state import Membership, State
@@ -25,19 +26,19 @@ from .model import AddMember, Change, DropRole, MemberChange, RemoveMember
 from .roles import is_external
 
 #: Group and member.
-Edge = Tuple[int, int]
+Edge = tuple[int, int]
 #: What a membership comes from that was lent.
 LENT = "lent"
 #: What identifies a row, see ``Membership.key``.
-RowKey = Tuple[int, int, Optional[int]]
+RowKey = tuple[int, int, Optional[int]]
 
 
-def check_options(policy: Policy, state: State) -> List[Problem]:
+def check_options(policy: Policy, state: State) -> list[Problem]:
     """Return a problem for each declared option that a server before PostgreSQL 16 does not have.
 
     ``state`` has the roles' declared attributes already.
     """
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     for edge in policy.edges.values() if state.server.version < 16 else ():
         oid = state.role_oid(edge.member)
         inherits = oid is None or state.roles[oid].inherit
@@ -64,12 +65,12 @@ def check_options(policy: Policy, state: State) -> List[Problem]:
     return problems
 
 
-def compare_memberships(policy: Policy, state: State) -> List[MemberChange]:
+def compare_memberships(policy: Policy, state: State) -> list[MemberChange]:
     """Return every difference of memberships. Those with ``claimed=False`` are only reported."""
-    rows: Dict[Edge, List[Membership]] = defaultdict(list)
+    rows: dict[Edge, list[Membership]] = defaultdict(list)
     for row in state.memberships:
         rows[row.group, row.member].append(row)
-    changes: List[MemberChange] = []
+    changes: list[MemberChange] = []
     for desired in policy.edges.values():
         group, member = state.role_oid(desired.group), state.role_oid(desired.member)
         # Missing roles are reported elsewhere.
@@ -119,7 +120,7 @@ def _compare(desired: DesiredEdge, edge: Edge, rows: Sequence[Membership], state
         elif not automatic or new["inherit"] or new["set"]:
             yield AddMember(group, member.ref, new, desired.source)
         return
-    wanted: Dict[str, Optional[bool]] = {"admin": desired.admin}
+    wanted: dict[str, bool | None] = {"admin": desired.admin}
     if not before_16:
         wanted.update(inherit=desired.inherit, set=desired.set)
         if member.createrole and desired.admin and not granted:
@@ -182,7 +183,7 @@ def comes_with_group(row: Membership, rows: Sequence[Membership]) -> bool:
     return row.automatic or (row.self_granted and any(other.automatic for other in rows))
 
 
-def granted_options(rows: Iterable[Membership]) -> Set[str]:
+def granted_options(rows: Iterable[Membership]) -> set[str]:
     """Return the options that a membership has, because one of its rows gives them."""
     return {name for row in rows for name in row.options}
 
@@ -210,7 +211,7 @@ def key_of(change: RemoveMember) -> RowKey:
 def with_membership_changes(state: State, changes: Iterable[Change]) -> State:
     """Return the state with the memberships that these changes leave (AddRoleMems and DelRoleMems in user.c)."""
     rows = {row.key: row for row in state.memberships}
-    dropped: Set[int] = set()
+    dropped: set[int] = set()
     for change in changes:
         if isinstance(change, AddMember):
             grantor = change.grantor.oid if change.grantor else find_default_grantor(state)

@@ -12,8 +12,9 @@ To add a kind, write its class here, give it a place in the order of execution (
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, FrozenSet, Iterator, Mapping, NamedTuple, Optional, Sequence, Tuple, Union
+from typing import Any, NamedTuple, Optional, Union
 
 from ..catalog.quoting import compose, make_comment, quote_setting
 from ..catalog.state import Object, RoleRef
@@ -29,18 +30,18 @@ from ..model.state_changes import StateChange
 Value = Union[bool, Instant]
 
 #: What the diff shows before and after a change; None if there is nothing on that side.
-Sides = Tuple[Optional[Mapping[str, Any]], Optional[Mapping[str, Any]]]
+Sides = tuple[Optional[Mapping[str, Any]], Optional[Mapping[str, Any]]]
 
 #: Words, and paths in the manifest.
-Reason = Tuple[str, Sequence[str]]
+Reason = tuple[str, Sequence[str]]
 
 #: Composed statements, each with the changes that it makes.
-Composed = Iterator[Tuple[Any, Sequence["Change"]]]
+Composed = Iterator[tuple[Any, Sequence["Change"]]]
 
 Roles = Sequence[Optional[RoleRef]]
 
 #: A role, and the type, schema and name of an object.
-Subject = Tuple[Optional[RoleRef], str, Optional[str], Optional[str]]
+Subject = tuple[Optional[RoleRef], str, Optional[str], Optional[str]]
 
 #: The most objects that one statement names.
 BATCH = 500
@@ -72,11 +73,11 @@ class Change:
 
     #: The path in the manifest that asks for it, or several paths.
     source = ""
-    sources: Tuple[str, ...] = ()
+    sources: tuple[str, ...] = ()
     #: Another database than the connected one, in which the change is made first, in a transaction of its own.
-    database: Optional[str] = None
+    database: str | None = None
     #: The role to switch to for the statement; None for the admin login.
-    run_as: Optional[RoleRef] = None
+    run_as: RoleRef | None = None
     #: Whether the plan creates the role that this is about.
     created = False
     #: Whether the role that this is about is managed elsewhere.
@@ -86,7 +87,7 @@ class Change:
     #: Whether it enforces an expiry that an earlier apply recorded.
     expired = False
     #: The privileges that it grants or revokes.
-    privileges: FrozenSet[str] = frozenset()
+    privileges: frozenset[str] = frozenset()
     #: Whether another statement of the plan does the opposite, so that nothing changes in the end.
     again = False
 
@@ -105,7 +106,7 @@ class Change:
         """Return why the plan has this change, for a comment in a script: in words, and as paths in the manifest."""
         return self.purpose, self.sources or (self.source,)
 
-    def undo(self) -> Optional[Change]:
+    def undo(self) -> Change | None:
         """Return the change that restores what this one replaced, if a single change can."""
         return None
 
@@ -186,7 +187,7 @@ class AlterRole(RoleChange):
     role: RoleRef
     attributes: Mapping[str, Value]
     before: Mapping[str, Value]
-    omitted: FrozenSet[str]
+    omitted: frozenset[str]
     source: str = field()
     external: bool = False
     login_key: str = "login"
@@ -216,7 +217,7 @@ class AlterRole(RoleChange):
                 statement = compose("{} {}", statement, make_comment("terminates its sessions"))
             yield statement, same
 
-    def undo(self) -> Optional[Change]:
+    def undo(self) -> Change | None:
         before = {name: value for name, value in self.before.items() if name != "valid_until" or is_spelt(value)}
         return replace(self, attributes=before, before=self.attributes, ends_sessions=False) if before else None
 
@@ -235,7 +236,7 @@ class CommentRole(RoleChange):
 
     role: RoleRef
     comment: str
-    before: Optional[str]
+    before: str | None
     source: str = field()
     created: bool = False
     external: bool = False
@@ -247,7 +248,7 @@ class CommentRole(RoleChange):
     def to_sql(self) -> Iterator[Any]:
         yield compose("COMMENT ON ROLE {} IS {}", self.role, sql.Literal(self.comment or None))
 
-    def undo(self) -> Optional[Change]:
+    def undo(self) -> Change | None:
         return replace(self, comment=self.before or "", before=self.comment)
 
     def diff(self) -> Sides:
@@ -265,8 +266,8 @@ class SetConfig(RoleChange):
 
     role: RoleRef
     name: str
-    value: Optional[Tuple[str, ...]]
-    before: Optional[str]
+    value: tuple[str, ...] | None
+    before: str | None
     source: str = field()
     created: bool = False
     external: bool = False
@@ -284,7 +285,7 @@ class SetConfig(RoleChange):
             value = [sql.Literal(element) for element in self.value or (None,)]
             yield compose("ALTER ROLE {} SET {} = {}", self.role, name, value)
 
-    def undo(self) -> Optional[Change]:
+    def undo(self) -> Change | None:
         return replace(self, value=None if self.before is None else elements(self.name, self.before), before=None)
 
     def diff(self) -> Sides:
@@ -327,7 +328,7 @@ class SetPassword(RoleChange):
 class _Membership(Change):
     group: RoleRef
     member: RoleRef
-    grantor: Optional[RoleRef]
+    grantor: RoleRef | None
     diff_section = "memberships"
     locks = ("group",)
     locks_since = 16
@@ -353,11 +354,11 @@ class AddMember(_Membership):
     member: RoleRef
     options: Mapping[str, bool]
     source: str = field()
-    grantor: Optional[RoleRef] = None
+    grantor: RoleRef | None = None
     exists: bool = False
-    raised: FrozenSet[str] = frozenset()
-    unfounded: Tuple[RoleRef, ...] = ()
-    database: Optional[str] = None
+    raised: frozenset[str] = frozenset()
+    unfounded: tuple[RoleRef, ...] = ()
+    database: str | None = None
 
     result_name = "grant_membership"
 
@@ -388,12 +389,12 @@ class RemoveMember(_Membership):
 
     group: RoleRef
     member: RoleRef
-    grantor: Optional[RoleRef]
-    option: Optional[str] = None
+    grantor: RoleRef | None
+    option: str | None = None
     claimed: bool = True
     automatic: bool = False
     replaced: bool = False
-    lowered: FrozenSet[str] = frozenset()
+    lowered: frozenset[str] = frozenset()
     early: bool = False
     depth: int = 0
     late: int = 0
@@ -403,7 +404,7 @@ class RemoveMember(_Membership):
     #: Whether the row has the SET option (PostgreSQL 16 and later).
     settable: bool = field(default=False, compare=False)
     source: str = ""
-    database: Optional[str] = None
+    database: str | None = None
 
     result_name = "revoke_membership"
     only_adds = False
@@ -427,7 +428,7 @@ class RemoveMember(_Membership):
 
 class _SchemaChange(Change):
     name: str
-    owner: Optional[RoleRef]
+    owner: RoleRef | None
     diff_section = "schemas"
     locks = ("owner",)
 
@@ -440,9 +441,9 @@ class CreateSchema(_SchemaChange):
     """Create a schema. Without ``owner`` it belongs to the admin login."""
 
     name: str
-    owner: Optional[RoleRef]
+    owner: RoleRef | None
     source: str = field()
-    run_as: Optional[RoleRef] = None
+    run_as: RoleRef | None = None
 
     result_name = "create_schema"
 
@@ -465,7 +466,7 @@ class AlterSchemaOwner(_SchemaChange):
     owner: RoleRef
     before: RoleRef
     source: str = field()
-    run_as: Optional[RoleRef] = None
+    run_as: RoleRef | None = None
 
     result_name = "alter_schema_owner"
     only_adds = False
@@ -484,10 +485,10 @@ class Target(NamedTuple):
     """What a privilege is on: objects of one kind, schema and owner. ``columns``: only these columns of each."""
 
     kind: str
-    schema: Optional[str]
-    objects: Tuple[Object, ...]
+    schema: str | None
+    objects: tuple[Object, ...]
     owner: RoleRef
-    columns: Tuple[str, ...] = ()
+    columns: tuple[str, ...] = ()
     extension: bool = False
 
 
@@ -509,15 +510,15 @@ class Grant(Change):
 
     target: Target
     grantee: RoleRef
-    privileges: FrozenSet[str] = field()
+    privileges: frozenset[str] = field()
     with_grant_option: bool = False
     upgrade: bool = False
     again: bool = False
     late: bool = False
     lent: bool = False
-    run_as: Optional[RoleRef] = None
-    database: Optional[str] = None
-    sources: Tuple[str, ...] = field(default=(), compare=False)
+    run_as: RoleRef | None = None
+    database: str | None = None
+    sources: tuple[str, ...] = field(default=(), compare=False)
 
     result_name = "grant"
     locks = ("grantee",)
@@ -547,22 +548,22 @@ class Revoke(Change):
 
     target: Target
     grantee: RoleRef
-    privileges: FrozenSet[str] = field()
+    privileges: frozenset[str] = field()
     grantor: RoleRef
     option_only: bool = False
     explicit: bool = False
-    run_as: Optional[RoleRef] = None
+    run_as: RoleRef | None = None
     depth: int = 0
     cascade: bool = False
     again: bool = False
     covered: bool = False
     early: bool = False
-    database: Optional[str] = None
+    database: str | None = None
     #: Whether a rule says that no other role may have the privileges.
     exclusive: bool = False
     ended: bool = False
     expired: bool = False
-    sources: Tuple[str, ...] = field(default=(), compare=False)
+    sources: tuple[str, ...] = field(default=(), compare=False)
 
     result_name = "revoke"
     only_adds = False
@@ -584,7 +585,7 @@ class LendUsage(Change):
 
     role: RoleRef
     schema: str
-    run_as: Optional[RoleRef] = None
+    run_as: RoleRef | None = None
 
     purpose = "only for the statements that need it"
     locks = ("role",)
@@ -592,7 +593,7 @@ class LendUsage(Change):
 
 class _DefaultChange(Change):
     owner: RoleRef
-    schema: Optional[str]
+    schema: str | None
     kind: str
     grantee: RoleRef
     locks = ("owner", "grantee")
@@ -613,15 +614,15 @@ class GrantDefault(_DefaultChange):
     """
 
     owner: RoleRef
-    schema: Optional[str]
+    schema: str | None
     kind: str
     grantee: RoleRef
-    privileges: FrozenSet[str] = field()
+    privileges: frozenset[str] = field()
     with_grant_option: bool = False
     upgrade: bool = False
     optional: bool = False
-    run_as: Optional[RoleRef] = None
-    sources: Tuple[str, ...] = field(default=(), compare=False)
+    run_as: RoleRef | None = None
+    sources: tuple[str, ...] = field(default=(), compare=False)
 
     result_name = "grant_default_privilege"
 
@@ -636,17 +637,17 @@ class RevokeDefault(_DefaultChange):
     """
 
     owner: RoleRef
-    schema: Optional[str]
+    schema: str | None
     kind: str
     grantee: RoleRef
-    privileges: FrozenSet[str] = field()
+    privileges: frozenset[str] = field()
     option_only: bool = False
     explicit: bool = False
     claimed: bool = True
     ended: bool = False
     optional: bool = False
-    run_as: Optional[RoleRef] = None
-    sources: Tuple[str, ...] = field(default=(), compare=False)
+    run_as: RoleRef | None = None
+    sources: tuple[str, ...] = field(default=(), compare=False)
 
     result_name = "revoke_default_privilege"
     only_adds = False
@@ -665,7 +666,7 @@ class _Retirement(RoleChange):
         return f" in database {self.database}" if self.database else ""
 
 
-def describe_objects(kind: str, schema: Optional[str], names: Sequence[str]) -> str:
+def describe_objects(kind: str, schema: str | None, names: Sequence[str]) -> str:
     """Describe objects of one kind and schema: a few by name, more by their number."""
     if len(names) <= FEW_OBJECTS:
         return f"{kind} {', '.join(names)}"
@@ -678,9 +679,9 @@ class Handed(NamedTuple):
     """
 
     sort: str
-    schema: Optional[str]
-    names: Tuple[str, ...]
-    users: Optional[Tuple[str, ...]]
+    schema: str | None
+    names: tuple[str, ...]
+    users: tuple[str, ...] | None
     opens: bool
 
     def __str__(self) -> str:
@@ -705,10 +706,10 @@ class ReassignOwned(_Retirement):
     role: RoleRef
     heir: RoleRef
     source: str = field()
-    database: Optional[str] = None
-    code: Tuple[Handed, ...] = ()
+    database: str | None = None
+    code: tuple[Handed, ...] = ()
     mark: str = ""
-    stronger: Optional[str] = None
+    stronger: str | None = None
 
     result_name = "reassign_owned"
     locks = ("heir",)
@@ -745,11 +746,11 @@ class DropOwned(_Retirement):
 
     role: RoleRef
     source: str = field()
-    policies: Tuple[str, ...] = ()
-    destroyed: Tuple[str, ...] = ()
+    policies: tuple[str, ...] = ()
+    destroyed: tuple[str, ...] = ()
     destroyed_count: int = 0
     destroyed_mark: str = ""
-    database: Optional[str] = None
+    database: str | None = None
 
     result_name = "drop_owned"
 
@@ -837,14 +838,14 @@ class Plan:
     will make expire earlier.
     """
 
-    changes: Tuple[Change, ...] = ()
-    suppressed: Tuple[Union[Revoke, RevokeDefault], ...] = ()
-    withheld: Tuple[Withheld, ...] = ()
-    warnings: Tuple[str, ...] = ()
-    managed: Mapping[str, Tuple[str, ...]] = field(default_factory=dict)
-    ready: Tuple[str, ...] = ()
-    state_changes: Tuple[StateChange, ...] = ()
-    scheduled_revokes: Tuple[Change, ...] = ()
+    changes: tuple[Change, ...] = ()
+    suppressed: tuple[Revoke | RevokeDefault, ...] = ()
+    withheld: tuple[Withheld, ...] = ()
+    warnings: tuple[str, ...] = ()
+    managed: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    ready: tuple[str, ...] = ()
+    state_changes: tuple[StateChange, ...] = ()
+    scheduled_revokes: tuple[Change, ...] = ()
 
 
 def select_sent_passwords(changes: Sequence[object]) -> Sequence[SetPassword]:
@@ -852,7 +853,7 @@ def select_sent_passwords(changes: Sequence[object]) -> Sequence[SetPassword]:
     return [change for change in changes if isinstance(change, SetPassword) and not change.clear]
 
 
-def weight(change: Union[PrivilegeChange, DefaultChange]) -> int:
+def weight(change: PrivilegeChange | DefaultChange) -> int:
     """Count the privileges of a change: privileges times objects times columns."""
     if isinstance(change, (GrantDefault, RevokeDefault)):
         return len(change.privileges)

@@ -9,8 +9,8 @@
 from __future__ import annotations
 
 import hmac
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import Dict, Iterable, Iterator, List, Optional, Sequence
 
 from ..catalog.state import Role, RoleRef, State
 from ..common.verifiers import MD5, SCRAM, fingerprint, matches, verifier_kind
@@ -22,17 +22,17 @@ from .model import Change, DropRole, SetPassword
 from .roles import is_external
 
 
-def declared(policy: Policy) -> Dict[str, Password]:
+def declared(policy: Policy) -> dict[str, Password]:
     """Return the passwords in the manifest by role."""
     return {role.name: role.password for role in policy.roles.values() if role.password is not None}
 
 
 def find_password_changes(
     policy: Policy, state: State, options: PasswordOptions, created: Iterable[RoleRef]
-) -> List[Change]:
+) -> list[Change]:
     """Return the passwords to send or to remove. ``created``: the roles that the plan creates."""
     new = {role.name: role for role in created}
-    changes: List[Change] = []
+    changes: list[Change] = []
     for desired in policy.roles.values():
         password, oid = desired.password, state.role_oid(desired.name)
         if oid is None:
@@ -85,7 +85,7 @@ def _must_be_sent(desired: DesiredRole, password: Password, role: Role, state: S
     return not hmac.compare_digest(record, compute_fingerprint(password, role.ref, state, options.key))
 
 
-def _is_stored(password: Password, stored: Optional[str], role: Role, server: str) -> Optional[bool]:
+def _is_stored(password: Password, stored: str | None, role: Role, server: str) -> bool | None:
     """Return whether the stored verifier is that of the password; None if only the fingerprint can tell."""
     if stored is None:
         return False
@@ -114,9 +114,9 @@ def compute_fingerprint(password: Password, role: RoleRef, state: State, key: by
     )
 
 
-def plan_fingerprints(changes: Sequence[Change], records: Records, options: PasswordOptions) -> List[StateChange]:
+def plan_fingerprints(changes: Sequence[Change], records: Records, options: PasswordOptions) -> list[StateChange]:
     """Return the state changes that keep the fingerprints in step with the passwords that ``changes`` set or remove."""
-    planned: List[StateChange] = []
+    planned: list[StateChange] = []
     for change in changes:
         if not isinstance(change, (SetPassword, DropRole)):
             continue

@@ -8,8 +8,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
+from typing import Any
 
 from ..catalog.state import Role, State
 from ..common.grouping import group_by
@@ -46,9 +47,9 @@ def manage_people(policy: Policy, state: State, users: Sequence[DirectoryUser]) 
     All else about these roles stays as it is. A role that the manifest declares or retires is left to that entry.
     Members who were never in the list may be something else (``strangers``).
     """
-    people: Dict[str, DesiredRole] = {}
-    leaving: Set[str] = set()
-    strangers: Set[str] = set()
+    people: dict[str, DesiredRole] = {}
+    leaving: set[str] = set()
+    strangers: set[str] = set()
     warnings = list(policy.warnings)
     others = {*policy.roles, *policy.retirements}
     for (group, name), edge in policy.edges.items():
@@ -91,7 +92,7 @@ def manage_people(policy: Policy, state: State, users: Sequence[DirectoryUser]) 
     )
 
 
-def _find_recorded(state: State, users: Sequence[DirectoryUser]) -> Set[Tuple[int, int]]:
+def _find_recorded(state: State, users: Sequence[DirectoryUser]) -> set[tuple[int, int]]:
     """Return the group and member OIDs of the recorded users.
 
     A removed user still counts, so that the runs for other databases recognize it, until its login is enabled again.
@@ -108,7 +109,7 @@ def _find_recorded(state: State, users: Sequence[DirectoryUser]) -> Set[Tuple[in
 
 def plan_directory_users(
     policy: Policy, state: State, changes: Sequence[Change], users: Sequence[DirectoryUser]
-) -> List[StateChange]:
+) -> list[StateChange]:
     """Return the state changes that record who has joined or left the groups with ``manage_logins``.
 
     Args:
@@ -119,7 +120,7 @@ def plan_directory_users(
     """
     if not policy.people:
         return []
-    planned: List[StateChange] = []
+    planned: list[StateChange] = []
     recorded = group_by(users, lambda user: (user.group, user.member))
     for group, member in sorted(policy.edges):
         rows = recorded.get((group, member), [])
@@ -140,6 +141,6 @@ def plan_directory_users(
     return planned
 
 
-def _make_person(name: str, source: str, role: Optional[Role], *, login: bool) -> DesiredRole:
-    attributes: Dict[str, Any] = {key: getattr(role, key) for key in ATTRIBUTE_DEFAULTS} if role else {}
+def _make_person(name: str, source: str, role: Role | None, *, login: bool) -> DesiredRole:
+    attributes: dict[str, Any] = {key: getattr(role, key) for key in ATTRIBUTE_DEFAULTS} if role else {}
     return DesiredRole(name, source, attributes={**attributes, "login": login}, person=True)

@@ -12,19 +12,10 @@ Only objects that a rule names are looked at one by one.
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Set
 from dataclasses import dataclass, replace
 from typing import (
-    AbstractSet,
-    Dict,
-    Iterable,
-    Iterator,
-    List,
-    Mapping,
     NamedTuple,
-    Optional,
-    Set,
-    Tuple,
-    Union,
 )
 
 from ..catalog.acl import Acl
@@ -58,17 +49,17 @@ class Compared(NamedTuple):
     cannot take from owners. ``idle``: lines that do nothing, and why.
     """
 
-    changes: List[Union[Grant, Revoke]]
-    onward: List[Bucket]
-    warnings: List[str]
-    idle: List[str]
+    changes: list[Grant | Revoke]
+    onward: list[Bucket]
+    warnings: list[str]
+    idle: list[str]
 
 
 def find_columns_without_acl(state: State, rules: BoundRules, lookups: Lookups) -> Iterator[Group]:
     """Return columns that rules mention and that have no ACL yet, in the groups of their tables."""
     if not rules.columns:
         return
-    with_acl: Dict[Tuple[Optional[int], Optional[str]], Set[int]] = defaultdict(set)
+    with_acl: dict[tuple[int | None, str | None], set[int]] = defaultdict(set)
     for group in state.groups:
         if group.column is not None:
             with_acl[group.schema, group.column].update(item.oid for item in group.members.objects())
@@ -99,15 +90,15 @@ def privilege_changes(
     defaults = bind_defaults(policy, state)[0]
     acls = AclLookup(state)
     spared = _Spared(state, scope, leaving)
-    changes: List[Union[Grant, Revoke]] = []
-    granted_by_others: List[Bucket] = []
-    warnings: Set[str] = set()
+    changes: list[Grant | Revoke] = []
+    granted_by_others: list[Bucket] = []
+    warnings: set[str] = set()
     memberships = Memberships(state)
     #: Lines that give something to some objects, and lines that do not.
-    effective: Set[str] = set()
-    idle: Set[str] = set()
+    effective: set[str] = set()
+    idle: set[str] = set()
     #: What roles keep by other ways, although a line takes it or lets it end.
-    still_open: Set[str] = set()
+    still_open: set[str] = set()
     ending = {rule.source for rule in policy.rules if rule.until is not None and not rule.ended}
     groups = (*shared_groups(state), *state.groups, *find_columns_without_acl(state, rules, lookups))
     for group in groups_of(state, "schema") if only_schemas else groups:
@@ -160,9 +151,9 @@ def privilege_changes(
     return Compared(changes, granted_by_others, sorted(warnings), sorted(still_open))
 
 
-def _hold_after(group: Group, differences: Iterable[Difference]) -> Mapping[int, Set[str]]:
+def _hold_after(group: Group, differences: Iterable[Difference]) -> Mapping[int, set[str]]:
     """Return what each grantee holds after a plan."""
-    held: Dict[int, Set[str]] = defaultdict(set)
+    held: dict[int, set[str]] = defaultdict(set)
     held.update((grantee, set(names)) for grantee, names in group.acl.grantees().items())
     for difference in differences:
         if difference.grantor is None:
@@ -172,7 +163,7 @@ def _hold_after(group: Group, differences: Iterable[Difference]) -> Mapping[int,
     return held
 
 
-def _find_idle(group: Group, grantees: Grantees, held: Mapping[int, Set[str]]) -> Iterator[Tuple[str, bool]]:
+def _find_idle(group: Group, grantees: Grantees, held: Mapping[int, set[str]]) -> Iterator[tuple[str, bool]]:
     """Return the lines that give something, and whether everybody has it already."""
     by_public = held.get(PUBLIC_OID, ())
     for grantee, wanted in grantees.items():
@@ -186,8 +177,8 @@ def _find_others_with(
     memberships: Memberships,
     group: Group,
     grantees: Grantees,
-    held: Mapping[int, Set[str]],
-    ending: AbstractSet[str],
+    held: Mapping[int, set[str]],
+    ending: Set[str],
 ) -> Iterator[str]:
     """Return a text for each privilege that a line takes or lets end, and that the role has by another way, too."""
     for grantee, wanted in grantees.items():
@@ -232,9 +223,7 @@ class _Spared:
                 if not self._state.roles[owner].superuser:
                     yield Difference(owner, frozenset({"USAGE"}), rules=self._scope.schemas.get(schema, ()))
 
-    def find(
-        self, group: Group, schema: Optional[str], objects: Optional[List[Object]]
-    ) -> Mapping[int, Optional[AbstractSet[str]]]:
+    def find(self, group: Group, schema: str | None, objects: list[Object] | None) -> Mapping[int, Set[str] | None]:
         """Return the privileges by grantee, None for all that it has."""
         name = (objects or group.members.objects())[0].name if schema is None else schema
         if (schema is None and group.kind != "schema") or name in self._scope.spares_public:
@@ -248,7 +237,7 @@ class _Spared:
         return {**dict.fromkeys(self._owners[name], KINDS["schema"].privileges.keys()), PUBLIC_OID: by_public}
 
 
-def find_usual(state: State, group: Group, schema: str) -> AbstractSet[str]:
+def find_usual(state: State, group: Group, schema: str) -> Set[str]:
     """Return what PostgreSQL gives to PUBLIC on a schema. ``group``: the schema's.
 
     Before PostgreSQL 15 that was also CREATE on ``public``, which then belonged to the bootstrap superuser.
@@ -260,8 +249,8 @@ def find_usual(state: State, group: Group, schema: str) -> AbstractSet[str]:
 
 
 def _compose_changes(
-    difference: Difference, target: Target, claims: Optional[Tuple[str, ...]], state: State, acls: AclLookup
-) -> Iterator[Union[Grant, Revoke]]:
+    difference: Difference, target: Target, claims: tuple[str, ...] | None, state: State, acls: AclLookup
+) -> Iterator[Grant | Revoke]:
     grantee, privileges, grantor, option, explicit, upgrade, rules, extension, exclusive, ended = difference
     ref = state.ref(grantee)
     target = target._replace(extension=extension)
@@ -303,9 +292,7 @@ def _leave_to_extension(differences: Iterable[Difference], by_name: Iterable[Dif
             yield found._replace(privileges=others, explicit=False, extension=True)
 
 
-def find_claims(
-    group: Group, schema: Optional[str], objects: Optional[List[Object]], scope: Scope
-) -> Optional[Tuple[str, ...]]:
+def find_claims(group: Group, schema: str | None, objects: list[Object] | None, scope: Scope) -> tuple[str, ...] | None:
     """Return what makes the objects managed, or None if nothing does."""
     if schema is not None:
         return scope.schemas.get(schema)
@@ -323,13 +310,13 @@ class Part(NamedTuple):
     ``named``: what those say that name them. ``exclusive``: privileges that no other role may have, with their rules.
     """
 
-    objects: Optional[List[Object]]
+    objects: list[Object] | None
     grantees: Grantees
     named: Grantees
     exclusive: Mapping[str, str]
 
 
-def split_by_rules(group: Group, schema: Optional[str], rules: BoundRules) -> Iterator[Part]:
+def split_by_rules(group: Group, schema: str | None, rules: BoundRules) -> Iterator[Part]:
     """Split a group into objects with the same rules."""
     place = (group.kind, schema or "", group.column)
     table_place = None if group.column is None else (group.kind, schema or "", None)
@@ -341,7 +328,7 @@ def split_by_rules(group: Group, schema: Optional[str], rules: BoundRules) -> It
         exclusive = rules.find_exclusive((*everywhere, *everywhere_on_tables))
         yield Part(None, rules.combine(everywhere, everywhere_on_tables), {}, exclusive)
         return
-    alike: Dict[Tuple[Tuple[int, ...], ...], List[Object]] = defaultdict(list)
+    alike: dict[tuple[tuple[int, ...], ...], list[Object]] = defaultdict(list)
     for item in group.members.objects():
         key = item.oid if group.kind == "function" else item.name
         alike[tuple(numbers.get(key, ()) for numbers in by_key)].append(item)

@@ -9,8 +9,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
-from typing import AbstractSet, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
+from typing import Callable
 
 from ..catalog.dependencies import by_role, destroyed_objects
 from ..catalog.state import Group, RoleRef, State
@@ -27,12 +28,12 @@ class Leaving:
     ``heirs``: who gets what each role owns. ``swept``: the roles for which DROP OWNED runs.
     """
 
-    roles: AbstractSet[int] = frozenset()
+    roles: Set[int] = frozenset()
     heirs: Mapping[int, RoleRef] = field(default_factory=dict)
-    swept: AbstractSet[int] = frozenset()
+    swept: Set[int] = frozenset()
 
     @classmethod
-    def of(cls, changes: Sequence[Change], database: Optional[str] = None) -> Leaving:
+    def of(cls, changes: Sequence[Change], database: str | None = None) -> Leaving:
         """Find these roles in a plan. ``database``: None for the connected one."""
         here = [change for change in changes if change.database == database]
         return cls(
@@ -42,7 +43,7 @@ class Leaving:
         )
 
     @property
-    def destroyed(self) -> AbstractSet[int]:
+    def destroyed(self) -> Set[int]:
         """The roles whose possessions are destroyed, because they have no heir."""
         return self.swept - self.heirs.keys()
 
@@ -54,9 +55,9 @@ class Leaving:
 NONE_LEAVING = Leaving()
 
 
-def find_owners(groups: Iterable[Group], state: State, leaving: Leaving = NONE_LEAVING) -> Dict[str, Set[int]]:
+def find_owners(groups: Iterable[Group], state: State, leaving: Leaving = NONE_LEAVING) -> dict[str, set[int]]:
     """Return by schema who owns some of these objects after a plan, apart from those of extensions and ranges."""
-    owners: Dict[str, Set[int]] = defaultdict(set)
+    owners: dict[str, set[int]] = defaultdict(set)
     for group in groups:
         if group.schema is not None and not group.extension:
             owners[state.schemas[group.schema].name].add(leaving.owner(group.owner))
@@ -68,7 +69,7 @@ def candidates(policy: Policy, state: State) -> Mapping[int, str]:
 
     This includes retired roles that cannot be dropped, such as the admin login, so that the run can refuse it.
     """
-    found: Dict[int, str] = {}
+    found: dict[int, str] = {}
     for retirement in policy.retirements.values():
         oid = state.role_oid(retirement.name)
         if oid is not None:
@@ -83,12 +84,12 @@ def leave_out_other_databases(state: State) -> State:
     return replace(state, belongings=replace(state.belongings, dependencies=kept))
 
 
-def find_retirement_changes(policy: Policy, state: State) -> List[RoleChange]:
+def find_retirement_changes(policy: Policy, state: State) -> list[RoleChange]:
     """Return the changes that drop roles: reassign what they own, drop what is left, then drop the role.
 
     ``state`` has the roles that the plan creates, because they can be heirs.
     """
-    changes: List[RoleChange] = []
+    changes: list[RoleChange] = []
     dependencies = by_role(entry for entry in state.belongings.dependencies if entry.database == state.server.database)
     for oid, source in candidates(policy, state).items():
         role = state.ref(oid)
@@ -104,7 +105,7 @@ def find_retirement_changes(policy: Policy, state: State) -> List[RoleChange]:
     return changes
 
 
-def leave_out_destroyed(policy: Policy, state: State, leaving: Leaving) -> Tuple[State, List[Problem]]:
+def leave_out_destroyed(policy: Policy, state: State, leaving: Leaving) -> tuple[State, list[Problem]]:
     """Return the state without the schemas, objects and default privileges that the plan destroys, and a problem for
     each declared schema among them.
     """
@@ -112,7 +113,7 @@ def leave_out_destroyed(policy: Policy, state: State, leaving: Leaving) -> Tuple
         return state, []
     destroyed = leaving.destroyed
     schemas = {}
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     for oid, schema in state.schemas.items():
         if schema.owner not in destroyed:
             schemas[oid] = schema
@@ -145,7 +146,7 @@ def leave_out_destroyed(policy: Policy, state: State, leaving: Leaving) -> Tuple
 
 def explain_missing(
     missing: Sequence[Problem], before: Callable[[], Sequence[Problem]], state: State, leaving: Leaving
-) -> List[Problem]:
+) -> list[Problem]:
     """Return the problems of missing objects, with another text if the plan itself destroys the object. ``before``:
     finds what is missing without that.
     """

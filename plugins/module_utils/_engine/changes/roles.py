@@ -10,8 +10,9 @@ from __future__ import annotations
 
 import difflib
 import re
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
-from typing import Any, Dict, Iterable, Iterator, List, Mapping, Optional
+from typing import Any
 
 from ..catalog.state import Membership, Role, RoleRef, State
 from ..common.privileges import BOOTSTRAP_OID, is_predefined
@@ -29,9 +30,9 @@ _SUGGESTED = 20
 _NAMES_ON_ONE_LINE = 19
 
 
-def find_missing_roles(policy: Policy, state: State) -> List[Problem]:
+def find_missing_roles(policy: Policy, state: State) -> list[Problem]:
     """Return a problem for each role that the manifest names but does not create, and that does not exist."""
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     known = [role.name for role in state.roles.values()]
     for name, source in policy.named_roles.items():
         declared = policy.roles.get(name)
@@ -45,7 +46,7 @@ def find_missing_roles(policy: Policy, state: State) -> List[Problem]:
     return problems
 
 
-def find_refused_names(policy: Policy, state: State) -> List[Problem]:
+def find_refused_names(policy: Policy, state: State) -> list[Problem]:
     """Return a problem for each new role whose name the server does not allow."""
     version = state.server.version
     return [
@@ -62,7 +63,7 @@ def find_refused_names(policy: Policy, state: State) -> List[Problem]:
     ]
 
 
-def is_external(desired: DesiredRole, oid: Optional[int]) -> bool:
+def is_external(desired: DesiredRole, oid: int | None) -> bool:
     """Return whether something else manages the role: the manifest says so, or PostgreSQL made it."""
     return desired.external or is_predefined(desired.name) or oid == BOOTSTRAP_OID
 
@@ -73,12 +74,12 @@ def find_declared_roles(policy: Policy, state: State) -> set[int]:
     return {oid for oid in oids if oid is not None and oid != BOOTSTRAP_OID}
 
 
-def find_role_changes(policy: Policy, state: State) -> List[Change]:
+def find_role_changes(policy: Policy, state: State) -> list[Change]:
     """Return the changes of roles themselves, without their passwords.
 
     Attributes that the manifest does not name are in a change of their own, because filters treat them differently.
     """
-    changes: List[Change] = []
+    changes: list[Change] = []
     created = 0
     for desired in policy.roles.values():
         oid = state.role_oid(desired.name)
@@ -151,16 +152,16 @@ def _set_config(desired: DesiredRole, ref: RoleRef, stored: Mapping[str, str], s
 
 def apply_role_changes(state: State, changes: Iterable[Change]) -> State:
     """Return the state after these changes of roles, with the memberships that the creator of a role gets."""
-    roles: Dict[int, Role] = {}
-    created: List[int] = []
+    roles: dict[int, Role] = {}
+    created: list[int] = []
     for change in changes:
         if isinstance(change, CreateRole):
-            attributes: Dict[str, Any] = {**ATTRIBUTE_DEFAULTS, **change.attributes}
+            attributes: dict[str, Any] = {**ATTRIBUTE_DEFAULTS, **change.attributes}
             roles[change.role.oid] = Role(change.role.oid, change.role.name, **attributes)
             created.append(change.role.oid)
         elif isinstance(change, AlterRole):
             role = roles.get(change.role.oid, state.roles[change.role.oid])
-            altered: Dict[str, Any] = dict(change.attributes)
+            altered: dict[str, Any] = dict(change.attributes)
             roles[role.oid] = replace(role, **altered)
     return state.with_roles(roles.values(), [row for oid in created for row in _automatic_rows(oid, state)])
 

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
-from typing import Iterable, List, Optional
 
 from ..catalog.acl import Acl, change_owner, default_acl
 from ..catalog.state import RoleRef, Schema, State
@@ -17,14 +17,14 @@ from ..manifest.policy import Policy
 from .model import AlterSchemaOwner, Change, CreateSchema
 
 
-def find_schema_changes(policy: Policy, state: State) -> List[Change]:
+def find_schema_changes(policy: Policy, state: State) -> list[Change]:
     """Return the changes of schemas themselves. ``default_owner`` only counts for new schemas."""
 
-    def find(name: Optional[str]) -> Optional[RoleRef]:
+    def find(name: str | None) -> RoleRef | None:
         oid = state.role_oid(name) if name is not None else None
         return None if oid is None else state.ref(oid)
 
-    changes: List[Change] = []
+    changes: list[Change] = []
     for desired in policy.schemas.values():
         schema, owner = state.schema_named(desired.name), find(desired.owner)
         if schema is None:
@@ -36,7 +36,7 @@ def find_schema_changes(policy: Policy, state: State) -> List[Change]:
 
 def apply_schema_changes(state: State, changes: Iterable[Change]) -> State:
     """Return the state after these changes of schemas."""
-    schemas: List[Schema] = []
+    schemas: list[Schema] = []
     for change in changes:
         if isinstance(change, CreateSchema):
             owner = change.owner.oid if change.owner else state.server.current_user

@@ -9,8 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Dict, FrozenSet, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple
 
 from ..catalog.state import State
 from ..common.failure import as_failure
@@ -30,12 +30,12 @@ class Scope:
     ``spares_public``: the managed schemas where PUBLIC keeps what it has.
     """
 
-    schemas: Mapping[str, Tuple[str, ...]] = field(default_factory=dict)
-    shared: Mapping[Tuple[str, str], Tuple[str, ...]] = field(default_factory=dict)
-    inspected: FrozenSet[str] = frozenset()
-    spares_public: FrozenSet[str] = frozenset()
+    schemas: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    shared: Mapping[tuple[str, str], tuple[str, ...]] = field(default_factory=dict)
+    inspected: frozenset[str] = frozenset()
+    spares_public: frozenset[str] = frozenset()
 
-    def summary(self) -> Mapping[str, Tuple[str, ...]]:
+    def summary(self) -> Mapping[str, tuple[str, ...]]:
         """Return every managed schema and shared object with its sources, for the result."""
         managed = {f"schema {name}": sources for name, sources in self.schemas.items()}
         managed.update((f"{kind.replace('_', ' ')} {name}", sources) for (kind, name), sources in self.shared.items())
@@ -44,8 +44,8 @@ class Scope:
 
 def scope_of(policy: Policy, database: str) -> Scope:
     """Return the scope of a policy without patterns for schemas. ``database``: the connected one."""
-    managed: Dict[str, List[str]] = defaultdict(list)
-    shared: Dict[Tuple[str, str], List[str]] = defaultdict(list)
+    managed: dict[str, list[str]] = defaultdict(list)
+    shared: dict[tuple[str, str], list[str]] = defaultdict(list)
     for desired in policy.schemas.values():
         managed[desired.name].append(desired.source)
     for kind, name, source in policy.claims:
@@ -63,7 +63,7 @@ def scope_of(policy: Policy, database: str) -> Scope:
     )
 
 
-def _shorten(sources: List[str], most: int = 3) -> Tuple[str, ...]:
+def _shorten(sources: list[str], most: int = 3) -> tuple[str, ...]:
     """Return the first sources and a count. Three of a thousand rules are enough to explain a schema."""
     unique = list(dict.fromkeys(sources))
     rest = len(unique) - most
@@ -85,7 +85,7 @@ def fill_schema_patterns(policy: Policy, state: State) -> Policy:
     return _Filling(policy, known).fill(state)
 
 
-def _list_schemas(policy: Policy) -> Iterator[Optional[str]]:
+def _list_schemas(policy: Policy) -> Iterator[str | None]:
     """Return the names of schemas and the patterns for some, wherever the policy has them."""
     yield from policy.schemas
     for rule in policy.rules:
@@ -100,8 +100,8 @@ class _Filling:
     def __init__(self, policy: Policy, known: Sequence[str]) -> None:
         self._policy = policy
         self._schemas = {name: desired for name, desired in policy.schemas.items() if not is_pattern(name)}
-        self._matched: Dict[str, List[str]] = {}
-        self._warnings: List[str] = []
+        self._matched: dict[str, list[str]] = {}
+        self._warnings: list[str] = []
         for pattern, desired in policy.schemas.items():
             if is_pattern(pattern):
                 self._matched[pattern] = [name for name in known if matches(name, pattern)]
@@ -110,7 +110,7 @@ class _Filling:
                 if not self._matched[pattern] and pattern.strip("*"):
                     self._warnings.append(f"{desired.source}: no schema matches {pattern}")
         #: What the roles of profiles are called, by the name with the pattern in it, and by schema.
-        self._made: Dict[str, Dict[str, str]] = {}
+        self._made: dict[str, dict[str, str]] = {}
 
     def fill(self, state: State) -> Policy:
         """Return the policy without patterns."""
@@ -131,8 +131,8 @@ class _Filling:
             warnings=warnings,
         )
 
-    def _fill_roles(self) -> Dict[str, DesiredRole]:
-        roles: Dict[str, DesiredRole] = {}
+    def _fill_roles(self) -> dict[str, DesiredRole]:
+        roles: dict[str, DesiredRole] = {}
         for name, role in self._policy.roles.items():
             if role.schema is None or not is_pattern(role.schema):
                 roles[name] = role
@@ -168,7 +168,7 @@ class _Filling:
             return [rule]
         return [replace(rule, schema=name) for name in self._find(str(rule.schema), rule.source)]
 
-    def _find(self, pattern: str, source: str) -> List[str]:
+    def _find(self, pattern: str, source: str) -> list[str]:
         """Return the managed schemas that a line means."""
         if pattern not in self._matched:
             self._matched[pattern] = [name for name in sorted(self._schemas) if matches(name, pattern)]

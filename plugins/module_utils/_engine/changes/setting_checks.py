@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from typing import List, Mapping, Optional, Set, Tuple
+from collections.abc import Mapping
+from typing import Optional
 
 from ..catalog.state import State
 from ..common.problems import Problem
@@ -31,9 +32,9 @@ _OFF = ("off", "false", "no", "0")
 _OF_TRANSACTIONS = frozenset({"transaction_isolation", "transaction_read_only", "transaction_deferrable", "seed"})
 
 
-def list_needed_settings(policy: Policy, state: State) -> Set[str]:
+def list_needed_settings(policy: Policy, state: State) -> set[str]:
     """Return the settings to look up, with folded names: declared ones, and all of roles that have declared ones."""
-    names: Set[str] = set()
+    names: set[str] = set()
     for desired in policy.roles.values():
         if desired.config is not None:
             names.update(desired.config, map(fold, _stored(desired.name, state)))
@@ -53,9 +54,9 @@ def can_be_reset(name: str, state: State) -> bool:
     return can_be_set(name, state) or (name in _OF_TRANSACTIONS and state.server.version < 16)
 
 
-def find_wrong_settings(policy: Policy, state: State) -> List[Problem]:
+def find_wrong_settings(policy: Policy, state: State) -> list[Problem]:
     """Return a problem for each declared setting that a role cannot have, or not with this value."""
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     for desired in policy.roles.values():
         stored = {fold(name): value for name, value in _stored(desired.name, state).items()}
         for name, value in (desired.config or {}).items():
@@ -77,7 +78,7 @@ def _stored(role: str, state: State) -> Mapping[str, str]:
 
 
 #: The code of a problem, its message and its hint.
-_Fault = Optional[Tuple[str, str, str]]
+_Fault = Optional[tuple[str, str, str]]
 
 
 def _find_fault(name: str, state: State) -> _Fault:

@@ -14,7 +14,7 @@ grants, and objects of superusers in a schema of an ordinary role.
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import AbstractSet, Dict, Iterable, List, Mapping, Sequence, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 
 from ..catalog.state import Object, State
 from ..catalog.superuser_code import SuperuserCode
@@ -30,7 +30,7 @@ _KINDS = ("view", "function")
 
 def find_superuser_code(
     policy: Policy, state: State, scope: Scope, changes: Sequence[Change]
-) -> Mapping[SuperuserCode, AbstractSet[int]]:
+) -> Mapping[SuperuserCode, Set[int]]:
     """Return the views and functions of superusers that other roles can use after the plan, with these roles."""
     superusers = {role.oid for role in state.roles.values() if role.superuser}
     named = {
@@ -39,9 +39,9 @@ def find_superuser_code(
         for kind in rule.kinds
         if not is_pattern(rule.name)
     }
-    users: Dict[SuperuserCode, Set[int]] = defaultdict(set)
+    users: dict[SuperuserCode, set[int]] = defaultdict(set)
 
-    def add(kind: str, schema: str, objects: Iterable[Object], owner: int, grantees: AbstractSet[int]) -> None:
+    def add(kind: str, schema: str, objects: Iterable[Object], owner: int, grantees: Set[int]) -> None:
         others = grantees - superusers
         for item in objects if others else ():
             if (kind, schema, item.name) not in named:
@@ -71,18 +71,18 @@ def find_superuser_code(
     return {code: roles for code, roles in remaining.items() if roles}
 
 
-def granted_relations(changes: Iterable[Change]) -> Mapping[int, AbstractSet[int]]:
+def granted_relations(changes: Iterable[Change]) -> Mapping[int, Set[int]]:
     """Return the relations that a plan lets each role read. Roles and relations are OIDs."""
-    granted: Dict[int, Set[int]] = defaultdict(set)
+    granted: dict[int, set[int]] = defaultdict(set)
     for change in changes:
         if isinstance(change, Grant) and "SELECT" in change.privileges and not change.target.columns:
             granted[change.grantee.oid].update(item.oid for item in change.target.objects)
     return granted
 
 
-def superuser_code_warnings(users: Mapping[SuperuserCode, AbstractSet[int]], state: State) -> List[str]:
+def superuser_code_warnings(users: Mapping[SuperuserCode, Set[int]], state: State) -> list[str]:
     """Return one warning for each superuser."""
-    by_owner: Dict[str, List[str]] = defaultdict(list)
+    by_owner: dict[str, list[str]] = defaultdict(list)
     for code, roles in sorted(users.items()):
         names = ", ".join(sorted(state.ref(role).name for role in roles))
         by_owner[state.ref(code.owner).name].append(f"{code.kind} {code.label} for {names}")

@@ -12,7 +12,7 @@ run after it.
 
 from __future__ import annotations
 
-from typing import Dict, Iterable, List, Optional, Sequence, Set
+from collections.abc import Iterable, Sequence
 
 from ..catalog.state import State
 from ..common.privileges import PUBLIC
@@ -40,7 +40,7 @@ CROWDED = 1500
 MOST = 20
 
 
-def few(texts: Sequence[str], others: str) -> List[str]:
+def few(texts: Sequence[str], others: str) -> list[str]:
     """Return the first twenty warnings of one kind, and how many ``others`` there are."""
     rest = len(texts) - MOST
     return [*texts[:MOST], f"{rest} more {others}"] if rest > 0 else list(texts)
@@ -52,7 +52,7 @@ def may_be_crowded(changes: Sequence[Change], state: State) -> bool:
     return len(changes) >= CROWDED // 2 or any(len(group.acl.entries) >= CROWDED // 2 for group in groups)
 
 
-def empty_handed(policy: Policy, changes: Sequence[Change], state: State) -> Optional[str]:
+def empty_handed(policy: Policy, changes: Sequence[Change], state: State) -> str | None:
     """Return the first schema that the plan creates although no rule with ``*`` matches anything, as in a wrong
     database.
 
@@ -67,9 +67,9 @@ def empty_handed(policy: Policy, changes: Sequence[Change], state: State) -> Opt
     return None if any((kind, rule.schema) in there for rule in rules for kind in rule.kinds) else made
 
 
-def login_lost(changes: Sequence[Change]) -> List[str]:
+def login_lost(changes: Sequence[Change]) -> list[str]:
     """Return a warning for each role that loses LOGIN."""
-    warnings: List[str] = []
+    warnings: list[str] = []
     for change in changes:
         if (
             isinstance(change, AlterRole)
@@ -85,20 +85,20 @@ def login_lost(changes: Sequence[Change]) -> List[str]:
     return warnings
 
 
-def without_password(changes: Sequence[Change], policy: Policy) -> List[str]:
+def without_password(changes: Sequence[Change], policy: Policy) -> list[str]:
     """Return a warning for each new role whose file says where its password is."""
     created = {change.role.name for change in changes if isinstance(change, CreateRole)}
     missing = [role.name for role in policy.roles.values() if role.named_password and role.password is None]
     return [f"role {name} gets no password: the option passwords has none" for name in missing if name in created]
 
 
-def access_raised(changes: Sequence[Change]) -> List[str]:
+def access_raised(changes: Sequence[Change]) -> list[str]:
     """Return a warning for each role that gets more access because the manifest leaves an attribute out."""
-    warnings: List[str] = []
+    warnings: list[str] = []
     for change in changes:
         if not isinstance(change, AlterRole):
             continue
-        raised: List[str] = []
+        raised: list[str] = []
         if "valid_until" in change.omitted and change.before["valid_until"] != "infinity":
             raised.append("its expiry is lifted (password_valid_until)")
         if "connection_limit" in change.omitted and change.before["connection_limit"] != -1:
@@ -112,10 +112,10 @@ def access_raised(changes: Sequence[Change]) -> List[str]:
     return warnings
 
 
-def expiring(policy: Policy, state: State) -> List[str]:
+def expiring(policy: Policy, state: State) -> list[str]:
     """Return a warning for each role whose declared expiry is over or near, by the server's clock."""
     now = state.server.clock
-    warnings: List[str] = []
+    warnings: list[str] = []
     for desired in policy.roles.values():
         # What ends by `until` is in `ended` and `next_end`.
         until = desired.attributes.get("valid_until") if desired.until is None and not desired.ended else None
@@ -126,9 +126,9 @@ def expiring(policy: Policy, state: State) -> List[str]:
     return warnings
 
 
-def swept_away(changes: Iterable[object]) -> List[str]:
+def swept_away(changes: Iterable[object]) -> list[str]:
     """Return warnings about what DROP OWNED deletes beside privileges."""
-    warnings: List[str] = []
+    warnings: list[str] = []
     for change in changes:
         if isinstance(change, DropOwned):
             where = f" in database {change.database}" if change.database is not None else ""
@@ -142,9 +142,9 @@ def swept_away(changes: Iterable[object]) -> List[str]:
     return warnings
 
 
-def self_appointed(policy: Policy, state: State) -> List[str]:
+def self_appointed(policy: Policy, state: State) -> list[str]:
     """Return warnings about undeclared roles that can make themselves members of declared ones (PostgreSQL 16)."""
-    found: Dict[str, List[str]] = {}
+    found: dict[str, list[str]] = {}
     for row in state.memberships:
         group, member = state.roles.get(row.group), state.roles.get(row.member)
         if group is None or member is None or not row.automatic or not member.createrole or member.superuser:
@@ -162,7 +162,7 @@ def self_appointed(policy: Policy, state: State) -> List[str]:
     )
 
 
-def left_to_superusers(changes: Iterable[object], state: State) -> List[str]:
+def left_to_superusers(changes: Iterable[object], state: State) -> list[str]:
     """Return a warning if only a superuser can manage some roles after the plan, because it drops the last role with
     ADMIN OPTION on them (PostgreSQL 16).
     """
@@ -170,7 +170,7 @@ def left_to_superusers(changes: Iterable[object], state: State) -> List[str]:
     login = state.ref(state.server.current_user)
     if not dropped or state.server.version < 16 or state.roles[login.oid].superuser:
         return []
-    admins: Dict[int, Set[int]] = {}
+    admins: dict[int, set[int]] = {}
     for row in state.memberships:
         if row.admin:
             admins.setdefault(row.group, set()).add(row.member)
@@ -183,9 +183,9 @@ def left_to_superusers(changes: Iterable[object], state: State) -> List[str]:
     return [f"after this only a superuser can manage {what}: give {login.name} ADMIN OPTION on that first"]
 
 
-def code_handed_over(changes: Iterable[object]) -> List[str]:
+def code_handed_over(changes: Iterable[object]) -> list[str]:
     """Return a warning for code of retired roles that other roles can then run with the rights of the new owner."""
-    warnings: List[str] = []
+    warnings: list[str] = []
     for change in changes:
         if isinstance(change, ReassignOwned):
             code = [str(item) for item in change.code if item.users or (item.users is None and change.stronger)]
@@ -197,7 +197,7 @@ def code_handed_over(changes: Iterable[object]) -> List[str]:
     return warnings
 
 
-def held_retirements(held: Sequence[Withheld]) -> List[str]:
+def held_retirements(held: Sequence[Withheld]) -> list[str]:
     """Return a warning for each retired role that the mode does not drop."""
     names = sorted(item.change.role.name for item in held if isinstance(item.change, DropRole))
     return [f"role {name} is to be retired, and the reconciliation mode holds that back" for name in names]

@@ -9,7 +9,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Optional, Tuple, Union
 
 from ..catalog.state import State
 from ..changes.model import AlterRole, Change, Plan, Revoke, RevokeDefault, RoleChange, Withheld
@@ -36,19 +35,19 @@ class Differences:
     with_roles: State
     after: State
     leaving: Leaving
-    roles: Tuple[Change, ...]
-    members: Tuple[Change, ...]
-    schemas: Tuple[Change, ...]
-    privileges: Tuple[Change, ...]
-    retired: Tuple[RoleChange, ...]
-    onward: Tuple[Bucket, ...]
-    suppressed: Tuple[Union[Revoke, RevokeDefault], ...]
-    withheld: Tuple[Withheld, ...]
-    held_drops: Tuple[Withheld, ...]
-    warnings: Tuple[str, ...]
-    wrong_roles: Tuple[Problem, ...]
-    wrong_members: Tuple[Problem, ...]
-    wrong_objects: Tuple[Problem, ...]
+    roles: tuple[Change, ...]
+    members: tuple[Change, ...]
+    schemas: tuple[Change, ...]
+    privileges: tuple[Change, ...]
+    retired: tuple[RoleChange, ...]
+    onward: tuple[Bucket, ...]
+    suppressed: tuple[Revoke | RevokeDefault, ...]
+    withheld: tuple[Withheld, ...]
+    held_drops: tuple[Withheld, ...]
+    warnings: tuple[str, ...]
+    wrong_roles: tuple[Problem, ...]
+    wrong_members: tuple[Problem, ...]
+    wrong_objects: tuple[Problem, ...]
 
     @property
     def nothing_to_judge(self) -> bool:
@@ -58,7 +57,7 @@ class Differences:
         return not any(isinstance(item.change, AlterRole) for item in self.withheld)
 
     @property
-    def problems(self) -> Tuple[Problem, ...]:
+    def problems(self) -> tuple[Problem, ...]:
         """All problems in the manifest."""
         return (*self.wrong_roles, *self.wrong_members, *self.wrong_objects)
 
@@ -73,8 +72,8 @@ class Decision:
     """
 
     plan: Plan
-    problems: Tuple[Problem, ...]
+    problems: tuple[Problem, ...]
     after: State
-    powers: Optional[Powers]
+    powers: Powers | None
     policy: Policy
-    unended: Tuple[Problem, ...] = ()
+    unended: tuple[Problem, ...] = ()

@@ -12,8 +12,9 @@ FOR ROLE needs a membership in the owner, which from PostgreSQL 16 on must be an
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Dict, List, NamedTuple, Sequence
+from typing import NamedTuple
 
 from ..catalog.state import RoleRef, State
 from ..changes.model import Change, GrantDefault, RevokeDefault
@@ -27,17 +28,17 @@ class Authorized(NamedTuple):
     of reach whose changes are left out.
     """
 
-    changes: List[Change]
-    problems: List[Problem]
-    left_out: List[RoleRef]
+    changes: list[Change]
+    problems: list[Problem]
+    left_out: list[RoleRef]
 
 
 def authorize_defaults(changes: Sequence[Change], state: State, powers: Powers) -> Authorized:
     """Find out whether the admin login may change the default privileges that a plan changes."""
     current_user = state.ref(state.server.current_user)
-    result: List[Change] = []
-    problems: Dict[RoleRef, Problem] = {}
-    left_out: Dict[RoleRef, None] = {}
+    result: list[Change] = []
+    problems: dict[RoleRef, Problem] = {}
+    left_out: dict[RoleRef, None] = {}
     for change in changes:
         if isinstance(change, (GrantDefault, RevokeDefault)):
             owner = change.owner

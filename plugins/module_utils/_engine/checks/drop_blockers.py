@@ -14,8 +14,9 @@ object's owner granted, and fails if other objects depend on what it would destr
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import NamedTuple
 
 from ..catalog.acl import Acl, Entry, change_owner
 from ..catalog.dependencies import (
@@ -49,7 +50,7 @@ _DESCRIPTIONS = {OWNER: "owner of", ACL: "privileges for", INITIAL_ACL: "initial
 REASSIGN, DROP_OWNED = "reassign_owned_to", "drop_owned: true"
 
 
-def drop_problems(changes: Sequence[Change], state: State) -> List[Problem]:
+def drop_problems(changes: Sequence[Change], state: State) -> list[Problem]:
     """Return everything that would make a DROP ROLE of the plan fail, and the drops that no run makes.
 
     ``state`` has the roles as the plan will have made them, and the dependencies as they were read.
@@ -98,8 +99,8 @@ class _DropBlockers:
         #: Group, member and grantor, as far as they remain. Until PostgreSQL 15 nothing depends on the grantor.
         self._memberships = remaining_memberships(changes, state) if state.server.version >= 16 else []
         #: By role: the objects on which it keeps privileges, and the entries that it granted on objects of others.
-        self._acls: Dict[int, Set[ObjectAddress]] = defaultdict(set)
-        self._granted: Dict[int, List[RemainingEntry]] = defaultdict(list)
+        self._acls: dict[int, set[ObjectAddress]] = defaultdict(set)
+        self._granted: dict[int, list[RemainingEntry]] = defaultdict(list)
         for remaining in remaining_entries(changes, state.belongings, self._emptied):
             grantee, grantor = remaining.entry.grantee, remaining.entry.grantor
             if grantee != remaining.owner and not (grantee in self._emptied.swept and grantor == remaining.owner):
@@ -151,7 +152,7 @@ class _DropBlockers:
         if not blockers:
             return
         options = {option for _label, option in blockers}
-        hints: List[str] = []
+        hints: list[str] = []
         if dropped and DROP_OWNED in options:
             options.remove(DROP_OWNED)
             hints.append("DROP OWNED keeps privileges that another role than the object's owner granted: revoke them.")
@@ -176,7 +177,7 @@ class _DropBlockers:
     def _find_other_databases(self, drop: DropRole) -> Iterator[Problem]:
         """Look at databases that the run does not empty. From here, their objects can only be counted."""
         role, state = drop.role, self._state
-        by_database: Dict[str, List[Dependency]] = defaultdict(list)
+        by_database: dict[str, list[Dependency]] = defaultdict(list)
         for dependency in self._dependencies[role.oid]:
             name = dependency.database
             if name is None or name == state.server.database:
@@ -185,7 +186,7 @@ class _DropBlockers:
                 by_database[name].append(dependency)
         for database, dependencies in sorted(by_database.items()):
             closed = database in state.belongings.closed_databases
-            counts: Dict[str, int] = defaultdict(int)
+            counts: dict[str, int] = defaultdict(int)
             for dependency in dependencies:
                 counts[_describe_kind(dependency)] += dependency.count
             options = set(map(_option, dependencies))
@@ -198,7 +199,7 @@ class _DropBlockers:
             kinds = ", ".join(f"{kind} {count}" for kind, count in sorted(counts.items()))
             yield _blocked(drop, f"role {role.name} cannot be dropped because of {where}: {kinds}", hint, database)
 
-    def _advise(self, role: RoleRef, options: Set[str], alternative: str = "") -> str:
+    def _advise(self, role: RoleRef, options: set[str], alternative: str = "") -> str:
         """Name the option that helps. ``reassign_owned_to`` includes ``drop_owned``, and destroys no table."""
         destroyed = self._describe_destroyed(role)
         if destroyed:
@@ -211,10 +212,10 @@ class _DropBlockers:
             hint += f" {DROP_OWNED} also deletes policies: {join_names(policies)}."
         return hint
 
-    def _describe_destroyed(self, role: RoleRef) -> List[str]:
+    def _describe_destroyed(self, role: RoleRef) -> list[str]:
         """List what DROP OWNED would destroy beyond what the plan asks for: the first names, and counts."""
-        names: List[str] = []
-        elsewhere: Dict[str, int] = defaultdict(int)
+        names: list[str] = []
+        elsewhere: dict[str, int] = defaultdict(int)
         for dependency in self._dependencies[role.oid]:
             if role.oid in self._emptied.heirs or not (dependency.is_reassigned and dependency.is_dropped):
                 continue
@@ -232,7 +233,7 @@ class _DropBlockers:
         """Look for privileges that others would lose because the role granted them."""
         role = drop.role
         labels = dict(item for dependency in self._dependencies[role.oid] for item in dependency.describe())
-        by_grantee: Dict[int, Set[Tuple[str, str]]] = defaultdict(set)
+        by_grantee: dict[int, set[tuple[str, str]]] = defaultdict(set)
         for remaining in self._granted[role.oid]:
             label = labels.get(remaining.object, "an object")
             by_grantee[remaining.entry.grantee].add((label, remaining.entry.privilege))
@@ -273,7 +274,7 @@ class _DropBlockers:
                 yield _blocked(drop, message, f"{statement}, with the user and password of the publisher.", name)
 
 
-def _blocked(drop: DropRole, message: str, hint: str, on: Optional[str] = None) -> Problem:
+def _blocked(drop: DropRole, message: str, hint: str, on: str | None = None) -> Problem:
     return Problem(path=drop.source, role=drop.role.name, object=on, message=message, hint=hint, code="drop_blocked")
 
 
@@ -293,7 +294,7 @@ def _counted(count: int, noun: str) -> str:
     return f"1 {noun}" if count == 1 else f"{count} {noun}s"
 
 
-def remaining_memberships(changes: Sequence[Change], state: State) -> List[Tuple[int, int, int]]:
+def remaining_memberships(changes: Sequence[Change], state: State) -> list[tuple[int, int, int]]:
     """Return the group, member and grantor of the memberships that the plan neither revokes nor drops with a role."""
     dropped = {change.role.oid for change in changes if isinstance(change, DropRole)}
     revoked = {
@@ -312,7 +313,7 @@ class Revoked:
     """The ACL entries that the plan's own REVOKEs remove."""
 
     def __init__(self, changes: Iterable[Change]) -> None:
-        self._rows: Dict[Tuple[str, object, Optional[str]], Set[Row]] = defaultdict(set)
+        self._rows: dict[tuple[str, object, str | None], set[Row]] = defaultdict(set)
         for change in changes:
             if isinstance(change, RevokeDefault) and not change.option_only:
                 key = DefaultAclKey(change.owner.oid, change.schema, change.kind)
@@ -324,7 +325,7 @@ class Revoked:
                     for column in change.target.columns or (None,):
                         self._rows[CATALOGS[change.target.kind], item.oid, column] |= rows
 
-    def of(self, catalog: str, key: object, column: Optional[str]) -> Set[Row]:
+    def of(self, catalog: str, key: object, column: str | None) -> set[Row]:
         """Return the entries that an object or column loses. A REVOKE on a relation includes its columns.
 
         ``key``: the object's OID, or what identifies default privileges.

@@ -19,7 +19,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Dict, Iterable, Iterator, List, Mapping, Sequence, Set, Tuple, Union
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Union
 
 from ..catalog.dependencies import OWNER, Wrapper, by_role
 from ..catalog.state import Database, RoleRef, Schema, State
@@ -40,7 +41,7 @@ _Target = Union[Schema, Database, Wrapper]
 _WITHOUT_CHECKS = ("pg_class", "pg_type", "pg_user_mapping", "pg_default_acl")
 
 
-def drop_authority(changes: Sequence[Change], state: State, powers: Powers) -> List[Problem]:
+def drop_authority(changes: Sequence[Change], state: State, powers: Powers) -> list[Problem]:
     """Return all rights that the admin login is missing for the plan's drops.
 
     ``state`` and ``powers`` are those with the plan's roles, schemas and memberships, but before its late removals of
@@ -50,7 +51,7 @@ def drop_authority(changes: Sequence[Change], state: State, powers: Powers) -> L
         return []
     late = [change for change in changes if isinstance(change, RemoveMember) and not change.early]
     rights = _DropRights(changes, state, powers.after(late))
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     for change in changes:
         if not isinstance(change, (ReassignOwned, DropOwned, DropRole)) or never_dropped(change.role, state):
             continue
@@ -136,7 +137,7 @@ class _DropRights:
     ) -> Iterator[Problem]:
         """Yield a problem if a role will not have a privilege after the plan's grants and revokes."""
         entries = {(entry.grantee, entry.grantor) for entry in target.acl.entries if entry.privilege == privilege}
-        grantees: Set[int] = set()
+        grantees: set[int] = set()
         for other in self._changes:
             if not isinstance(other, (Grant, Revoke)) or other.target.kind != kind or privilege not in other.privileges:
                 continue
@@ -178,10 +179,10 @@ class _DropRights:
         yield from self._check_owners(change, objects, f"revoke privileges of {role.name} on objects", "revoke them")
 
     def _check_owners(
-        self, change: DropOwned, objects: Iterable[Tuple[int, str]], action: str, alternative: str
+        self, change: DropOwned, objects: Iterable[tuple[int, str]], action: str, alternative: str
     ) -> Iterator[Problem]:
         """Yield a problem for each owner whose privileges the login does not have. ``objects``: owners and labels."""
-        by_owner: Dict[int, List[str]] = defaultdict(list)
+        by_owner: dict[int, list[str]] = defaultdict(list)
         for oid, label in objects:
             if not self._powers.has_privileges_of(self._admin.oid, oid):
                 by_owner[oid].append(label)
@@ -218,7 +219,7 @@ class _DropRights:
 
     @staticmethod
     def _problem(
-        change: Union[ReassignOwned, DropOwned, DropRole], role: RoleRef, message: str, hint: str, on: str = ""
+        change: ReassignOwned | DropOwned | DropRole, role: RoleRef, message: str, hint: str, on: str = ""
     ) -> Problem:
         """``on``: an object of this database. Otherwise the problem is the same in every database."""
         return hints.problem(role, on or f"role {role.name}", message, hint, change.source)

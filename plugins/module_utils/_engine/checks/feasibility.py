@@ -11,7 +11,7 @@ Rights are checked in the state in which each statement runs, so ``judge`` follo
 
 from __future__ import annotations
 
-from typing import Dict, Iterable, List, Set, Tuple
+from collections.abc import Iterable
 
 from ..catalog.state import RoleRef, State
 from ..changes.columns import keep_columns, merge_columns
@@ -41,7 +41,7 @@ from .setting_rights import check_settings
 
 def judge(
     found: Differences, policy: Policy, options: PolicyOptions
-) -> Tuple[Tuple[Change, ...], Tuple[Problem, ...], Powers, Tuple[str, ...]]:
+) -> tuple[tuple[Change, ...], tuple[Problem, ...], Powers, tuple[str, ...]]:
     """Return the changes that remove the differences, with all that they need; the problems that prevent them; who can
     act as whom when the plan grants and revokes; and warnings.
     """
@@ -80,19 +80,19 @@ def judge(
     return changes, tuple(reconcile_hints(problems)), powers, _describe_left_out(left_out, after)
 
 
-def _describe_left_out(owners: Iterable[RoleRef], state: State) -> Tuple[str, ...]:
+def _describe_left_out(owners: Iterable[RoleRef], state: State) -> tuple[str, ...]:
     """Return a warning for each role whose default privileges stay as they are."""
     login = state.ref(state.server.current_user).name
     texts = [f"{login} may not change default privileges of {owner.name}: its later objects wait" for owner in owners]
     return tuple(few([f"{text} for the next run" for text in texts], "roles with such default privileges"))
 
 
-def _find_invalid_names(changes: Iterable[Change]) -> List[Problem]:
+def _find_invalid_names(changes: Iterable[Change]) -> list[Problem]:
     """Return a problem for each name that is not UTF-8, because no statement can spell it. Databases with other
     encodings can leave such names of roles in a cluster.
     """
-    names: Set[str] = set()
-    targets: Dict[int, Target] = {}  # many grantees get the same objects
+    names: set[str] = set()
+    targets: dict[int, Target] = {}  # many grantees get the same objects
     for change in changes:
         if isinstance(change, SetConfig):
             names.add(change.name)
@@ -116,9 +116,9 @@ def _find_invalid_names(changes: Iterable[Change]) -> List[Problem]:
     ]
 
 
-def _find_ignored_roles(changes: Iterable[Change], context: Context) -> List[Problem]:
+def _find_ignored_roles(changes: Iterable[Change], context: Context) -> list[Problem]:
     """Return a problem for each change that follows from others and would have to name an ignored role."""
-    found: Dict[Tuple[str, str], Problem] = {}
+    found: dict[tuple[str, str], Problem] = {}
     for change in changes:
         if not names_ignored_role(change, context):
             continue

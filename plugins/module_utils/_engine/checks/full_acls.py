@@ -13,9 +13,10 @@ compressed: some 2,440 grantees fit if their roles were created one after the ot
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Dict, Iterator, List, NamedTuple, Optional, Sequence, Set, Tuple, Union
+from typing import NamedTuple, Optional
 
 from ..catalog.acl_lookup import AclLookup
 from ..catalog.state import State
@@ -35,7 +36,7 @@ _MOST = 2500
 HINT = "Grant to one role, and make the others its members."
 
 #: Kind, OID and column.
-_Key = Tuple[str, int, Optional[str]]
+_Key = tuple[str, int, Optional[str]]
 
 
 class Crowd(NamedTuple):
@@ -48,19 +49,19 @@ class Crowd(NamedTuple):
     grantees: int
     grows: bool = False
     onward: bool = False
-    key: Optional[_Key] = None
+    key: _Key | None = None
 
 
-def find_crowds(changes: Sequence[Change], state: State) -> List[Crowd]:
+def find_crowds(changes: Sequence[Change], state: State) -> list[Crowd]:
     """Return the objects that have many grantees before or after the changes, the fullest first."""
-    planned: Dict[_Key, List[Union[Grant, Revoke]]] = defaultdict(list)
-    changed: Dict[Optional[str], Set[int]] = defaultdict(set)
+    planned: dict[_Key, list[Grant | Revoke]] = defaultdict(list)
+    changed: dict[str | None, set[int]] = defaultdict(set)
     for change in changes:
         if isinstance(change, (Grant, Revoke)) and change.target.kind in _KINDS:
             for key in _list_keys(change.target):
                 planned[key].append(change)
                 changed[key[2]].update(item.oid for item in change.target.objects)
-    crowds: List[Crowd] = []
+    crowds: list[Crowd] = []
     acls = AclLookup(state)
     for key, found in planned.items():
         entries = dict(acls.of(*key).entries)
@@ -83,18 +84,18 @@ def find_crowds(changes: Sequence[Change], state: State) -> List[Crowd]:
     return sorted(crowds, key=lambda crowd: (-crowd.grantees, crowd.label))
 
 
-def _list_keys(target: Target) -> List[_Key]:
+def _list_keys(target: Target) -> list[_Key]:
     return [(target.kind, target.objects[0].oid, column) for column in target.columns or (None,)]
 
 
-def make_room(changes: Sequence[Change], state: State) -> Tuple[List[Change], List[str], List[Problem]]:
+def make_room(changes: Sequence[Change], state: State) -> tuple[list[Change], list[str], list[Problem]]:
     """Return the changes with revokes first where grants might not fit before them.
 
     Also return a warning for each object that stays crowded, and a problem for each that would get more grantees than
     ever fit.
     """
-    warnings: List[str] = []
-    problems: List[Problem] = []
+    warnings: list[str] = []
+    problems: list[Problem] = []
     crowds = find_crowds(changes, state)
     for label, grantees, grows, *_rest in crowds:
         if grows and grantees > _MOST:

@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Callable, Collection, Dict, Iterable, List, Mapping, Optional, Set, Tuple
+from collections.abc import Collection, Iterable, Mapping
+from typing import Callable
 
 from ..catalog.access import Access
 from ..catalog.access_change import ATTRIBUTES, CONNECTION_LIMIT, AccessChange
@@ -48,13 +49,13 @@ class Losses:
         policy: Policy,
         sessions: Mapping[int, bool],
         code: Mapping[int, str],
-        keys: Collection[Tuple[int, str]] = (),
+        keys: Collection[tuple[int, str]] = (),
     ) -> None:
         self._access = access
         roles, state = access.before.roles, access.before.state
         self._database = state.server.database
 
-        def unite(oids: Iterable[Optional[int]]) -> RoleSet:
+        def unite(oids: Iterable[int | None]) -> RoleSet:
             found: RoleSet = 0
             for oid in oids:
                 found |= roles.bits.get(oid or PUBLIC_OID, 0)
@@ -73,7 +74,7 @@ class Losses:
         self._short_lived = _find_short_lived_logins(access.before, policy, self._patterns)
         self._code = {state.ref(oid).name: name for oid, name in code.items()}
         #: By schema, the owners of tables that foreign keys refer to.
-        self._key_owners: Dict[str, RoleSet] = defaultdict(int)
+        self._key_owners: dict[str, RoleSet] = defaultdict(int)
         for owner, schema in keys:
             self._key_owners[schema] |= unite([owner])
         self._users_after = _find_users(access.after)
@@ -89,7 +90,7 @@ class Losses:
         #: People who change their groups. That happens every day, also while they are connected.
         self._moving = unite(_find_moving(plan, policy))
         #: What the manifest takes by name: for each key and role, the objects by privilege.
-        self._meant: Dict[Key, Dict[RoleSet, Dict[str, Set[str]]]] = defaultdict(
+        self._meant: dict[Key, dict[RoleSet, dict[str, set[str]]]] = defaultdict(
             lambda: defaultdict(lambda: defaultdict(set))
         )
         for change in plan.changes:
@@ -119,7 +120,7 @@ class Losses:
         in_use = self._undeclared & self._needing
         return RoleMarks(self._undeclared, in_use, self._here, self._connected, self._short_lived, self._patterns)
 
-    def find_guards(self) -> List[Problem]:
+    def find_guards(self) -> list[Problem]:
         """Return why the plan needs approval."""
         return [
             *self._report(self._find_undeclared, "", "undeclared roles will lose access"),
@@ -129,7 +130,7 @@ class Losses:
             ),
         ]
 
-    def _report(self, find: Callable[[AccessChange], RoleSet], reason: str, headline: str) -> List[Problem]:
+    def _report(self, find: Callable[[AccessChange], RoleSet], reason: str, headline: str) -> list[Problem]:
         """Return a problem for each loss of the roles that ``find`` selects."""
         lines = self._list_losses(find)
         dependents = [self._describe_dependents(line) for line in lines]
@@ -144,7 +145,7 @@ class Losses:
             problems.append(Problem(role=role, roles=line.roles, message=message, hint=hint, code="guard", brief=brief))
         return problems
 
-    def _describe_dependents(self, line: PrivilegeLine) -> List[str]:
+    def _describe_dependents(self, line: PrivilegeLine) -> list[str]:
         """Return what depends on the lost access, apart from the roles' own sessions."""
         roles, state = self._access.before.roles, self._access.before.state
         schemas = line.objects[0].names if line.form.kind == "schema" and "USAGE" in line.privileges else ()
@@ -179,14 +180,14 @@ class Losses:
             return f"Give it a {key} to keep it, {_APPROVE}."
         return f"Set login: true to keep it or login: false to remove it, {_APPROVE}."
 
-    def warn(self) -> List[str]:
+    def warn(self) -> list[str]:
         """Return a warning about useless privileges."""
         closed = self._find_closed()
         if not closed:
             return []
         return [f"{join_names(closed)} cannot connect to {self._database}, although the plan grants privileges there"]
 
-    def _find_closed(self) -> List[str]:
+    def _find_closed(self) -> list[str]:
         """Return the logins that get privileges by the plan, and cannot connect after it."""
         after = self._access.after
         roles: RoleSet = 0
@@ -196,7 +197,7 @@ class Losses:
         closed = roles & after.roles.logins & ~after.find_connecting() & ~EVERYBODY
         return sorted(after.roles.names[number] for number in list_bits(closed))
 
-    def _list_losses(self, find: Callable[[AccessChange], RoleSet]) -> List[PrivilegeLine]:
+    def _list_losses(self, find: Callable[[AccessChange], RoleSet]) -> list[PrivilegeLine]:
         """Return the lines about what the roles lose that ``find`` selects for each change."""
         before, after = self._access.before, self._access.after
         logins = before.roles.logins | after.roles.logins
@@ -262,7 +263,7 @@ class Losses:
         return "CONNECT" in change.privileges and change.names == (self._database,)
 
 
-def _find_moving(plan: Plan, policy: Policy) -> List[int]:
+def _find_moving(plan: Plan, policy: Policy) -> list[int]:
     """Return the people who leave groups, unless they can also lose something by other changes."""
     people = {name for name, role in policy.roles.items() if role.person}
     members = [change.member for change in select(plan.changes, RemoveMember)]
@@ -288,7 +289,7 @@ def _find_users(access: Access) -> RoleSet:
     return access.roles.reach(AFTER_SET_ROLE, holders & ~EVERYBODY)
 
 
-def _find_switching_logins(access: PlannedAccess, excluded: RoleSet) -> Dict[RoleSet, RoleSet]:
+def _find_switching_logins(access: PlannedAccess, excluded: RoleSet) -> dict[RoleSet, RoleSet]:
     """Return the logins that can SET ROLE to each role, both before and after the plan. Superusers do not count."""
     before, after = access.before, access.after
     logins = before.roles.logins & before.find_connecting() & ~before.roles.superusers[AFTER_SET_ROLE] & ~excluded
@@ -301,7 +302,7 @@ def _find_switching_logins(access: PlannedAccess, excluded: RoleSet) -> Dict[Rol
     return switching
 
 
-def _find_short_lived_logins(access: Access, policy: Policy, patterns: Collection[str]) -> Dict[str, str]:
+def _find_short_lived_logins(access: Access, policy: Policy, patterns: Collection[str]) -> dict[str, str]:
     """Return the logins that match one of these ``ignore_roles`` patterns, each with its first pattern."""
     logins = {}
     for role in access.state.roles.values() if patterns else ():

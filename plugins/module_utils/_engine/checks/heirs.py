@@ -15,8 +15,8 @@ from __future__ import annotations
 
 import hashlib
 from collections import defaultdict
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import replace
-from typing import AbstractSet, Dict, List, Mapping, Optional, Sequence, Set, Tuple
 
 from ..catalog.dependencies import AUTOMATIC, Code, Row
 from ..catalog.memberships import Memberships
@@ -64,7 +64,7 @@ _REMEDIES = {
 }
 
 
-def add_handed_code(changes: Sequence[Change], state: State, powers: Powers) -> Tuple[Change, ...]:
+def add_handed_code(changes: Sequence[Change], state: State, powers: Powers) -> tuple[Change, ...]:
     """Return the changes. Those that hand something over say which code is in it, and what the heir can do more."""
     return tuple(
         add_code(replace(change, stronger=_compare_strength(change, state, powers)), state, changes)
@@ -98,11 +98,11 @@ def add_code(change: ReassignOwned, state: State, changes: Sequence[Change]) -> 
 
 
 def _group_by_users(
-    handed: Sequence[Code], trusted: AbstractSet[int], changes: Sequence[Change], state: State
-) -> Tuple[Handed, ...]:
+    handed: Sequence[Code], trusted: Set[int], changes: Sequence[Change], state: State
+) -> tuple[Handed, ...]:
     """Return the objects in groups of a schema that the same roles can use after these changes."""
     revoked, granted = Revoked(changes), find_granted_rows(changes)
-    names: Dict[Handed, List[str]] = defaultdict(list)
+    names: dict[Handed, list[str]] = defaultdict(list)
     for code in handed:
         catalog, automatic = _CATALOGS.get(code.sort, ""), code.sort in AUTOMATIC
         for oid, name, _body in code.objects if code.sort else ():
@@ -121,13 +121,13 @@ def _group_by_users(
     return tuple(group._replace(names=tuple(sorted(names[group]))) for group in groups)
 
 
-def _keep_authors(code: Code, trusted: AbstractSet[int], creators: AbstractSet[int]) -> Code:
+def _keep_authors(code: Code, trusted: Set[int], creators: Set[int]) -> Code:
     """Return the code with only those entries that let other roles have functions of their own called."""
     rows = {row for row in code.rows or () if row[1] != "REFERENCES" or row[0] in creators}
     return code._replace(rows=frozenset(row for row in rows if row[0] not in trusted))
 
 
-def _find_table_creators(state: State, trusted: AbstractSet[int]) -> AbstractSet[int]:
+def _find_table_creators(state: State, trusted: Set[int]) -> Set[int]:
     """Return the roles that can create tables in the state's database, with all groups that they are in."""
     acls = [state.database.acl, *(schema.acl for schema in state.schemas.values())]
     able = {entry.grantee for acl in acls for entry in acl.entries if entry.privilege == "CREATE"} - trusted
@@ -136,9 +136,9 @@ def _find_table_creators(state: State, trusted: AbstractSet[int]) -> AbstractSet
     return {group for reached in groups if reached & able for group in reached}
 
 
-def check_heirs(changes: Sequence[Change]) -> List[Problem]:
+def check_heirs(changes: Sequence[Change]) -> list[Problem]:
     """Return a problem for each heir whose rights others would get through code that it did not write."""
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     for change in changes:
         if not isinstance(change, ReassignOwned) or change.stronger is None:
             continue
@@ -161,9 +161,9 @@ def check_heirs(changes: Sequence[Change]) -> List[Problem]:
     return problems
 
 
-def find_granted_rows(changes: Sequence[Change]) -> Mapping[Tuple[str, int], Set[Row]]:
+def find_granted_rows(changes: Sequence[Change]) -> Mapping[tuple[str, int], set[Row]]:
     """Return the ACL entries that a plan's grants add, by catalog and OID of the object."""
-    granted: Dict[Tuple[str, int], Set[Row]] = defaultdict(set)
+    granted: dict[tuple[str, int], set[Row]] = defaultdict(set)
     for change in changes:
         if isinstance(change, Grant) and not change.lent and change.target.kind in CATALOGS:
             rows = {(change.grantee.oid, privilege, change.target.owner.oid) for privilege in change.privileges}
@@ -172,7 +172,7 @@ def find_granted_rows(changes: Sequence[Change]) -> Mapping[Tuple[str, int], Set
     return granted
 
 
-def _compare_strength(change: ReassignOwned, state: State, powers: Powers) -> Optional[str]:
+def _compare_strength(change: ReassignOwned, state: State, powers: Powers) -> str | None:
     """Return what makes the heir stronger than the role, in words, or None."""
     before = _describe_strength(change.role.oid, state, powers)
     if powers.is_superuser(change.role.oid):
@@ -180,7 +180,7 @@ def _compare_strength(change: ReassignOwned, state: State, powers: Powers) -> Op
     return next((words for words in _describe_strength(change.heir.oid, state, powers) if words not in before), None)
 
 
-def _describe_strength(role: int, state: State, powers: Powers) -> List[str]:
+def _describe_strength(role: int, state: State, powers: Powers) -> list[str]:
     """Return what lets a role do more than its privileges on objects, in words."""
     strength = ["is a superuser"] if powers.is_superuser(role) else []
     attributes = ["bypassrls", "replication"]

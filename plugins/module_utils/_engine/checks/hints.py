@@ -10,8 +10,9 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Any, Dict, Iterable, List, Mapping, Optional, Tuple
+from typing import Any
 
 from ..catalog import quoting
 from ..catalog.memberships import DATABASE_OWNER
@@ -34,7 +35,7 @@ _ALTER_ROLE = re.compile(f"ALTER ROLE ({_NAME}) ([A-Z]+)")
 _GRANT_ON = re.compile(rf"GRANT (\w+) ON ([A-Z ]+) ({_NAME}) TO ({_NAME})")
 
 
-def problem(ref: Optional[RoleRef], on: Optional[str], message: str, hint: str, source: str = "") -> Problem:
+def problem(ref: RoleRef | None, on: str | None, message: str, hint: str, source: str = "") -> Problem:
     """Return a problem about a missing right."""
     return Problem(
         path=source or None,
@@ -100,14 +101,14 @@ def membership(current_user: RoleRef, group: RoleRef, option: str, state: State,
     return f"{setting} 'set, inherit'; or declare {entry}, with {option}: true"
 
 
-def reconcile_hints(problems: Iterable[Problem]) -> List[Problem]:
+def reconcile_hints(problems: Iterable[Problem]) -> list[Problem]:
     """Return each problem once, with hints that do not revoke what others grant.
 
     If one hint grants a group WITH SET TRUE, another must not grant it WITH ADMIN TRUE, INHERIT FALSE, SET FALSE.
     """
     unique = list(dict.fromkeys(problems))
     granted = {grant for problem in unique for grant in _MORE_THAN_ADMIN.findall(problem.hint or "")}
-    result: List[Problem] = []
+    result: list[Problem] = []
     for problem in unique:
         grant, only_admin, rest = (problem.hint or "").partition(_WITH_ADMIN + _NOTHING_ELSE)
         if only_admin and grant in granted:
@@ -118,15 +119,15 @@ def reconcile_hints(problems: Iterable[Problem]) -> List[Problem]:
 
 def add_declarations(
     problems: Iterable[Problem], managed: Mapping[str, object], policy: Policy, options: PolicyOptions, state: State
-) -> List[Problem]:
+) -> list[Problem]:
     """Return the problems with what the manifest has to declare so that the next run does not undo their hints.
 
     ``managed``: the managed schemas and shared objects by their names in the result.
     """
     owners = find_owners(state.groups, state)
-    result: List[Problem] = []
+    result: list[Problem] = []
     for problem in problems:
-        declare: Dict[Tuple[str, str], None] = {}
+        declare: dict[tuple[str, str], None] = {}
         for statement in statements_of(problem):
             alter, grant = _ALTER_ROLE.fullmatch(statement), _GRANT_ON.fullmatch(statement)
             if alter:

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from typing import Collection, Dict, List, Optional, Sequence, Set
+from collections.abc import Collection, Sequence
 
 from ..catalog.state import Membership, Role, State
 from ..changes.model import AddMember, AlterRole, Plan, RemoveMember, Revoke, RevokeDefault, weight
@@ -21,7 +21,7 @@ from ..manifest.policy import Policy
 MOST_LEAVING, _FEW = 10, 2
 
 
-def find_exceeded_limits(plan: Plan, max_revokes: Optional[int]) -> List[Problem]:
+def find_exceeded_limits(plan: Plan, max_revokes: int | None) -> list[Problem]:
     """Return a problem if the plan revokes too many privileges. A new or earlier expiry counts as a revoke."""
     changes = (*plan.changes, *plan.scheduled_revokes)
     revoked = [change for change in changes if isinstance(change, (Revoke, RevokeDefault)) and not change.again]
@@ -35,19 +35,19 @@ def find_exceeded_limits(plan: Plan, max_revokes: Optional[int]) -> List[Problem
     return [Problem(path="max_revokes", message=message, hint=hint, code="plan_too_large")]
 
 
-def find_shrinking_groups(plan: Plan, state: State, policy: Policy, most: Optional[int]) -> List[Problem]:
+def find_shrinking_groups(plan: Plan, state: State, policy: Policy, most: int | None) -> list[Problem]:
     """Return a problem for each group that loses too many members.
 
     ``most``: the limit that the task gives. Without one, a group of three or more cannot lose all of them either, and
     a list of people neither a third of them nor the last one.
     """
-    lost: Dict[int, Set[int]] = defaultdict(set)
+    lost: dict[int, set[int]] = defaultdict(set)
     for change in select((*plan.changes, *plan.scheduled_revokes), RemoveMember):
         if not (change.replaced or change.option):
             lost[change.group.oid].add(change.member.oid)
     if not lost:
         return []
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     totals = Counter(group for group, _member in {(row.group, row.member) for row in _list_rows(state)})
     ranked = sorted(lost.items(), key=lambda item: -len(item[1]))
     for group, members in ranked:
@@ -61,7 +61,7 @@ def find_shrinking_groups(plan: Plan, state: State, policy: Policy, most: Option
     return problems
 
 
-def _list_rows(state: State) -> List[Membership]:
+def _list_rows(state: State) -> list[Membership]:
     """Return the memberships without those that an admin login has because it has created the role."""
     created = {(row.group, row.member) for row in state.memberships if row.automatic}
     return [
@@ -71,7 +71,7 @@ def _list_rows(state: State) -> List[Membership]:
     ]
 
 
-def find_joining_roles(plan: Plan, state: State, policy: Policy) -> List[Role]:
+def find_joining_roles(plan: Plan, state: State, policy: Policy) -> list[Role]:
     """Return the roles that exist already, and become members of their first list of people."""
     lists = {state.role_oid(name) for name in policy.people}
     known = {row.member for row in state.memberships if row.group in lists}
@@ -79,7 +79,7 @@ def find_joining_roles(plan: Plan, state: State, policy: Policy) -> List[Role]:
     return [state.roles[oid] for oid in sorted(added - known) if oid in state.roles]
 
 
-def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: State) -> List[Problem]:
+def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: State) -> list[Problem]:
     """Return a problem if the logins of people would be existing roles, which can belong to an application.
 
     A locked role that has nothing is that of a person who comes back. ``used``: roles with objects or privileges.
@@ -98,7 +98,7 @@ def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: St
     return [Problem(role=roles[0].name if len(roles) == 1 else None, message=message, hint=hint, code="guard")]
 
 
-def find_strangers(plan: Plan, policy: Policy) -> List[Problem]:
+def find_strangers(plan: Plan, policy: Policy) -> list[Problem]:
     """Return a problem if the plan locks members of a list of people who were never in it."""
     strangers = policy.strangers & {change.role.name for change in select(plan.changes, AlterRole)}
     if not strangers:

@@ -12,7 +12,7 @@ group, and the privileges of the role in whose name a membership is granted or r
 
 from __future__ import annotations
 
-from typing import List, Optional, Sequence, Tuple, Union
+from collections.abc import Sequence
 
 from ..catalog.state import State
 from ..changes.model import AddMember, Change, RemoveMember
@@ -25,7 +25,7 @@ from .powers import Powers
 
 def authorize_members(
     changes: Sequence[Change], state: State, powers: Powers
-) -> Tuple[List[Change], List[Problem], Powers]:
+) -> tuple[list[Change], list[Problem], Powers]:
     """Return the changes in an order in which the admin login can make them, and a problem for each that it cannot.
 
     The powers are those once all members are added, before the late removals.
@@ -43,9 +43,9 @@ def authorize_members(
     return [*ahead, *early, *others, *late], problems, powers
 
 
-def _add(changes: List[AddMember], state: State, powers: Powers) -> Tuple[List[AddMember], List[Problem], Powers]:
+def _add(changes: list[AddMember], state: State, powers: Powers) -> tuple[list[AddMember], list[Problem], Powers]:
     """Put additions in order, because one can give the admin login the right to make another."""
-    ordered: List[AddMember] = []
+    ordered: list[AddMember] = []
     while changes:
         judged = [(change, _find_problem(change, state, powers)) for change in changes]
         allowed = [change for change, problem in judged if problem is None]
@@ -57,10 +57,10 @@ def _add(changes: List[AddMember], state: State, powers: Powers) -> Tuple[List[A
     return ordered, [], powers
 
 
-def _remove(changes: Sequence[RemoveMember], state: State, powers: Powers) -> Tuple[List[Problem], Powers]:
+def _remove(changes: Sequence[RemoveMember], state: State, powers: Powers) -> tuple[list[Problem], Powers]:
     """Check removals in their order, because one can cost the admin login the right to make another."""
-    problems: List[Problem] = []
-    allowed: List[RemoveMember] = []
+    problems: list[Problem] = []
+    allowed: list[RemoveMember] = []
     for change in changes:
         problem = _find_problem(change, state, powers)
         if problem:
@@ -72,7 +72,7 @@ def _remove(changes: Sequence[RemoveMember], state: State, powers: Powers) -> Tu
     return problems, powers.after(allowed)
 
 
-def _find_problem(change: Union[AddMember, RemoveMember], state: State, powers: Powers) -> Optional[Problem]:
+def _find_problem(change: AddMember | RemoveMember, state: State, powers: Powers) -> Problem | None:
     """Return why the admin login cannot make the change, or None if it can."""
     group, member, grantor = change.group, change.member.name, change.grantor
     user, before_16 = state.ref(state.server.current_user), state.server.version < 16

@@ -11,8 +11,8 @@ Each of these databases is emptied of the retired roles and committed before the
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import replace
-from typing import AbstractSet, Dict, List, Mapping, Sequence, Tuple, Union
 
 from ..catalog.dependencies import Belongings, by_role, destroyed_objects
 from ..catalog.state import RoleRef, State
@@ -39,12 +39,12 @@ from .powers import Powers
 _SHARED = frozenset({"pg_database", "pg_tablespace", "pg_parameter_acl", "pg_auth_members"})
 
 
-def roles_to_empty(policy: Policy, state: State, candidates: Mapping[int, str]) -> Mapping[str, Tuple[RoleRef, ...]]:
+def roles_to_empty(policy: Policy, state: State, candidates: Mapping[int, str]) -> Mapping[str, tuple[RoleRef, ...]]:
     """Return the other databases with dependencies on roles that are retired everywhere, with these roles.
 
     Databases that allow no connections are left out.
     """
-    roles: Dict[str, List[RoleRef]] = {}
+    roles: dict[str, list[RoleRef]] = {}
     dependencies = by_role(state.belongings.dependencies)
     for oid in candidates:
         ref = state.ref(oid)
@@ -68,10 +68,10 @@ def without_shared(belongings: Belongings, database: str) -> Belongings:
     )
 
 
-def changes_to_empty(database: str, other: State, changes: Sequence[Change]) -> List[Change]:
+def changes_to_empty(database: str, other: State, changes: Sequence[Change]) -> list[Change]:
     """Return the changes that empty another database as the plan empties the connected one."""
-    reassigned: List[Change] = []
-    dropped: List[Change] = []
+    reassigned: list[Change] = []
+    dropped: list[Change] = []
     dependencies = by_role(other.belongings.dependencies)
     heirs = Leaving.of(changes).heirs
     for change in changes:
@@ -87,7 +87,7 @@ def changes_to_empty(database: str, other: State, changes: Sequence[Change]) -> 
     return [*reassigned, *dropped]
 
 
-def add_other_databases(changes: Sequence[Change], state: State) -> Tuple[Change, ...]:
+def add_other_databases(changes: Sequence[Change], state: State) -> tuple[Change, ...]:
     """Add the changes of other databases. ``state`` is as the plan will have made it.
 
     The first DROP OWNED of a role, in whichever database, also removes what the role has or granted on shared objects,
@@ -120,9 +120,9 @@ def add_other_databases(changes: Sequence[Change], state: State) -> Tuple[Change
 
 
 def _comes_first(
-    change: Union[AddMember, RemoveMember, Grant, Revoke],
-    groups: AbstractSet[int],
-    objects: AbstractSet[Tuple[str, int]],
+    change: AddMember | RemoveMember | Grant | Revoke,
+    groups: Set[int],
+    objects: Set[tuple[str, int]],
 ) -> bool:
     """Return whether a change is about these groups or shared objects, and about no role that the plan creates."""
     if isinstance(change, RemoveMember):
@@ -138,7 +138,7 @@ def _comes_first(
 
 def problems_in_other_databases(
     changes: Sequence[Change], state: State, first: State, known: Sequence[Problem]
-) -> List[Problem]:
+) -> list[Problem]:
     """Return everything that would fail in other databases, without problems that are ``known`` from the connected one.
 
     ``state`` is as the plan will have made it, ``first`` as it is: these databases come before the rest of the plan.

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import List, Optional, Sequence
 
 from ..catalog.state import State
 from ..changes.model import Change, SetPassword, select_sent_passwords
@@ -24,7 +24,7 @@ KEY_EXAMPLE = (
 )
 
 
-def key_problem(policy: Policy, options: PasswordOptions, *, readable: bool) -> Optional[Problem]:
+def key_problem(policy: Policy, options: PasswordOptions, *, readable: bool) -> Problem | None:
     """Return a problem if the run needs a fingerprint key and has none.
 
     ``readable``: the run can compare the server's verifiers instead.
@@ -46,7 +46,7 @@ def key_problem(policy: Policy, options: PasswordOptions, *, readable: bool) -> 
 
 def password_problems(
     changes: Sequence[Change], policy: Policy, state: State, options: PasswordOptions
-) -> List[Problem]:
+) -> list[Problem]:
     """Return why the passwords of a plan cannot be sent."""
     passwords, sent = declared(policy), select_sent_passwords(changes)
     readable = options.update == "on_drift" and state.passwords.verifiers is not None
@@ -63,7 +63,7 @@ def password_problems(
     return [problem for problem in problems if problem is not None]
 
 
-def _cleartext_problems(change: SetPassword, options: PasswordOptions, logs: Sequence[str]) -> List[Problem]:
+def _cleartext_problems(change: SetPassword, options: PasswordOptions, logs: Sequence[str]) -> list[Problem]:
     """Return why a password must not be sent as clear text."""
     reasons = []
     if not options.cleartext:

@@ -8,8 +8,6 @@
 
 from __future__ import annotations
 
-from typing import List
-
 from ..catalog.access import Access
 from ..catalog.access_change import AccessChange
 from ..catalog.compare_access import compare
@@ -27,7 +25,7 @@ class PlannedAccess:
     def __init__(self, everything: State, decision: Decision) -> None:
         self.before = Access(everything)
         self.after = self.before
-        self.changes: List[AccessChange] = []
+        self.changes: list[AccessChange] = []
         if decision.plan.changes:
             self.after = Access(apply_plan(everything, decision), self.before.roles.names)
             self.changes = compare(self.before, self.after)

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Set
 from dataclasses import replace
-from typing import AbstractSet, Iterable, Optional, Tuple
 
 from ..catalog.grants import EVERYWHERE
 from ..catalog.memberships import Memberships
@@ -34,8 +34,8 @@ class Powers(Memberships):
         state: State,
         changes: Iterable[Change] = (),
         *,
-        first: Optional[State] = None,
-        usage: AbstractSet[Tuple[str, int]] = frozenset(),
+        first: State | None = None,
+        usage: Set[tuple[str, int]] = frozenset(),
     ) -> None:
         changes = list(changes)
         super().__init__(with_membership_changes(state, changes))
@@ -47,7 +47,7 @@ class Powers(Memberships):
             for schema in change.target.objects
         }
 
-    def after(self, changes: Iterable[Change], state: Optional[State] = None) -> Powers:
+    def after(self, changes: Iterable[Change], state: State | None = None) -> Powers:
         """Return the powers after more changes, and with the roles and schemas of another state."""
         state = replace(state or self._state, memberships=self._state.memberships)
         return Powers(state, changes, first=self._first, usage=self._usage)
@@ -92,7 +92,7 @@ class Powers(Memberships):
         acting = (*self.find_inherited(role), PUBLIC_OID)
         return self.is_superuser(role) or any("CREATE" in self._state.database.acl.of(other) for other in acting)
 
-    def can_use_schema(self, role: int, name: Optional[str]) -> bool:
+    def can_use_schema(self, role: int, name: str | None) -> bool:
         """Return whether a role has USAGE on a schema, which it needs to name the objects there."""
         schema = self._state.schema_named(name) if name is not None else None
         if schema is None or self.is_superuser(role):
@@ -103,7 +103,7 @@ class Powers(Memberships):
         # An owner can have revoked its own.
         return any("USAGE" in schema.acl.of(other) or (name, other) in self._usage for other in acting)
 
-    def lend_usage(self, role: RoleRef, name: str) -> Optional[LendUsage]:
+    def lend_usage(self, role: RoleRef, name: str) -> LendUsage | None:
         """Return how the admin login lets a role use a schema for a moment, or None if it cannot."""
         schema = self._state.schema_named(name)
         if schema is None:

@@ -23,8 +23,8 @@ If the login cannot become a, the owner uses CASCADE, and grants again what has 
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Sequence, Set
 from dataclasses import replace
-from typing import AbstractSet, Dict, Iterable, List, Optional, Sequence, Set, Tuple, Union
 
 from ..catalog import acl
 from ..catalog.acl import Entries, Entry, GrantOption, MutableEntries
@@ -42,7 +42,7 @@ from .privilege_rights import name_of
 
 def settle(
     changes: Sequence[Change], buckets: Sequence[Bucket], state: State, powers: Powers
-) -> Tuple[List[Change], List[Problem]]:
+) -> tuple[list[Change], list[Problem]]:
     """Return the changes so that they also work on what other roles than the owner granted.
 
     Also return a problem for each entry that cannot be revoked, or that its grantee must not lose. ``buckets``: the
@@ -50,14 +50,14 @@ def settle(
     """
     if not buckets:
         return list(changes), []
-    result: List[Change] = []
-    by_bucket: Dict[object, List[Union[Grant, Revoke]]] = defaultdict(list)
+    result: list[Change] = []
+    by_bucket: dict[object, list[Grant | Revoke]] = defaultdict(list)
     for change in changes:
         if isinstance(change, (Grant, Revoke)):
             by_bucket[_key(change.target)].append(change)
         else:
             result.append(change)
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     acls = AclLookup(state)
     # Tables first: what is revoked there goes from their columns too.
     for on_columns in (False, True):
@@ -82,13 +82,13 @@ class _Settlement:
     def __init__(
         self,
         bucket: Bucket,
-        changes: Sequence[Union[Grant, Revoke]],
+        changes: Sequence[Grant | Revoke],
         table_revokes: TableRevokes,
         acls: AclLookup,
         state: State,
         powers: Powers,
     ) -> None:
-        self.problems: List[Problem] = []
+        self.problems: list[Problem] = []
         self._bucket = bucket
         self._changes = changes
         self._acls = acls
@@ -109,24 +109,24 @@ class _Settlement:
         for change in sorted(changes, key=lambda change: isinstance(change, Grant)):
             apply_change(self._planned, change)
 
-    def _find_table_options(self, revokes: TableRevokes) -> Set[GrantOption]:
+    def _find_table_options(self, revokes: TableRevokes) -> set[GrantOption]:
         """Return the grant options that roles have on all tables of a column after these revokes."""
-        options: List[Set[GrantOption]] = []
+        options: list[set[GrantOption]] = []
         for item in self._target.objects if self._target.columns else ():
             entries = self._acls.of(self._target.kind, item.oid).entries
             revoked = {entry for entry in entries if revokes.reach(entry, True, [item.oid])}
             options.append(acl.find_grant_options(acl.remove_entries(entries, revoked)))
         return set.intersection(*options) if options else set()
 
-    def changes(self) -> List[Change]:
+    def changes(self) -> list[Change]:
         """Return the changes of the bucket with all that they need. Their statements are ordered later."""
         revoked, regranted = self._replace_dependents()
         for entry in self._find_hasty(revoked):
             revoked.add(entry)
             acl.grant(regranted, entry._replace(grantor=self._owner), self._entries[entry])
         depths = acl.measure_depths(self._entries, self._owner, self._by_table)
-        result: List[Change] = []
-        of_others: List[Revoke] = []
+        result: list[Change] = []
+        of_others: list[Revoke] = []
         for change in (
             *self._changes,
             *make_grants(self._target, regranted, self._state, again=True),
@@ -141,12 +141,12 @@ class _Settlement:
 
     # ---- what depends on a grant option that goes
 
-    def _replace_dependents(self) -> Tuple[Set[Entry], MutableEntries]:
+    def _replace_dependents(self) -> tuple[set[Entry], MutableEntries]:
         """Return the entries that go because their grantor loses the grant option, and what the owner grants instead.
 
         An entry that goes may itself be what others depend on, so this repeats until none is left.
         """
-        revoked: Set[Entry] = set()
+        revoked: set[Entry] = set()
         regranted: MutableEntries = {}
         on_column = acl.find_grant_options(self._entries)
         while True:
@@ -175,7 +175,7 @@ class _Settlement:
         wanted = self._bucket.wanted.get(entry.grantee)
         return self._bucket.managed or (wanted is not None and entry.privilege in wanted.given | wanted.needed)
 
-    def _find_hasty(self, revoked: AbstractSet[Entry]) -> List[Entry]:
+    def _find_hasty(self, revoked: Set[Entry]) -> list[Entry]:
         """Return entries that cannot wait for the REVOKE on the table: their grantor loses the column before it."""
         by_plan = {e for change in self._changes if isinstance(change, Revoke) for e in list_entries(change)}
         losers = {entry.gives for entry in by_plan}
@@ -183,12 +183,12 @@ class _Settlement:
 
     # ---- in whose name entries are revoked
 
-    def _revoke_of_others(self, revokes: Sequence[Revoke]) -> List[Change]:
+    def _revoke_of_others(self, revokes: Sequence[Revoke]) -> list[Change]:
         """Revoke in the grantor's name, or by CASCADE if the login cannot become the grantor."""
-        reachable: List[Revoke] = []
-        cascading: Set[GrantOption] = set()
+        reachable: list[Revoke] = []
+        cascading: set[GrantOption] = set()
         for change in revokes:
-            options: Set[GrantOption] = set()
+            options: set[GrantOption] = set()
             if not self._can_become_grantor(change):
                 for entry in list_entries(change):
                     options |= acl.find_options_above(self._entries, entry.needs, self._owner)
@@ -201,7 +201,7 @@ class _Settlement:
                 hint = f"Remove the superuser attribute or the membership of {obstacle} for this run."
                 self.problems.append(_report_out_of_reach(change, why, hint))
         by_owner, left = self._cascade(cascading)
-        result: List[Change] = []
+        result: list[Change] = []
         for change in reachable:
             entries = [entry for entry in list_entries(change) if entry.needs in cascading]
             covered = frozenset(entry.privilege for entry in entries)
@@ -226,7 +226,7 @@ class _Settlement:
             return False  # a superuser's REVOKE acts as the owner
         return self._powers.can_become(grantor) and all(e.needs in self._options for e in list_entries(change))
 
-    def _find_obstacle(self, options: Iterable[GrantOption]) -> Optional[str]:
+    def _find_obstacle(self, options: Iterable[GrantOption]) -> str | None:
         """Return a role that can grant the privilege even without its grant option, where CASCADE stops."""
         for option in sorted(options):
             others = acl.remove_grantee(self._entries, option[0])
@@ -236,7 +236,7 @@ class _Settlement:
                 return self._state.ref(option[0]).name
         return None
 
-    def _cascade(self, options: AbstractSet[GrantOption]) -> Tuple[List[Change], Entries]:
+    def _cascade(self, options: Set[GrantOption]) -> tuple[list[Change], Entries]:
         """Let the owner revoke these grant options with all that depends on them, and grant again what has to stay.
 
         Return the changes for that, and the entries that CASCADE leaves.
@@ -261,7 +261,7 @@ class _Settlement:
         target, state = self._target, self._state
         # After what runs in the name of grantors further down, before the owner's own.
         flags = {"option_only": True, "depth": 1, "cascade": True, "again": True}
-        changes: List[Change] = [
+        changes: list[Change] = [
             *make_grants(target, lent, state, again=True, lent=True),
             *make_revokes(target, revoked, state, **flags),
             *make_revokes(target, returned, state, again=True),

@@ -13,8 +13,8 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import replace
-from typing import AbstractSet, Dict, Iterable, List, Mapping, Optional, Sequence, Set, Tuple, Union
 
 from ..catalog.acl import find_grant_options
 from ..catalog.acl_lookup import AclLookup, groups_of
@@ -34,7 +34,7 @@ _USAGE = "GRANT USAGE ON SCHEMA {} TO {}"
 
 def authorize_privileges(
     changes: Sequence[Change], state: State, powers: Powers, *, given: Sequence[Change] = ()
-) -> Tuple[List[Change], List[Problem]]:
+) -> tuple[list[Change], list[Problem]]:
     """Return the changes, each with the role in whose name it runs, and a problem for each that cannot be made.
 
     A role that cannot use the schema of an object is lent USAGE. ``given``: what was granted since the ACLs in
@@ -42,8 +42,8 @@ def authorize_privileges(
     """
     current_user = state.ref(state.server.current_user)
     rights = _Rights(state, powers, changes, given)
-    result: List[Change] = []
-    problems: List[Problem] = []
+    result: list[Change] = []
+    problems: list[Problem] = []
     for change in changes:
         if isinstance(change, (Grant, Revoke)):
             role, wrong = (change.run_as, None) if change.run_as else rights.find_role(change)
@@ -80,9 +80,9 @@ class _Rights:
             for column in (change.target.columns or (None,))
             for entry in list_entries(change)
         }
-        self._options: Dict[str, Dict[int, Set[Tuple[int, str]]]] = {}
+        self._options: dict[str, dict[int, set[tuple[int, str]]]] = {}
 
-    def find_role(self, change: Union[Grant, Revoke]) -> Tuple[RoleRef, Optional[Problem]]:
+    def find_role(self, change: Grant | Revoke) -> tuple[RoleRef, Problem | None]:
         """Return the role that the statement runs as, or the admin login and a problem if there is none."""
         owner, current_user = change.target.owner, self._current_user
         is_owner = self._powers.has_privileges_of(current_user.oid, owner.oid)
@@ -102,7 +102,7 @@ class _Rights:
         hint = compose("GRANT {} TO {} WITH SET TRUE", owner, current_user)
         return current_user, problem(change.grantee, label, message, hint)
 
-    def _may_act_as_other(self, change: Union[Grant, Revoke]) -> bool:
+    def _may_act_as_other(self, change: Grant | Revoke) -> bool:
         """Return whether PostgreSQL may take a member of the owner for another role that it inherits.
 
         It acts as the first of these roles that can grant the privileges (select_best_grantor in acl.c), and a REVOKE
@@ -118,7 +118,7 @@ class _Rights:
             for role, privilege in options.get(item.oid, ())
         )
 
-    def _find_options(self, kind: str) -> Mapping[int, AbstractSet[Tuple[int, str]]]:
+    def _find_options(self, kind: str) -> Mapping[int, Set[tuple[int, str]]]:
         """Return the grant options of the inherited roles by object, on its columns too, and with those of the plan."""
         if kind not in self._options:
             options = self._options[kind] = defaultdict(set)
@@ -132,7 +132,7 @@ class _Rights:
                         options[item.oid].update((change.grantee.oid, privilege) for privilege in change.privileges)
         return self._options[kind]
 
-    def _can_pass_on(self, change: Union[Grant, Revoke], *, before: bool = False) -> bool:
+    def _can_pass_on(self, change: Grant | Revoke, *, before: bool = False) -> bool:
         """Return whether the login has a grant option that the plan leaves it; for a REVOKE, whether it is the grantor.
 
         ``before``: whether it has one before the plan.
@@ -141,7 +141,7 @@ class _Rights:
         if isinstance(change, Revoke):
             return change.grantor.oid in self._inherited and change.grantor.oid != target.owner.oid
 
-        def holds(role: int, privilege: str, oid: int, column: Optional[str]) -> bool:
+        def holds(role: int, privilege: str, oid: int, column: str | None) -> bool:
             # A REVOKE on a table reaches its columns.
             lost = any((target.kind, oid, place, role, privilege) in self._lost for place in (column, None))
             grantors = self._acls.of(target.kind, oid, column).of(role).get(privilege, {})
@@ -158,7 +158,7 @@ class _Rights:
             for role in self._inherited
         )
 
-    def _report_not_owner(self, change: Union[Grant, Revoke]) -> Problem:
+    def _report_not_owner(self, change: Grant | Revoke) -> Problem:
         current_user, powers = self._current_user, self._powers
         label, owner, schema = name_of(change.target), change.target.owner, change.target.schema
         hint = membership(current_user, owner, "set", self._state, powers)
@@ -181,12 +181,12 @@ def _report_no_usage(role: RoleRef, schema: str, grantee: RoleRef, label: str) -
     return problem(grantee, label, message, compose(_USAGE, schema, role))
 
 
-def hidden_types(statements: Iterable[Statement], state: State, powers: Powers) -> List[Problem]:
+def hidden_types(statements: Iterable[Statement], state: State, powers: Powers) -> list[Problem]:
     """Return a problem for each overloaded routine that the role can only name by types of a schema it cannot use."""
     current_user = state.ref(state.server.current_user)
     if powers.is_superuser(current_user.oid):
         return []
-    problems: Dict[Tuple[int, str], Problem] = {}
+    problems: dict[tuple[int, str], Problem] = {}
     for change in (change for statement in statements if not statement.whole for change in statement.changes):
         if isinstance(change, (Grant, Revoke)) and change.target.kind == "function":
             role = change.run_as or current_user
@@ -198,7 +198,7 @@ def hidden_types(statements: Iterable[Statement], state: State, powers: Powers) 
     return list(problems.values())
 
 
-def _find_schemas(types: str) -> List[str]:
+def _find_schemas(types: str) -> list[str]:
     """Return the schemas that a list of types names."""
     words = [match.group(1) for match in _WORD.finditer(types) if match.group(2)]
     return [word[1:-1].replace('""', '"') if word[0] == '"' else word for word in words]

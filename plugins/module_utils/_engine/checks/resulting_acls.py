@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Tuple, Union
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple, Optional, Union
 
 from ..catalog import acl
 from ..catalog.acl import Acl, MutableEntries
@@ -23,7 +24,7 @@ from ..common.privileges import SHARED_KINDS
 from .powers import Powers
 
 #: An object's entries under None, and those of its columns by name.
-ObjectEntries = Dict[Optional[str], MutableEntries]
+ObjectEntries = dict[Optional[str], MutableEntries]
 
 #: Changes that are about objects and their ACLs.
 AclChange = Union[AlterSchemaOwner, Grant, Revoke]
@@ -33,13 +34,13 @@ class AlikeObjects(NamedTuple):
     """Objects with the same owner and equal ACLs, on their columns too, and the changes that are about each of them."""
 
     group: Group
-    schema: Optional[str]
-    acls: Mapping[Optional[str], Acl]
+    schema: str | None
+    acls: Mapping[str | None, Acl]
     changes: Sequence[AclChange]
-    objects: List[Object]
+    objects: list[Object]
 
 
-def order_as_statements(changes: Iterable[Change]) -> List[AclChange]:
+def order_as_statements(changes: Iterable[Change]) -> list[AclChange]:
     """Return the changes of ACLs in the order of their statements, without revokes that another statement does."""
     grants = select(changes, Grant)
     revokes = [change for change in changes if isinstance(change, Revoke) and not change.covered]
@@ -66,14 +67,14 @@ def find_alike(state: State, changes: Sequence[AclChange], *, unchanged: bool = 
     numbers = _number_changes(changes)
     kinds = {kind for kind, _item in numbers}
     groups = [g for g in (*shared_groups(state), *state.groups) if unchanged or g.kind in kinds]
-    one_of_equal: Dict[object, Acl] = {}
+    one_of_equal: dict[object, Acl] = {}
     acls = {id(g): one_of_equal.setdefault(frozenset(g.acl.entries.items()), g.acl) for g in groups}
-    columns: Dict[Tuple[str, Object], Dict[Optional[str], Acl]] = defaultdict(dict)
+    columns: dict[tuple[str, Object], dict[str | None, Acl]] = defaultdict(dict)
     for group in groups:
         if group.column is not None:
             for item in group.members.objects():
                 columns[group.kind, item][group.column] = acls[id(group)]
-    alike: Dict[Any, AlikeObjects] = {}
+    alike: dict[Any, AlikeObjects] = {}
     for group in groups:
         schema = None if group.schema is None else state.schemas[group.schema].name
         same = (group.kind, schema, group.owner, group.extension, group.acl.explicit, id(acls[id(group)]))
@@ -89,9 +90,9 @@ def find_alike(state: State, changes: Sequence[AclChange], *, unchanged: bool = 
     return alike.values()
 
 
-def _number_changes(changes: Sequence[AclChange]) -> Dict[Tuple[str, Object], List[int]]:
+def _number_changes(changes: Sequence[AclChange]) -> dict[tuple[str, Object], list[int]]:
     """Return the positions of the changes that are about each object, by kind and object."""
-    numbers: Dict[Tuple[str, Object], List[int]] = defaultdict(list)
+    numbers: dict[tuple[str, Object], list[int]] = defaultdict(list)
     for number, change in enumerate(changes):
         if isinstance(change, AlterSchemaOwner):
             numbers["schema", Object(change.oid, change.name)].append(number)
@@ -119,7 +120,7 @@ class ResultingAcls:
         roles = {group.owner, *(oid for entry in group.acl.entries for oid in (entry.grantee, entry.grantor))}
         return not (self._leaving.roles | self._leaving.heirs.keys()).isdisjoint(roles)
 
-    def of(self, alike: AlikeObjects, changes: Iterable[AclChange]) -> Tuple[int, ObjectEntries]:
+    def of(self, alike: AlikeObjects, changes: Iterable[AclChange]) -> tuple[int, ObjectEntries]:
         """Return the owner of the objects and their entries after these changes, and after roles are dropped.
 
         ``changes`` are in the order of their statements.
@@ -151,7 +152,7 @@ class ResultingAcls:
 
     def _revoke(self, found: ObjectEntries, owner: int, change: Revoke) -> None:
         # On a table it reaches the columns too (ExecGrant_Relation in aclchk.c).
-        columns: Iterable[Optional[str]] = change.target.columns or found
+        columns: Iterable[str | None] = change.target.columns or found
         for column in columns:
             entries = found.get(column, {})
             for entry in list_entries(change):

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import Dict, Iterable, Iterator, List, Sequence, Set, Tuple
 
 from ..catalog.acl import Acl, drop_roles
 from ..catalog.state import Database, DefaultAcl, Group, Members, Schema, State
@@ -37,7 +37,7 @@ def apply_plan(before: State, decision: Decision) -> State:
     resulting = ResultingAcls(plan.changes, after, decision.powers or Powers(after))
     created = {change.name for change in plan.changes if isinstance(change, CreateSchema)}
     new = {schema.oid: schema for schema in after.schemas.values() if schema.name in created}
-    touched: Set[Tuple[str, object]] = {
+    touched: set[tuple[str, object]] = {
         (change.target.kind, change.target.schema) for change in changes if not isinstance(change, AlterSchemaOwner)
     }
 
@@ -60,9 +60,9 @@ def apply_plan(before: State, decision: Decision) -> State:
     changed = {(group.kind, group.schema) for group in everything if is_changed(group)}
     moving = tuple(group for group in everything if (group.kind, group.schema) in changed)
     kept = [group for group in everything if (group.kind, group.schema) not in changed]
-    schemas: Dict[int, Schema] = {}
-    databases: Dict[int, Database] = {}
-    groups: List[Group] = []
+    schemas: dict[int, Schema] = {}
+    databases: dict[int, Database] = {}
+    groups: list[Group] = []
     start = replace(before, schemas={**before.schemas, **new}, groups=moving, named=(), _schema_names={})
     for group in work_out(start):
         if group.kind == "schema":
@@ -117,12 +117,12 @@ def assume_privilege_changes(state: State, changes: Sequence[Change]) -> State:
     )
 
 
-def _apply_defaults(after: State, changes: Iterable[Change], leaving: Leaving) -> Tuple[DefaultAcl, ...]:
+def _apply_defaults(after: State, changes: Iterable[Change], leaving: Leaving) -> tuple[DefaultAcl, ...]:
     """Return the default privileges that the plan leaves, without those of dropped roles and of dropped schemas."""
     layers = read_layers(after)
     for layer, (_was, entries) in change_layers(layers, changes, after.server.version).items():
         layers[layer] = Acl(entries)
-    found: List[DefaultAcl] = []
+    found: list[DefaultAcl] = []
     for (owner, name, kind), acl in layers.items():
         schema = None if name is None else after.schema_named(name)
         if owner not in leaving.roles and (name is None or schema is not None):

@@ -12,7 +12,7 @@ takes ADMIN OPTION on the role as well, and some attributes are given only by ro
 
 from __future__ import annotations
 
-from typing import Dict, Iterable, List, Sequence, Tuple, Union
+from collections.abc import Iterable, Sequence
 
 from ..catalog.state import State
 from ..changes.model import AlterRole, Change, CommentRole, CreateRole, SetConfig, SetPassword
@@ -27,14 +27,14 @@ _SUPERUSERS_ONLY = ("superuser", "replication", "bypassrls")
 _OWN_ONLY = ("createdb", "replication", "bypassrls")
 
 
-def check_roles(changes: Sequence[Change], state: State, powers: Powers) -> List[Problem]:
+def check_roles(changes: Sequence[Change], state: State, powers: Powers) -> list[Problem]:
     """Return a problem for each right that the admin login lacks to create or change a role.
 
     ``state`` is the one before the plan.
     """
     if powers.is_superuser(state.server.current_user):
         return []
-    problems: Dict[Tuple[str, str], Problem] = {}
+    problems: dict[tuple[str, str], Problem] = {}
     for change in changes:
         if isinstance(change, (CreateRole, AlterRole, CommentRole, SetConfig, SetPassword)):
             missing = [*_rights_to_role(change, state, powers)]
@@ -52,9 +52,7 @@ def check_roles(changes: Sequence[Change], state: State, powers: Powers) -> List
     ]
 
 
-def _rights_to_attributes(
-    change: Union[CreateRole, AlterRole], state: State, powers: Powers
-) -> Iterable[Tuple[str, str]]:
+def _rights_to_attributes(change: CreateRole | AlterRole, state: State, powers: Powers) -> Iterable[tuple[str, str]]:
     """Yield a message and a hint for each attribute that the admin login cannot change."""
     name, user, before_16 = change.role.name, state.ref(state.server.current_user), state.server.version < 16
     for attribute in change.attributes:
@@ -66,10 +64,10 @@ def _rights_to_attributes(
 
 
 def _rights_to_role(
-    change: Union[CreateRole, AlterRole, CommentRole, SetConfig, SetPassword],
+    change: CreateRole | AlterRole | CommentRole | SetConfig | SetPassword,
     state: State,
     powers: Powers,
-) -> Iterable[Tuple[str, str]]:
+) -> Iterable[tuple[str, str]]:
     """Yield a message and a hint for each right to the role itself that the admin login lacks."""
     name, role = change.role.name, state.roles.get(change.role.oid)
     user, before_16 = state.ref(state.server.current_user), state.server.version < 16

@@ -12,8 +12,8 @@ old or new owner may be able to do it.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import List, Sequence, Tuple, Union
 
 from ..catalog.state import RoleRef, State
 from ..changes.model import AlterSchemaOwner, Change, CreateSchema
@@ -22,13 +22,13 @@ from . import hints
 from .powers import Powers
 
 
-def authorize_schemas(changes: Sequence[Change], state: State, powers: Powers) -> Tuple[List[Change], List[Problem]]:
+def authorize_schemas(changes: Sequence[Change], state: State, powers: Powers) -> tuple[list[Change], list[Problem]]:
     """Return the changes with the roles that run them, and a problem for each that no available role can run.
 
     ``powers`` are those with the plan's memberships, but without its grants.
     """
-    result: List[Change] = []
-    problems: List[Problem] = []
+    result: list[Change] = []
+    problems: list[Problem] = []
     current_user = state.ref(state.server.current_user)
     for change in changes:
         if isinstance(change, (CreateSchema, AlterSchemaOwner)):
@@ -44,10 +44,10 @@ def authorize_schemas(changes: Sequence[Change], state: State, powers: Powers) -
 
 
 def _missing_rights(
-    change: Union[CreateSchema, AlterSchemaOwner], role: RoleRef, state: State, powers: Powers
-) -> List[Tuple[str, str]]:
+    change: CreateSchema | AlterSchemaOwner, role: RoleRef, state: State, powers: Powers
+) -> list[tuple[str, str]]:
     """Return what keeps a role from making the change itself, each with a hint."""
-    missing: List[Tuple[str, str]] = []
+    missing: list[tuple[str, str]] = []
     database, owner = state.server.database, change.owner
     if not powers.can_create_schemas(role.oid):
         hint = hints.compose("GRANT CREATE ON DATABASE {} TO {}", database, role)
@@ -63,7 +63,7 @@ def _missing_rights(
     return missing
 
 
-def _problem(change: Union[CreateSchema, AlterSchemaOwner], state: State, powers: Powers) -> Problem:
+def _problem(change: CreateSchema | AlterSchemaOwner, state: State, powers: Powers) -> Problem:
     current_user = state.ref(state.server.current_user)
     reasons, remedies = zip(*_missing_rights(change, current_user, state, powers))
     what = f"create schema {change.name}"

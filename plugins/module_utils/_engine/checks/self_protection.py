@@ -12,7 +12,7 @@ If the manifest only leaves an attribute out, the run skips that change instead,
 from __future__ import annotations
 
 import re
-from typing import AbstractSet, Dict, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
+from collections.abc import Iterable, Mapping, Sequence, Set
 
 from ..catalog.login_rules import Moved
 from ..catalog.role_sets import AFTER_SET_ROLE
@@ -43,7 +43,7 @@ _LAST = "without whom no superuser could log in any more"
 
 def find_disarmed_roles(
     changes: Iterable[Change], withheld: Iterable[Withheld], before: State, after: State, drops: Sequence[DropRole] = ()
-) -> List[Problem]:
+) -> list[Problem]:
     """Return a problem for each role that would be disarmed.
 
     ``changes``: those that remain after the filters. ``withheld``: those that do not, because a manifest that disarms
@@ -54,8 +54,8 @@ def find_disarmed_roles(
     altered += [
         item.change for item in withheld if isinstance(item.change, AlterRole) and item.change.role.oid == BOOTSTRAP_OID
     ]
-    problems: List[Problem] = []
-    told: Set[int] = set()
+    problems: list[Problem] = []
+    told: set[int] = set()
     for change in altered:
         lost = _by_name(change, before, after)
         if lost:
@@ -79,7 +79,7 @@ def find_disarmed_roles(
         # These are never dropped, and another problem says so.
         if change.role.oid in able - told - {BOOTSTRAP_OID, *before.running_as}
     ]
-    last: Dict[int, Tuple[AlterRole, List[str]]] = {}
+    last: dict[int, tuple[AlterRole, list[str]]] = {}
     for change in altered:
         if change.role.oid in able - told:
             # What the manifest names and what it leaves out are two changes.
@@ -89,7 +89,7 @@ def find_disarmed_roles(
     return problems + [_problem(change, lost, who, hint) for change, lost in last.values() if lost]
 
 
-def find_unusable_settings(changes: Iterable[Change], state: State) -> List[Problem]:
+def find_unusable_settings(changes: Iterable[Change], state: State) -> list[Problem]:
     """Return a problem for each setting with which the server could refuse the next login of this run, or end it at
     once.
     """
@@ -121,7 +121,7 @@ def _ends_at_once(name: str, value: str) -> bool:
     return found is not None and 0 < float(found[1]) * _SECONDS.get(found[2], 1) < 1
 
 
-def _by_name(change: AlterRole, before: State, after: State) -> List[str]:
+def _by_name(change: AlterRole, before: State, after: State) -> list[str]:
     """Return what the manifest takes by name from the admin login or the bootstrap superuser."""
     oid = change.role.oid
     if oid != BOOTSTRAP_OID and oid not in before.running_as:
@@ -136,13 +136,13 @@ def _by_name(change: AlterRole, before: State, after: State) -> List[str]:
     return lost
 
 
-def _lost(change: AlterRole, clock: Optional[int]) -> List[str]:
+def _lost(change: AlterRole, clock: int | None) -> list[str]:
     """Return what makes a superuser useless: lost attributes, and an expiry in the past."""
     lost = [name for name in ("superuser", "login") if change.attributes.get(name) is False]
     return lost + (["valid_until"] if _is_over(change.attributes.get("valid_until"), clock) else [])
 
 
-def _able(state: State) -> AbstractSet[int]:
+def _able(state: State) -> Set[int]:
     """Return the superusers that can log in. The admin login just did, whatever its expiry says."""
     clock, login = state.server.clock, state.server.session_user
     return {
@@ -152,7 +152,7 @@ def _able(state: State) -> AbstractSet[int]:
     }
 
 
-def _is_over(until: Optional[Instant], clock: Optional[int]) -> bool:
+def _is_over(until: Instant | None, clock: int | None) -> bool:
     if until == "-infinity":
         return True
     return isinstance(until, int) and clock is not None and until <= clock
@@ -176,13 +176,13 @@ def _problem(change: AlterRole, lost: Sequence[str], who: str, hint: str) -> Pro
     )
 
 
-def find_lockout(access: PlannedAccess) -> List[Problem]:
+def find_lockout(access: PlannedAccess) -> list[Problem]:
     """Return a problem if the login could no longer connect to this database, or set its session_role."""
     before, after = access.before, access.after
     server = before.state.server
     login, current_user = before.state.ref(server.session_user), before.state.ref(server.current_user)
     bit = before.roles.bits[login.oid]
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     if (
         after.state.role_oid(current_user.name)
         and not after.roles.find_becoming(AFTER_SET_ROLE, current_user.oid) & bit
@@ -195,7 +195,7 @@ def find_lockout(access: PlannedAccess) -> List[Problem]:
     return problems
 
 
-def find_login_problem(moved: Mapping[str, Moved], state: State) -> List[Problem]:
+def find_login_problem(moved: Mapping[str, Moved], state: State) -> list[Problem]:
     """Return a problem if pg_hba.conf would treat the login differently. ``moved``: see ``find_login_changes``."""
     login = state.ref(state.server.session_user)
     if login.name not in moved:

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import Iterable, List
+from collections.abc import Iterable
 
 from ..catalog.state import State
 from ..changes.model import Change, SetConfig
@@ -18,7 +18,7 @@ from ..manifest.settings import fold
 from . import hints
 
 
-def check_settings(changes: Iterable[Change], state: State) -> List[Problem]:
+def check_settings(changes: Iterable[Change], state: State) -> list[Problem]:
     """Return a problem for each parameter that the admin login cannot set or reset for any role.
 
     Parameters with the context ``user`` are free. Others take SET on the parameter, which superusers have and can grant
@@ -27,7 +27,7 @@ def check_settings(changes: Iterable[Change], state: State) -> List[Problem]:
     current_user = state.ref(state.server.current_user)
     if state.roles[current_user.oid].superuser:
         return []
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     for change in changes:
         if not isinstance(change, SetConfig) or not can_be_set(fold(change.name), state):
             continue

@@ -13,7 +13,7 @@ writes, and its owner can replace it at any time.
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Dict, List, Sequence, Tuple
+from collections.abc import Sequence
 
 from ..catalog.state import State
 from ..changes.model import Change, DropRole
@@ -25,7 +25,7 @@ from .heirs import find_granted_rows
 from .powers import Powers
 
 
-def find_triggers_left(state: State, scope: Scope, changes: Sequence[Change]) -> List[str]:
+def find_triggers_left(state: State, scope: Scope, changes: Sequence[Change]) -> list[str]:
     """Return a warning for each function that runs on managed tables although its owner cannot create triggers there.
 
     Functions that no login can replace do not count.
@@ -33,7 +33,7 @@ def find_triggers_left(state: State, scope: Scope, changes: Sequence[Change]) ->
     powers, revoked, granted = Powers(state, changes), Revoked(changes), find_granted_rows(changes)
     replaceable = {role.oid for role in state.roles.values() if role.login} | {row.group for row in state.memberships}
     replaceable -= {change.role.oid for change in changes if isinstance(change, DropRole)}
-    drops: Dict[Tuple[str, str], List[str]] = defaultdict(list)
+    drops: dict[tuple[str, str], list[str]] = defaultdict(list)
     for trigger in state.triggers:
         author = trigger.author
         if author not in replaceable or powers.is_superuser(author):

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Optional
+from typing import Any
 
 __all__ = ["PSYCOPG_PROBLEM", "Connection", "psycopg", "sql"]
 
@@ -17,7 +17,7 @@ try:
     from psycopg import sql
 
     Connection = psycopg.Connection[Any]
-    PSYCOPG_PROBLEM: Optional[str] = None
+    PSYCOPG_PROBLEM: str | None = None
 except ImportError as exc:
     psycopg = sql = Connection = None  # type: ignore[assignment]
     PSYCOPG_PROBLEM = str(exc)

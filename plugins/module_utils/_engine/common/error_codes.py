@@ -8,10 +8,10 @@
 
 from __future__ import annotations
 
-from typing import Mapping, Tuple
+from collections.abc import Mapping
 
 #: What it means, and what to do.
-ERROR_CODES: Mapping[str, Tuple[str, str]] = {
+ERROR_CODES: Mapping[str, tuple[str, str]] = {
     "manifest_invalid": (
         "The manifest or an option is wrong. Nothing was sent to the server.",
         "Correct every place in `problems`.",

@@ -10,8 +10,9 @@ from __future__ import annotations
 
 import json
 import traceback
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence
+from typing import Any, Callable
 
 from .problems import LONGEST_TEXT, Problem, find_line, shortened, visible
 from .summary import summary
@@ -39,14 +40,14 @@ class Failure(Exception):
         message: str,
         *,
         problems: Sequence[Problem] = (),
-        sqlstate: Optional[str] = None,
-        statement: Optional[str] = None,
-        detail: Optional[str] = None,
-        hint: Optional[str] = None,
-        plan: Optional[Sequence[str]] = None,
+        sqlstate: str | None = None,
+        statement: str | None = None,
+        detail: str | None = None,
+        hint: str | None = None,
+        plan: Sequence[str] | None = None,
         databases: Sequence[str] = (),
         sql: Sequence[str] = (),
-        cause: Optional[str] = None,
+        cause: str | None = None,
         more: Sequence[str] = (),
     ) -> None:
         super().__init__(message)
@@ -101,7 +102,7 @@ class Failure(Exception):
         """Return the failure with the code and the words of a problem."""
         return self._with(code=problem.code, message=problem.message, hint=problem.hint, problems=[problem])
 
-    def as_problems(self) -> List[Problem]:
+    def as_problems(self) -> list[Problem]:
         """Return the failure as problems that a task can report after it has done its remaining work."""
         if self.problems and self.sqlstate is None:
             return list(self.problems)
@@ -144,7 +145,7 @@ class Failure(Exception):
             hint=self.hint and mask(self.hint),
         )
 
-    def as_result(self) -> Dict[str, Any]:
+    def as_result(self) -> dict[str, Any]:
         """Return the keys of a failed result but ``msg``. ``truncated`` is there if not all problems or statements fit.
 
         A failure without problems is one itself.
@@ -155,7 +156,7 @@ class Failure(Exception):
         if left:
             more = f"{left} more problem{'s are' if left > 1 else ' is'} not shown: correct these first"
             shown.append(Problem(message=more).as_dict())
-        result: Dict[str, Any] = {"error_code": self.code, "problems": shown, "sql": _fitting(self.sql, LARGEST_SQL)}
+        result: dict[str, Any] = {"error_code": self.code, "problems": shown, "sql": _fitting(self.sql, LARGEST_SQL)}
         if self.cause:
             result.update(emptied_databases=list(self.databases), cause=self.cause)
         texts = {"sqlstate": self.sqlstate, "statement": self.statement, "detail": self.detail, "hint": self.hint}
@@ -167,9 +168,9 @@ class Failure(Exception):
         return result
 
 
-def _fitting(items: Sequence[Any], room: int) -> List[Any]:
+def _fitting(items: Sequence[Any], room: int) -> list[Any]:
     """Return the first items, as many as fit into so many characters."""
-    shown: List[Any] = []
+    shown: list[Any] = []
     for item in items:
         room -= len(json.dumps(item))
         if room < 0:
@@ -179,7 +180,7 @@ def _fitting(items: Sequence[Any], room: int) -> List[Any]:
 
 
 def as_failure(
-    problems: Sequence[Problem], plan: Optional[Sequence[str]] = None, code: Optional[str] = None, database: str = ""
+    problems: Sequence[Problem], plan: Sequence[str] | None = None, code: str | None = None, database: str = ""
 ) -> Failure:
     """Return one failure for all problems, with the code of the first unless another is given.
 

@@ -8,20 +8,21 @@
 
 from __future__ import annotations
 
-from typing import Callable, Dict, Iterable, List, Type, TypeVar
+from collections.abc import Iterable
+from typing import Callable, TypeVar
 
 _Item = TypeVar("_Item")
 _Key = TypeVar("_Key")
 
 
-def group_by(items: Iterable[_Item], key: Callable[[_Item], _Key]) -> Dict[_Key, List[_Item]]:
+def group_by(items: Iterable[_Item], key: Callable[[_Item], _Key]) -> dict[_Key, list[_Item]]:
     """Return the items by their keys. Keys and items keep the order in which they first come."""
-    groups: Dict[_Key, List[_Item]] = {}
+    groups: dict[_Key, list[_Item]] = {}
     for item in items:
         groups.setdefault(key(item), []).append(item)
     return groups
 
 
-def select(items: Iterable[object], kind: Type[_Item]) -> List[_Item]:
+def select(items: Iterable[object], kind: type[_Item]) -> list[_Item]:
     """Return the items of one class."""
     return [item for item in items if isinstance(item, kind)]

@@ -11,9 +11,9 @@ A new privilege of PostgreSQL is one word in ``_RELATION`` or ``_KINDS``, and it
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Set
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import AbstractSet, FrozenSet, Mapping, Optional, Tuple
 
 from .versions import OLDEST_SERVER
 
@@ -53,11 +53,11 @@ class Kind:
     name: str
     keyword: str
     privileges: Mapping[str, int]
-    plural: Optional[str] = None
-    default_acl: Optional[str] = None
+    plural: str | None = None
+    default_acl: str | None = None
     in_schema: bool = False
-    column_privileges: AbstractSet[str] = frozenset()
-    public: AbstractSet[str] = frozenset()
+    column_privileges: Set[str] = frozenset()
+    public: Set[str] = frozenset()
     since: int = OLDEST_SERVER
     default_since: int = OLDEST_SERVER
 
@@ -69,18 +69,18 @@ class Kind:
         return _CATALOGS.get(self.name, f"pg_{self.name}")
 
     @property
-    def all_in_schema(self) -> Optional[str]:
+    def all_in_schema(self) -> str | None:
         """The word in ON ALL ... IN SCHEMA, None if GRANT has no such form for the kind."""
         return self.plural if self.in_schema and self.name != "type" else None
 
-    def privileges_on(self, version: int) -> FrozenSet[str]:
+    def privileges_on(self, version: int) -> frozenset[str]:
         """Return what ALL means for this kind on a server of this major version."""
         return frozenset(name for name, since in self.privileges.items() if since <= version)
 
 
 #: Parameters that a role can have and that pg_settings hides, at least from ordinary roles: context and first version
 #: (GUC_NO_SHOW_ALL and GUC_SUPERUSER_ONLY in guc_tables.c; measured on PostgreSQL 14 to 18).
-HIDDEN_SETTINGS: Mapping[str, Tuple[str, int]] = {
+HIDDEN_SETTINGS: Mapping[str, tuple[str, int]] = {
     "role": ("user", OLDEST_SERVER),
     "session_authorization": ("user", OLDEST_SERVER),
     "seed": ("user", OLDEST_SERVER),
@@ -98,7 +98,7 @@ def _since(*names: str, **later: int) -> Mapping[str, int]:
 _RELATION = _since("SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", MAINTAIN=17)
 
 
-def _relation(name: str, default_acl: Optional[str] = None) -> Kind:
+def _relation(name: str, default_acl: str | None = None) -> Kind:
     columns = frozenset({"SELECT", "INSERT", "UPDATE", "REFERENCES"})
     return Kind(name, "TABLE", _RELATION, "TABLES", default_acl, in_schema=True, column_privileges=columns)
 
@@ -131,7 +131,7 @@ LETTERS: Mapping[str, str] = {
 }  # fmt: skip
 
 #: The kinds that each type in a manifest covers. ``table`` covers what ALL TABLES IN SCHEMA covers.
-COVERS: Mapping[str, Tuple[str, ...]] = {
+COVERS: Mapping[str, tuple[str, ...]] = {
     "table": ("table", "view", "materialized_view"),
     "base_table": ("table",),
     **{kind.name: (kind.name,) for kind in _KINDS if kind.name != "table"},
@@ -141,13 +141,13 @@ COVERS: Mapping[str, Tuple[str, ...]] = {
 NAMED_KINDS = ("language", "foreign_data_wrapper", "foreign_server", "tablespace", "parameter", "large_object")
 
 #: Kinds whose objects all databases of a cluster share.
-SHARED_KINDS: FrozenSet[str] = frozenset({"database", "tablespace", "parameter"})
+SHARED_KINDS: frozenset[str] = frozenset({"database", "tablespace", "parameter"})
 
 #: Other spellings of a privilege that SQL accepts.
 PRIVILEGE_ALIASES: Mapping[str, str] = {"TEMP": "TEMPORARY"}
 
 #: The kinds that each word of ALTER DEFAULT PRIVILEGES covers: ON TABLES includes views and materialized views.
-DEFAULT_COVERS: Mapping[str, Tuple[str, ...]] = {
+DEFAULT_COVERS: Mapping[str, tuple[str, ...]] = {
     **{kind.name: (kind.name,) for kind in _KINDS if kind.default_acl},
     "table": ("table", "view", "materialized_view"),
 }
@@ -192,7 +192,7 @@ def is_provider(role: str) -> bool:
     return role in _PROVIDER_ROLES
 
 
-def is_provider_here(role: str, present: AbstractSet[str]) -> bool:
+def is_provider_here(role: str, present: Set[str]) -> bool:
     """Return whether a managed service created this role in a cluster that has the roles ``present``."""
     return role in _PROVIDER_ROLES and (role not in _COMMON_NAMES or "supabase_admin" in present)
 
@@ -209,7 +209,7 @@ def canonical_privilege(name: str) -> str:
 
 
 @lru_cache(maxsize=1000)
-def sort_privileges(privileges: FrozenSet[str], kind: str) -> Tuple[str, ...]:
+def sort_privileges(privileges: frozenset[str], kind: str) -> tuple[str, ...]:
     """Return privileges in the order of PostgreSQL's manual. A kind that only a later server knows has no order."""
     known = list(KINDS[kind].privileges) if kind in KINDS else []
     return tuple(sorted(privileges, key=lambda name: (known.index(name) if name in known else len(known), name)))

@@ -9,8 +9,9 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Dict, Mapping, Optional, Sequence, Tuple
+from typing import Any
 
 MANIFEST_INVALID = "manifest_invalid"
 MISSING_LIBRARY = "missing_library"
@@ -36,18 +37,18 @@ class Problem:
     the message in a plan summary, which already lists the details. Problems with the same ``brief`` share a line.
     """
 
-    path: Optional[str] = None
-    file: Optional[str] = None
-    role: Optional[str] = None
-    object: Optional[str] = None
+    path: str | None = None
+    file: str | None = None
+    role: str | None = None
+    object: str | None = None
     message: str = ""
-    hint: Optional[str] = None
+    hint: str | None = None
     code: str = MANIFEST_INVALID
-    declare: Tuple[Tuple[str, str], ...] = ()
-    line: Optional[int] = None
-    brief: Optional[str] = None
+    declare: tuple[tuple[str, str], ...] = ()
+    line: int | None = None
+    brief: str | None = None
     #: The roles concerned, if there can be several.
-    roles: Tuple[str, ...] = ()
+    roles: tuple[str, ...] = ()
 
     @property
     def text(self) -> str:
@@ -56,7 +57,7 @@ class Problem:
         text = f"{place}: {self.message}" if place else self.message
         return f"{text} ({self.hint})" if self.hint else text
 
-    def as_dict(self) -> Dict[str, Any]:
+    def as_dict(self) -> dict[str, Any]:
         """Return the problem as the module's result has it in ``problems``."""
         return {
             "path": shortened(self.path, LONGEST_NAME),
@@ -69,7 +70,7 @@ class Problem:
         }
 
 
-def find_line(path: Optional[str], lines: Mapping[str, int]) -> Optional[int]:
+def find_line(path: str | None, lines: Mapping[str, int]) -> int | None:
     """Return the line of a path in a manifest, or of the nearest entry around it."""
     while path:
         if path in lines:
@@ -92,7 +93,7 @@ class ManifestInvalid(Exception):
     """The manifest cannot be used. ``problems`` has everything that is wrong with it."""
 
     def __init__(self, problems: Sequence[Problem]) -> None:
-        self.problems: Tuple[Problem, ...] = tuple(dict.fromkeys(problems))
+        self.problems: tuple[Problem, ...] = tuple(dict.fromkeys(problems))
         super().__init__(self.problems[0].text)
 
     @property
@@ -133,13 +134,13 @@ def _escaped(char: str) -> str:
     return known or (f"\\u{number:04x}" if number < 0x10000 else f"\\U{number:08x}")
 
 
-def join_names(names: Sequence[str], count: Optional[int] = None, *, most: int = NAMED, comma: str = ", ") -> str:
+def join_names(names: Sequence[str], count: int | None = None, *, most: int = NAMED, comma: str = ", ") -> str:
     """Join the first names, and say how many are left out. ``count``: of how many, if ``names`` does not have all."""
     shown = names[:most]
     rest = (len(names) if count is None else count) - len(shown)
     return comma.join(shown) + (f" and {rest} more" if rest > 0 else "")
 
 
-def shortened(text: Optional[str], longest: int) -> Optional[str]:
+def shortened(text: str | None, longest: int) -> str | None:
     """Return a text that fits into a result. Only unusual input makes one so long."""
     return text if text is None or len(text) <= longest else f"{text[:longest]}..."

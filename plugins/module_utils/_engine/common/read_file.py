@@ -11,7 +11,7 @@ from __future__ import annotations
 import errno
 import os
 import stat
-from typing import Callable, Tuple
+from typing import Callable
 
 #: The most bytes of a file. A manifest with 100,000 rules has about half as many.
 LARGEST_FILE = 32 * 1024 * 1024
@@ -25,7 +25,7 @@ def is_inside(path: str, folder: str, resolve: Callable[[str], str] = os.path.re
         return True
 
 
-def read_whole(path: str, largest: int = LARGEST_FILE) -> Tuple[bytes, os.stat_result]:
+def read_whole(path: str, largest: int = LARGEST_FILE) -> tuple[bytes, os.stat_result]:
     """Return the content and the attributes of an ordinary file of at most ``largest`` bytes.
 
     Raises OSError for anything else, and ValueError for a path that no file can have.

@@ -13,7 +13,7 @@ understand, are dropped here.
 from __future__ import annotations
 
 import re
-from typing import Iterable, Iterator, List, Optional, Tuple
+from collections.abc import Iterable, Iterator
 
 _TOKEN = re.compile(r'"(?:[^"]|"")*"|\'(?:[^\']|\'\')*\'|[^\W\d][\w$]*|\d+|::|[^\s\w]', re.UNICODE)
 
@@ -26,7 +26,7 @@ _TWO_WORDS = re.compile(
 _MODES = {"in", "out", "inout", "variadic"}
 
 
-def split_signature(text: str) -> Iterator[Tuple[str, Tuple[str, ...]]]:
+def split_signature(text: str) -> Iterator[tuple[str, tuple[str, ...]]]:
     """Yield each way to read ``name(type, ...)``, the likeliest first. The name can contain parentheses itself."""
     if not text.endswith(")"):
         return
@@ -36,14 +36,14 @@ def split_signature(text: str) -> Iterator[Tuple[str, Tuple[str, ...]]]:
             yield text[: match.start()], arguments
 
 
-def parse_arguments(text: str) -> Optional[Tuple[str, ...]]:
+def parse_arguments(text: str) -> tuple[str, ...] | None:
     """Return the input types of an argument list, None if it is none. ``*``, as in ``count(*)``, is no argument."""
     if text.strip() in ("", "*"):
         return ()
     every = _TOKEN.findall(text)
     if '"' in every or not _is_balanced(every):
         return None  # the text begins inside a name with a quote or a parenthesis
-    types: List[str] = []
+    types: list[str] = []
     for tokens in _split_at_commas(every):
         mode = tokens[0].lower() if len(tokens) > 1 else ""
         if mode in _MODES:
@@ -68,9 +68,9 @@ def _is_balanced(tokens: Iterable[str]) -> bool:
     return depth == 0
 
 
-def _split_at_commas(tokens: Iterable[str]) -> List[List[str]]:
+def _split_at_commas(tokens: Iterable[str]) -> list[list[str]]:
     """Return the tokens between the commas that are outside of parentheses."""
-    parts: List[List[str]] = [[]]
+    parts: list[list[str]] = [[]]
     depth = 0
     for token in tokens:
         depth += {"(": 1, ")": -1}.get(token, 0)
@@ -81,7 +81,7 @@ def _split_at_commas(tokens: Iterable[str]) -> List[List[str]]:
     return parts
 
 
-def _without_default(tokens: List[str]) -> List[str]:
+def _without_default(tokens: list[str]) -> list[str]:
     for position, token in enumerate(tokens):
         if token == "=" or token.lower() == "default":
             return tokens[:position]
@@ -92,7 +92,7 @@ def _is_word(token: str) -> bool:
     return token[0] == '"' or token[0].isalpha() or token[0] == "_"
 
 
-def _without_name(tokens: List[str]) -> List[str]:
+def _without_name(tokens: list[str]) -> list[str]:
     """Drop an argument's name: a word before another word, unless both belong to the type's name."""
     if len(tokens) < 2 or not (_is_word(tokens[0]) and _is_word(tokens[1])):
         return tokens
@@ -100,7 +100,7 @@ def _without_name(tokens: List[str]) -> List[str]:
     return tokens if is_type else tokens[1:]
 
 
-def _join(tokens: List[str]) -> str:
+def _join(tokens: list[str]) -> str:
     """Put the type's text together again, with spaces only between words."""
     text = ""
     for before, token in zip(["", *tokens], tokens):
@@ -108,7 +108,7 @@ def _join(tokens: List[str]) -> str:
     return text
 
 
-def type_texts(names: Iterable[str]) -> List[str]:
+def type_texts(names: Iterable[str]) -> list[str]:
     """Return the text of every type in these signatures, each once."""
     texts = {argument for name in names for _routine, arguments in split_signature(name) for argument in arguments}
     return sorted(texts)

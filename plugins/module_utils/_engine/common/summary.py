@@ -9,8 +9,8 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Dict, List, Sequence, Tuple
 
 from .problems import MISSING_RIGHT, Problem, visible
 
@@ -25,7 +25,7 @@ _GRANT = re.compile(rf"(GRANT (?:[A-Z ]+ ON [A-Z ]+ )?)({_NAME})( TO {_NAME})(?:
 _ALTER = re.compile(rf"(ALTER ROLE {_NAME})((?: [A-Z]+)+)")
 
 
-def summary(problems: Sequence[Problem], database: str = "") -> List[str]:
+def summary(problems: Sequence[Problem], database: str = "") -> list[str]:
     """Return the lines of a summary: one for one problem, and about fifteen for any larger number.
 
     ``database`` is the one in which the statements have to run.
@@ -53,9 +53,9 @@ def summary(problems: Sequence[Problem], database: str = "") -> List[str]:
     return lines + (["Not solved by that:", *_grouped(rest, max(_LINES - len(lines) - 2, 2))] if rest else [])
 
 
-def statements_of(problem: Problem) -> List[str]:
+def statements_of(problem: Problem) -> list[str]:
     """Return the statements at the beginning of the hint, if the problem is a missing right."""
-    statements: List[str] = []
+    statements: list[str] = []
     match = _STATEMENT.match(problem.hint or "") if problem.code == MISSING_RIGHT else None
     while match is not None:
         statements.append(visible(match.group(1)))
@@ -65,18 +65,18 @@ def statements_of(problem: Problem) -> List[str]:
 
 def declared(problems: Sequence[Problem]) -> str:
     """Return the entries that the manifest needs, as one line of YAML."""
-    sections: Dict[str, Dict[str, None]] = {}
+    sections: dict[str, dict[str, None]] = {}
     for problem in problems:
         for section, entry in problem.declare:
             sections.setdefault(section, {}).setdefault(entry)
     return ", ".join(f"{section}: [{', '.join(entries)}]" for section, entries in sections.items())
 
 
-def merged(statements: Sequence[str]) -> List[str]:
+def merged(statements: Sequence[str]) -> list[str]:
     """Merge statements into as few as possible: one GRANT for all roles, schemas and options that fit together."""
-    options: Dict[Tuple[str, str, str], Dict[str, str]] = {}
-    attributes: Dict[str, Dict[str, None]] = {}
-    others: Dict[str, None] = {}
+    options: dict[tuple[str, str, str], dict[str, str]] = {}
+    attributes: dict[str, dict[str, None]] = {}
+    others: dict[str, None] = {}
     for statement in statements:
         grant, alter = _GRANT.fullmatch(statement), _ALTER.fullmatch(statement)
         if grant:
@@ -89,7 +89,7 @@ def merged(statements: Sequence[str]) -> List[str]:
             attributes.setdefault(alter.group(1), {}).update(dict.fromkeys(alter.group(2).split()))
         else:
             others.setdefault(statement)
-    together: Dict[Tuple[str, str, str], List[str]] = {}
+    together: dict[tuple[str, str, str], list[str]] = {}
     for (verb, name, member), given in options.items():
         words = ", ".join(f"{option} {value}" for option, value in sorted(given.items()))
         together.setdefault((verb, member, f" WITH {words}" if words else ""), []).append(name)
@@ -100,12 +100,12 @@ def merged(statements: Sequence[str]) -> List[str]:
     ]
 
 
-def _grouped(problems: Sequence[Problem], most: int) -> List[str]:
+def _grouped(problems: Sequence[Problem], most: int) -> list[str]:
     """Return one line for problems with the same message, or with the same hint if rights are missing.
 
     After ``most`` lines another one counts the remaining problems.
     """
-    groups: Dict[Tuple[str, str, str], List[Problem]] = {}
+    groups: dict[tuple[str, str, str], list[Problem]] = {}
     for problem in problems:
         about = "" if problem.code == MISSING_RIGHT and problem.hint else problem.message
         # Only the path says which key is missing.

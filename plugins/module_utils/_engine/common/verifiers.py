@@ -18,7 +18,7 @@ import re
 import stringprep
 import unicodedata
 from dataclasses import dataclass, field
-from typing import Literal, Optional, Tuple
+from typing import Literal
 
 #: What a declared text is: a verifier of one of two kinds, or a plain password.
 Kind = Literal["plain", "scram-sha-256", "md5"]
@@ -54,7 +54,7 @@ class _Scram:
     server_key: bytes = field(repr=False)
 
 
-def verifier_kind(text: str) -> Optional[Kind]:
+def verifier_kind(text: str) -> Kind | None:
     """Return the kind of a verifier that every supported server stores as it is, None for any other text.
 
     ``get_password_type`` in crypt.c decides that. Where versions differ the answer is None: up to 17 a verifier can be
@@ -66,7 +66,7 @@ def verifier_kind(text: str) -> Optional[Kind]:
     return SCRAM if len(text) <= VERIFIER_BYTES and _parse(text) is not None else None
 
 
-def problem_of(text: str, role: str) -> Optional[str]:
+def problem_of(text: str, role: str) -> str | None:
     """Return what is wrong with a declared password, or None.
 
     An MD5 verifier contains the role's name. To recognize the verifier of an empty password it is computed, with as
@@ -88,7 +88,7 @@ def problem_of(text: str, role: str) -> Optional[str]:
     return "the verifier is that of an empty password" if _is_of_empty(text, scram, role) else None
 
 
-def _why_no_verifier(text: str) -> Optional[str]:
+def _why_no_verifier(text: str) -> str | None:
     if len(text) > VERIFIER_BYTES and _parse(text) is not None:
         return f"the SCRAM verifier is longer than {VERIFIER_BYTES} bytes, which PostgreSQL 18 does not store"
     if verifier_kind(text.strip().strip(_INVISIBLE).strip()) is not None:
@@ -98,7 +98,7 @@ def _why_no_verifier(text: str) -> Optional[str]:
     return None
 
 
-def _is_of_empty(verifier: str, scram: Optional[_Scram], role: str) -> bool:
+def _is_of_empty(verifier: str, scram: _Scram | None, role: str) -> bool:
     if scram is None:
         return verifier == md5_of("", role)
     # CREATE and ALTER ROLE compare only the server key (plain_crypt_verify in crypt.c).
@@ -142,7 +142,7 @@ def _has_one_direction(text: str) -> bool:
     return right_to_left(text[0]) and right_to_left(text[-1]) and not any(map(left_to_right, text))
 
 
-def matches(password: str, verifier: str, role: str) -> Optional[bool]:
+def matches(password: str, verifier: str, role: str) -> bool | None:
     """Return whether a plain password fits the stored verifier of a role.
 
     Return None if that is impossible to tell: the text is no verifier, has too many iterations, or FIPS mode forbids
@@ -158,7 +158,7 @@ def matches(password: str, verifier: str, role: str) -> Optional[bool]:
     return hmac.compare_digest(b"".join(keys), scram.stored_key + scram.server_key)
 
 
-def md5_of(password: str, role: str) -> Optional[str]:
+def md5_of(password: str, role: str) -> str | None:
     """Return the MD5 verifier of a password (``pg_md5_encrypt`` in md5_common.c), None if the host has no MD5."""
     salted = (password + role).encode("utf-8", "surrogatepass")
     try:
@@ -180,7 +180,7 @@ def fingerprint(key: bytes, *, system_identifier: str, oid: int, role: str, encr
     return hmac.new(key, message, hashlib.sha256).digest()
 
 
-def _keys(password: bytes, scram: _Scram) -> Optional[Tuple[bytes, bytes]]:
+def _keys(password: bytes, scram: _Scram) -> tuple[bytes, bytes] | None:
     """Return StoredKey and ServerKey (RFC 5802, section 3), None if they cannot be computed."""
     if not 1 <= scram.iterations <= MOST_ITERATIONS:
         return None
@@ -193,7 +193,7 @@ def _keys(password: bytes, scram: _Scram) -> Optional[Tuple[bytes, bytes]]:
     return hashlib.sha256(client_key).digest(), server_key
 
 
-def _parse(text: str) -> Optional[_Scram]:
+def _parse(text: str) -> _Scram | None:
     """Take a verifier apart as all versions of ``parse_scram_secret`` in auth-scram.c do, None if they do not agree.
 
     Its form is SCRAM-SHA-256$COUNT:SALT$STORED:SERVER. Up to 17 delimiters in front of a field are skipped (strtok), 18
@@ -218,7 +218,7 @@ def _parse(text: str) -> Optional[_Scram]:
     return _Scram(int(count), salt_bytes, stored_key, server_key)
 
 
-def _decode_base64(text: str) -> Optional[bytes]:
+def _decode_base64(text: str) -> bytes | None:
     """Decode as ``pg_b64_decode`` in base64.c does, None if the text is invalid.
 
     It takes no white space and requires padding. Unlike Python it ignores surplus bits and letters after the first

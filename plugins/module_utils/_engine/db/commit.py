@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import threading
 import time
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import Iterator, List, Optional, Tuple
 
 from ..catalog.commit_status import read_transaction, read_transaction_status
 from ..common.driver import Connection, psycopg
@@ -28,13 +28,13 @@ _IN_THE_FUTURE = "22023"
 _OUTCOME_SECONDS = 10
 
 
-def commit(connection: Connection, options: RunOptions, *, changed: bool) -> List[str]:
+def commit(connection: Connection, options: RunOptions, *, changed: bool) -> list[str]:
     """Commit, and return warnings. Raises Failure if the transaction is not committed, or if its outcome is unknown.
 
     If the connection breaks meanwhile, another one asks the server for the outcome, unless nothing was ``changed``.
     """
     transaction, identity = read_transaction(connection) if changed else (None, None)
-    notices: List[str] = []
+    notices: list[str] = []
     connection.add_notice_handler(lambda diagnostic: notices.append(diagnostic.message_primary or ""))
     options.committing()
     try:
@@ -86,9 +86,7 @@ def _time_limit(connection: Connection, seconds: int) -> Iterator[None]:
         timer.join()
 
 
-def _read_outcome(
-    transaction: Optional[str], identity: Optional[Tuple[str, ...]], options: RunOptions
-) -> Optional[str]:
+def _read_outcome(transaction: str | None, identity: tuple[str, ...] | None, options: RunOptions) -> str | None:
     """Return ``committed`` or ``aborted``, None if no server can tell.
 
     The new connection can lead to another server, on which the number belongs to another transaction.

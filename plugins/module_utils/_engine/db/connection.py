@@ -12,9 +12,10 @@ import ipaddress
 import logging
 import os
 import re
+from collections.abc import Iterator, Mapping, MutableMapping
 from contextlib import suppress
 from types import MappingProxyType
-from typing import Any, Callable, Dict, FrozenSet, Iterator, Mapping, MutableMapping, Optional
+from typing import Any, Callable
 
 from ..common.driver import PSYCOPG_PROBLEM, Connection, psycopg
 from ..common.failure import Failure, as_failure
@@ -41,7 +42,7 @@ _LIBPQ_NAMES = {
 }
 
 
-def connection_parameters(options: Mapping[str, Any], environment: Mapping[str, str]) -> Dict[str, Any]:
+def connection_parameters(options: Mapping[str, Any], environment: Mapping[str, str]) -> dict[str, Any]:
     """Return libpq's parameters for the module's options. libpq takes the others from its environment.
 
     Raises Failure if an option is invalid or if nothing names the database.
@@ -85,7 +86,7 @@ def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterat
             yield Problem(path=path, message=message, hint="Give host, user and password in the login_* options.")
 
 
-def _refuse(path: str, value: Any) -> Optional[str]:
+def _refuse(path: str, value: Any) -> str | None:
     """Return why libpq cannot take a value. It would read a text only up to a NUL."""
     if isinstance(value, bool) or not isinstance(value, (str, int, float)):
         return no_text(value, secret=True)
@@ -98,7 +99,7 @@ def _refuse(path: str, value: Any) -> Optional[str]:
     return None
 
 
-def _known_parameters() -> FrozenSet[str]:
+def _known_parameters() -> frozenset[str]:
     """Return the parameters that the installed libpq knows, none without psycopg."""
     if PSYCOPG_PROBLEM is not None:
         return frozenset()
@@ -168,13 +169,13 @@ def connect(
     return connection
 
 
-def split_address(address: str) -> Dict[str, Any]:
+def split_address(address: str) -> dict[str, Any]:
     """Return libpq's parameters for an address such as ``host`` or ``host:port``."""
     host, _colon, port = address.rpartition(":")
     return {"host": host, "port": port} if host and port.isdigit() else {"host": address}
 
 
-def same_server(connection: Connection) -> Dict[str, Any]:
+def same_server(connection: Connection) -> dict[str, Any]:
     """Return libpq's parameters for the very server of a connection, even if its host name stands for several."""
     info = connection.info
     parameters = {"host": info.host, "hostaddr": info.hostaddr, "port": info.port}

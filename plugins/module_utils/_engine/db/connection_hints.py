@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import re
-from typing import Mapping, Sequence, Tuple
+from collections.abc import Mapping, Sequence
 
 #: What the credential of the role ``awx_job_template`` calls the options.
 FIELDS: Mapping[str, str] = {
@@ -24,7 +24,7 @@ FIELDS: Mapping[str, str] = {
 
 #: Patterns of what libpq or the server says, each with its hint. The first match counts. In a hint ``{name}`` and
 #: ``{kind}`` stand for groups of the pattern, and ``{user}`` for the login.
-_HINTS: Sequence[Tuple[str, str]] = (
+_HINTS: Sequence[tuple[str, str]] = (
     (
         r'permission denied for database "(?P<name>.+?)"(?!\w)',
         "Run as the owner of the database or a superuser: GRANT CONNECT ON DATABASE {name} TO {user}",
@@ -130,7 +130,7 @@ def sentences(text: str) -> str:
     return " ".join(line if line[-1] in ".?!:;," else f"{line}." for line in lines)
 
 
-def find_hint(message: str, user: str = "") -> Tuple[str, str]:
+def find_hint(message: str, user: str = "") -> tuple[str, str]:
     """Return the error code and the hint for a message of libpq. ``user`` is the login."""
     matches = ((re.search(pattern, message), pattern, hint) for pattern, hint in _HINTS)
     match, pattern, hint = next((match, pattern, hint) for match, pattern, hint in matches if match)

@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Callable, Generator, List, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Generator, Mapping, Sequence
+from typing import Any, Callable, NamedTuple
 
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
@@ -61,7 +62,7 @@ def run_plan(connection: Connection, sql: Sequence[str], replaced: Mapping[str, 
 
     Raises Failure if the server refuses one or answers with an unexpected warning.
     """
-    warnings: List[_Warning] = []
+    warnings: list[_Warning] = []
 
     def note(statement: str, diagnostic: Any) -> None:
         if diagnostic.severity_nonlocalized == "WARNING" and not _is_about_plpgsql(diagnostic):
@@ -107,7 +108,7 @@ def send(
     sql: Sequence[str],
     *,
     plan: bool = False,
-    replaced: Optional[Mapping[str, str]] = None,
+    replaced: Mapping[str, str] | None = None,
     on_notice: Callable[[str, Any], None] = lambda _statement, _diagnostic: None,
 ) -> None:
     """Send statements in one round trip. Raises Failure with the statement that the server refuses.
@@ -116,13 +117,13 @@ def send(
     ``on_notice`` is called with each notice of the server and the statement that it answers.
     """
     answered = 0
-    refusal: Optional[psycopg.Error] = None
+    refusal: psycopg.Error | None = None
 
     def note(diagnostic: Any) -> None:
         if answered < len(sql):
             on_notice(sql[answered], diagnostic)
 
-    def take_answer(error: Optional[psycopg.Error]) -> None:
+    def take_answer(error: psycopg.Error | None) -> None:
         nonlocal answered, refusal
         refusal = refusal or error
         if refusal is None:
@@ -148,7 +149,7 @@ def send(
 
 
 def _converse(
-    connection: Connection, texts: Sequence[bytes], take_answer: Callable[[Optional[psycopg.Error]], None]
+    connection: Connection, texts: Sequence[bytes], take_answer: Callable[[psycopg.Error | None], None]
 ) -> Generator[Any, Any, None]:
     """Send statements in one round trip, as a generator for ``Connection.wait``.
 
@@ -161,7 +162,7 @@ def _converse(
     for text in texts:
         pgconn.send_query_params(text, None)
     pgconn.pipeline_sync()
-    error: Optional[psycopg.Error] = None
+    error: psycopg.Error | None = None
     done = False
     while not done:
         # Answers are read while statements go out. Otherwise both sides could wait forever.
@@ -185,8 +186,8 @@ def _converse(
 def failure_from_error(
     exc: psycopg.Error,
     connection: Connection,
-    statement: Optional[str] = None,
-    plan: Optional[List[str]] = None,
+    statement: str | None = None,
+    plan: list[str] | None = None,
 ) -> Failure:
     """Return a server's error as a failure, without its parts that can hold parameters or context."""
     if exc.sqlstate is None or connection.closed:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import signal
 import threading
-from typing import Any, List, Optional
+from typing import Any
 
 from ..common.failure import Failure
 
@@ -30,9 +30,9 @@ class Signals:
     """What signals do during a run. A second signal always ends the process at once."""
 
     def __init__(self) -> None:
-        self._numbers: List[int] = []
+        self._numbers: list[int] = []
         self._raising = True
-        self._interrupted: Optional[Interrupted] = None
+        self._interrupted: Interrupted | None = None
 
     def listen(self) -> None:
         """Let signals raise Interrupted from now on."""

@@ -8,9 +8,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Iterator, Sequence
 
 from ..catalog.lock_waits import read_turn_holders
 from ..catalog.queries import fetch

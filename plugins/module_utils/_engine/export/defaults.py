@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import AbstractSet, Any, Dict, Iterable, List, Mapping, Optional, Set, Tuple
+from collections.abc import Iterable, Mapping, Set
+from typing import Any
 
 from ..catalog.acl import default_acl
 from ..catalog.state import DefaultAcl, State
@@ -33,9 +34,9 @@ class SchemaDefaults:
         #: Whether there is a line with ``*``.
         self.needs_creators = False
         #: What need not be said once more: creator, kind, grantee and privilege.
-        self.covered: Set[Tuple[int, str, int, str]] = set()
+        self.covered: set[tuple[int, str, int, str]] = set()
         self._global = {(row.owner, row.kind): row.acl for row in state.default_acls if row.schema is None}
-        self._rows: Dict[Tuple[int, str], Mapping[int, Mapping[str, Mapping[int, bool]]]] = {}
+        self._rows: dict[tuple[int, str], Mapping[int, Mapping[str, Mapping[int, bool]]]] = {}
         for row in state.default_acls:
             if row.schema == schema and roles.speakable(row.owner) and row.kind in KINDS:
                 grantees = self._leave_out_own(row)
@@ -55,15 +56,15 @@ class SchemaDefaults:
         own = {name: grantors for name, grantors in grantees.pop(row.owner, {}).items() if name not in every}
         return {**grantees, row.owner: own} if own else grantees
 
-    def find_grantees(self, kind: str) -> Set[int]:
+    def find_grantees(self, kind: str) -> set[int]:
         """Return who has default privileges on a kind."""
         return {grantee for creator in self.creators for grantee in self._rows.get((creator, kind), ())}
 
-    def find_given(self, kind: str, grantee: int) -> Set[str]:
+    def find_given(self, kind: str, grantee: int) -> set[str]:
         """Return the privileges that some creator gives a role on later objects."""
         return {name for creator in self.creators for name in self._rows.get((creator, kind), {}).get(grantee, ())}
 
-    def get_option(self, kind: str, grantee: int, privilege: str) -> Optional[bool]:
+    def get_option(self, kind: str, grantee: int, privilege: str) -> bool | None:
         """Return whether all creators give a privilege with the grant option, None if they do not agree."""
         found = {
             any(self._rows.get((creator, kind), {})[grantee][privilege].values())
@@ -85,7 +86,7 @@ class SchemaDefaults:
         """Return whether a line with ``*`` gives this."""
         return all((creator, kind, grantee, privilege) in self.covered for creator in self.creators)
 
-    def find_left(self) -> Set[int]:
+    def find_left(self) -> set[int]:
         """Return who has default privileges that no line covers."""
         return {
             grantee
@@ -101,17 +102,17 @@ class SchemaDefaults:
 
 
 def default_entries(
-    state: State, rows: Iterable[DefaultAcl], roles: Roles, covered: AbstractSet[Tuple[int, int, str, int, str]]
-) -> Tuple[List[Dict[str, Any]], List[Skipped]]:
+    state: State, rows: Iterable[DefaultAcl], roles: Roles, covered: Set[tuple[int, int, str, int, str]]
+) -> tuple[list[dict[str, Any]], list[Skipped]]:
     """These rows as items of ``default_privileges``: by owner, the global layer first, then by schema."""
-    layers: Dict[Tuple[str, str], List[Tuple[Any, ...]]] = defaultdict(list)
-    skipped: List[Skipped] = []
+    layers: dict[tuple[str, str], list[tuple[Any, ...]]] = defaultdict(list)
+    skipped: list[Skipped] = []
     for row in rows:
         schema = None if row.schema is None else state.schemas[row.schema].name
         if not roles.speakable(row.owner):
             continue
         if row.kind not in KINDS:
-            about: Dict[str, Any] = {"type": row.kind, "schema": schema, "name": None, "columns": []}
+            about: dict[str, Any] = {"type": row.kind, "schema": schema, "name": None, "columns": []}
             what = f"default privileges on a kind of object that this version does not know ({row.kind})"
             skipped.append(Skipped("default_privilege", role_name(state, row.owner), about, what, "unknown_kind"))
             continue
@@ -125,22 +126,22 @@ def default_entries(
 def _of_row(
     state: State,
     row: DefaultAcl,
-    schema: Optional[str],
+    schema: str | None,
     roles: Roles,
-    covered: AbstractSet[Tuple[int, int, str, int, str]],
-) -> Tuple[List[Tuple[Any, ...]], List[Skipped]]:
+    covered: Set[tuple[int, int, str, int, str]],
+) -> tuple[list[tuple[Any, ...]], list[Skipped]]:
     """What a row says as tuples: the grantee's name, the kind, whether present, whether with grant option, what."""
-    found: List[Tuple[Any, ...]] = []
-    skipped: List[Skipped] = []
+    found: list[tuple[Any, ...]] = []
+    skipped: list[Skipped] = []
     grantees = row.acl.grantees()
     usual: Mapping[int, Mapping[str, Any]] = {}
     if schema is None:
         # A global row holds everything, beginning with what objects of this kind have anyway.
         usual = default_acl(row.kind, row.owner, state.server.version).grantees()
-    about: Dict[str, Any] = {"type": row.kind, "schema": schema, "name": None, "columns": []}
+    about: dict[str, Any] = {"type": row.kind, "schema": schema, "name": None, "columns": []}
     for grantee in sorted({*grantees, *usual}):
         held, then = grantees.get(grantee, {}), usual.get(grantee, {})
-        gained: Dict[bool, Set[str]] = defaultdict(set)
+        gained: dict[bool, set[str]] = defaultdict(set)
         for name, grantors in held.items():
             option = any(grantors.values())
             if (row.schema or 0, row.owner, row.kind, grantee, name) in covered:
@@ -167,22 +168,22 @@ def _of_row(
     return found, skipped
 
 
-def _entry(owner: str, schema: str, found: List[Tuple[Any, ...]]) -> Dict[str, Any]:
-    entry: Dict[str, Any] = {"owner": owner}
+def _entry(owner: str, schema: str, found: list[tuple[Any, ...]]) -> dict[str, Any]:
+    entry: dict[str, Any] = {"owner": owner}
     if schema:
         entry["schema"] = schema
     entry["grant"] = [_grant(*item) for item in sorted(found, key=_order)]
     return entry
 
 
-def _order(item: Tuple[Any, ...]) -> Tuple[Any, ...]:
+def _order(item: tuple[Any, ...]) -> tuple[Any, ...]:
     role, kind, present, option, privileges = item
     return role != PUBLIC.upper(), role, _KIND_ORDER[kind], not present, option, privileges
 
 
-def _grant(role: str, kind: str, present: bool, option: bool, privileges: Tuple[str, ...]) -> Dict[str, Any]:
+def _grant(role: str, kind: str, present: bool, option: bool, privileges: tuple[str, ...]) -> dict[str, Any]:
     listed = privileges[0] if len(privileges) == 1 else list(privileges)
-    found: Dict[str, Any] = {"role": role, "privileges": listed, "on_type": kind}
+    found: dict[str, Any] = {"role": role, "privileges": listed, "on_type": kind}
     if option:
         found["with_grant_option"] = True
     if not present:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import os
 import re
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from ..common.failure import Failure
 from ..common.problems import Problem
@@ -25,7 +25,7 @@ _PASSWORD = re.compile(rb"passw", re.IGNORECASE)
 class Before(NamedTuple):
     """What a file holds, None where there is none."""
 
-    content: Optional[bytes]
+    content: bytes | None
 
     @property
     def shown(self) -> str:

@@ -13,7 +13,8 @@ that a reconcile leaves it alone as well.
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Set, Tuple
+from collections.abc import Iterable, Mapping
+from typing import Any, Callable
 
 from ..catalog.acl import default_acl
 from ..catalog.export_queries import Extras
@@ -49,8 +50,8 @@ class _Export:
         self._roles = Roles(state, choice)
         self._grants = Grants(state, extras, self._roles)
         self._creators = Creators(Policy(), state)
-        self._skipped: List[Skipped] = []
-        self._defaults: Dict[int, List[DefaultAcl]] = defaultdict(list)
+        self._skipped: list[Skipped] = []
+        self._defaults: dict[int, list[DefaultAcl]] = defaultdict(list)
         for row in state.default_acls:
             if row.schema is not None:
                 self._defaults[row.schema].append(row)
@@ -59,9 +60,9 @@ class _Export:
         said = self._grants.outside()
         self._skipped += said.skipped
         lines = said.lines
-        declared: Dict[Tuple[Tuple[str, Any], ...], List[str]] = defaultdict(list)
-        exported: Set[int] = set()
-        covered: Set[Tuple[int, int, str, int, str]] = set()
+        declared: dict[tuple[tuple[str, Any], ...], list[str]] = defaultdict(list)
+        exported: set[int] = set()
+        covered: set[tuple[int, int, str, int, str]] = set()
         for oid in self._schemas():
             of_extension = oid in self._extras.extension_schemas
             defaults = SchemaDefaults(self._state, oid, self._roles, declared=not of_extension)
@@ -81,7 +82,7 @@ class _Export:
         # Last, because only now it is known who is named.
         memberships, left = membership_entries(self._state, self._roles)
         self._skipped += left
-        manifest: Dict[str, Any] = {
+        manifest: dict[str, Any] = {
             "schemas": [
                 {"name": names if len(names) > 1 else names[0], **dict(rest)} for rest, names in declared.items()
             ],
@@ -95,7 +96,7 @@ class _Export:
         # A file without any section would be refused.
         return Flat(manifest or {"roles": []}, tuple(sorted(self._skipped, key=_order)))
 
-    def _schemas(self) -> List[int]:
+    def _schemas(self) -> list[int]:
         """The schemas that are asked for, in the order of their names."""
         found = []
         for schema in sorted(self._state.schemas.values(), key=lambda schema: schema.name):
@@ -114,7 +115,7 @@ class _Export:
             chosen(oid) for row in self._defaults[schema] for oid in (row.owner, *row.acl.grantees())
         )
 
-    def _schema(self, oid: int, defaults: SchemaDefaults) -> Optional[Said]:
+    def _schema(self, oid: int, defaults: SchemaDefaults) -> Said | None:
         """The rules on a schema and in it; None where it has to stay out as a whole, because something in it cannot be
         written and would be taken for drift.
         """
@@ -125,17 +126,17 @@ class _Export:
             why = ["its name"]
         if why:
             more = f", and {len(why) - 1} more" if len(why) > 1 else ""
-            about: Dict[str, Any] = {"type": "schema", "schema": None, "name": name, "columns": []}
+            about: dict[str, Any] = {"type": "schema", "schema": None, "name": name, "columns": []}
             what = f"the whole schema, because a manifest cannot hold this: {why[0]}{more}"
             self._skipped.append(Skipped("schema", None, about, what, "name"))
             return None
         self._skipped += said.skipped
         return said
 
-    def _describe(self, oid: int, defaults: SchemaDefaults) -> Tuple[Tuple[str, Any], ...]:
+    def _describe(self, oid: int, defaults: SchemaDefaults) -> tuple[tuple[str, Any], ...]:
         """Return what an entry says about a schema beside its name."""
         schema = self._state.schemas[oid]
-        entry: List[Tuple[str, Any]] = []
+        entry: list[tuple[str, Any]] = []
         if self._roles.speakable(schema.owner) and not self._roles.reserved(schema.owner):
             entry.append(("owner", self._roles.name(schema.owner)))
         names = sorted(map(self._roles.name, defaults.creators))
@@ -148,12 +149,12 @@ class _Export:
         schema = self._state.schemas[oid]
         return schema.name == "public" and self._roles.reserved(schema.owner) and not self._grants.groups(oid)
 
-    def _is_wanted(self, row: DefaultAcl, exported: Set[int]) -> bool:
+    def _is_wanted(self, row: DefaultAcl, exported: set[int]) -> bool:
         if row.schema is not None:
             return row.schema in exported
         return not self._roles.narrowed or any(self._roles.chosen(oid) for oid in (row.owner, *row.acl.grantees()))
 
-    def _declared_roles(self) -> List[Dict[str, Any]]:
+    def _declared_roles(self) -> list[dict[str, Any]]:
         attributes = Attributes(self._state, self._extras, self._leaks)
         entries = [attributes.entry(role) for role in self._roles.declared()]
         self._skipped += attributes.skipped
@@ -197,9 +198,9 @@ class _Export:
                     Skipped("grant", role, about, f"{', '.join(sorted(held))} on {place}", "toast_table")
                 )
 
-    def _count(self, schemas: Iterable[int]) -> Mapping[Tuple[str, str], int]:
+    def _count(self, schemas: Iterable[int]) -> Mapping[tuple[str, str], int]:
         """Return how many objects there are by schema and type, without those of extensions."""
-        counts: Dict[Tuple[str, str], int] = defaultdict(int)
+        counts: dict[tuple[str, str], int] = defaultdict(int)
         for oid in schemas:
             for group in self._grants.groups(oid):
                 if group.column is None and not group.extension:
@@ -207,7 +208,7 @@ class _Export:
         return counts
 
 
-def _order(item: Skipped) -> Tuple[str, ...]:
+def _order(item: Skipped) -> tuple[str, ...]:
     about = item.object or {}
     return (
         item.kind,

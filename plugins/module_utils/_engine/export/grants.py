@@ -12,8 +12,9 @@ Objects that are alike come as one group, so the cost grows with the number of d
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Callable, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple, Union
+from typing import Callable, NamedTuple
 
 from ..catalog.acl import Acl, default_acl
 from ..catalog.acl_lookup import shared_groups
@@ -60,22 +61,22 @@ _NONE: Held = {}
 _INFORMATION_SCHEMA: str = "information_schema"
 
 
-def held_by(acl: Acl, owner: int) -> Dict[int, Dict[str, bool]]:
+def held_by(acl: Acl, owner: int) -> dict[int, dict[str, bool]]:
     """What everybody but the owner holds, by grantee. A privilege counts once, even with several grantors."""
-    found: Dict[int, Dict[str, bool]] = {}
+    found: dict[int, dict[str, bool]] = {}
     for grantee, privileges in acl.grantees().items():
         if grantee != owner:
             found[grantee] = {name: any(grantors.values()) for name, grantors in privileges.items()}
     return found
 
 
-def _initially(acl: Acl) -> Dict[int, Dict[str, bool]]:
+def _initially(acl: Acl) -> dict[int, dict[str, bool]]:
     """What an initial ACL gave. Its owner at that time is the role that granted to itself."""
     owners = {entry.grantee for entry in acl.entries if entry.grantee == entry.grantor}
     return {grantee: held for grantee, held in held_by(acl, -1).items() if grantee not in owners}
 
 
-def _by_initdb(group: Group, schema: Optional[str], item: Object) -> Optional[Dict[int, Dict[str, bool]]]:
+def _by_initdb(group: Group, schema: str | None, item: Object) -> dict[int, dict[str, bool]] | None:
     """What initdb gave on the information schema, which it makes too late for pg_init_privs."""
     if item.oid >= _FIRST_NORMAL_OID or group.column is not None:
         return None
@@ -91,8 +92,8 @@ class Said(NamedTuple):
     """What was made of some objects. ``unspeakable``: what a rule is needed for and cannot be written about."""
 
     lines: Lines
-    skipped: List[Skipped]
-    unspeakable: List[str]
+    skipped: list[Skipped]
+    unspeakable: list[str]
 
     @property
     def empty(self) -> bool:
@@ -113,7 +114,7 @@ class Grants:
         self._extras = extras
         self._roles = roles
         self._version = state.server.version
-        self._in_schema: Dict[int, List[Group]] = defaultdict(list)
+        self._in_schema: dict[int, list[Group]] = defaultdict(list)
         for group in state.groups:
             if group.schema is not None:
                 self._in_schema[group.schema].append(group)
@@ -124,11 +125,11 @@ class Grants:
 
         self._bare_columns = self._columns_without_acl()
         #: By role, the sequences on which it gets USAGE because a line gives it INSERT on a table with a serial column.
-        self._implied: Dict[int, Set[int]] = defaultdict(set)
+        self._implied: dict[int, set[int]] = defaultdict(set)
         #: Schemas and roles that have USAGE on no sequence there, although they have INSERT on later tables.
-        self._without_usage: Set[Tuple[str, int]] = set()
+        self._without_usage: set[tuple[str, int]] = set()
 
-    def _columns_without_acl(self) -> Dict[int, List[Tuple[str, Acl]]]:
+    def _columns_without_acl(self) -> dict[int, list[tuple[str, Acl]]]:
         """By relation, the columns that were made with an ACL and have none any more, each with the one it was made
         with: no group has them.
         """
@@ -138,7 +139,7 @@ class Grants:
             if group.column in names:
                 for item in group.members.objects():
                     made.pop((item.oid, group.column), None)
-        found: Dict[int, List[Tuple[str, Acl]]] = defaultdict(list)
+        found: dict[int, list[tuple[str, Acl]]] = defaultdict(list)
         for (oid, column), acl in made.items():
             found[oid].append((column, acl))
         return found
@@ -158,7 +159,7 @@ class Grants:
         """Return the lines on a schema and on everything in it."""
         said = Said.nothing()
         schema = self._state.schemas[oid].name
-        families: Dict[str, List[Group]] = {type_: [] for type_ in defaults.kinds}
+        families: dict[str, list[Group]] = {type_: [] for type_ in defaults.kinds}
         sequences = [group for group in self.groups(oid) if group.kind == "sequence" and group.column is None]
         for group in self.groups(oid):
             if group.extension and group in sequences:
@@ -234,7 +235,7 @@ class Grants:
         """
         held = held_by(group.acl, group.owner)
         catalog = _CATALOGS.get(group.kind, "")
-        builtin: Dict[int, Dict[str, bool]] = {}
+        builtin: dict[int, dict[str, bool]] = {}
         if group.column is None:
             builtin = held_by(default_acl(group.kind, group.owner, self._version), group.owner)
         schema = None if group.schema is None else self._state.schemas[group.schema].name
@@ -258,7 +259,7 @@ class Grants:
                 if lost and not self._roles.dangling(grantee):
                     self._say(said, group, schema, [item], grantee, dict.fromkeys(lost, False), present=False)
 
-    def _lost_columns(self, group: Group, schema: Optional[str], item: Object, said: Said) -> None:
+    def _lost_columns(self, group: Group, schema: str | None, item: Object, said: Said) -> None:
         """What was lost with the last entry of a column's ACL."""
         for column, acl in sorted(self._bare_columns.get(item.oid, ()), key=lambda found: found[0]):
             for grantee, lost in sorted(_initially(acl).items()):
@@ -284,8 +285,8 @@ class Grants:
         """
         kind = COVERS[type_][0]
         own = [group.acl.of(grantee) if group.owner == grantee else _NONE for group in groups]
-        whole: Dict[Tuple[bool, Tuple[str, ...]], Set[str]] = defaultdict(set)
-        unsaid: Set[str] = set()
+        whole: dict[tuple[bool, tuple[str, ...]], set[str]] = defaultdict(set)
+        unsaid: set[str] = set()
         known = KINDS[kind].privileges.keys() if self._roles.speakable(grantee) else _NONE
         for name in sorted(
             {*defaults.find_given(type_, grantee), *(name for held in holdings for name in held)} & {*known}
@@ -325,7 +326,7 @@ class Grants:
 
     def _check_sequences(
         self, schema: str, grantee: int, option: bool, defaults: SchemaDefaults, said: Said
-    ) -> Optional[bool]:
+    ) -> bool | None:
         """Return the grant option of INSERT on later tables, None if a line with ``*`` would give more.
 
         USAGE on later sequences comes with it. If the role has it on none, a line says so.
@@ -343,7 +344,7 @@ class Grants:
 
     def _find_exceptions(
         self, kind: str, schema: str, groups: Sequence[Group], missing: Sequence[Group]
-    ) -> Optional[Tuple[str, ...]]:
+    ) -> tuple[str, ...] | None:
         """Return the names that a line with ``*`` has to leave out, or None if it had better name the others."""
         few = sum(group.members.count for group in missing)
         if 2 * few > sum(group.members.count for group in groups) or (few and kind == "function"):
@@ -436,8 +437,8 @@ class Grants:
         self,
         said: Said,
         group: Group,
-        schema: Optional[str],
-        items: Union[Sequence[Object], Callable[[], Sequence[Object]]],
+        schema: str | None,
+        items: Sequence[Object] | Callable[[], Sequence[Object]],
         grantee: int,
         held: Held,
         *,
@@ -476,7 +477,7 @@ class Grants:
                     place = (self._roles.name(grantee), group.kind, schema, name)
                     said.lines.add(*place, names, option=option, present=present, column=group.column)
 
-    def _refused(self, group: Group, held: Held) -> Optional[str]:
+    def _refused(self, group: Group, held: Held) -> str | None:
         """Why no rule can give this on an object of this kind."""
         kind = KINDS[group.kind]
         if group.column is not None and not kind.column_privileges:
@@ -485,11 +486,11 @@ class Grants:
             return "unknown_privilege"
         return None
 
-    def _is_managed(self, group: Group, schema: Optional[str]) -> bool:
+    def _is_managed(self, group: Group, schema: str | None) -> bool:
         """Return whether a run revokes what no line gives."""
         return schema is not None and not group.extension and not is_system_schema(schema)
 
-    def _nameable(self, group: Group, schema: Optional[str], item: Object) -> bool:
+    def _nameable(self, group: Group, schema: str | None, item: Object) -> bool:
         if schema is not None and not can_be_named(schema):
             return False
         if group.column is not None and not fits(group.column, "column"):
@@ -513,11 +514,11 @@ class Grants:
         said.skipped.extend(self._skipped(group, schema, group.members.objects(), owner, what, "owner_privileges"))
 
     def _skipped(
-        self, group: Group, schema: Optional[str], objects: Sequence[Object], role: Optional[str], what: str, why: str
-    ) -> List[Skipped]:
+        self, group: Group, schema: str | None, objects: Sequence[Object], role: str | None, what: str, why: str
+    ) -> list[Skipped]:
         """An item for each of some objects of a group; for many of them one, with their number."""
         columns = [] if group.column is None else [group.column]
-        names: List[Optional[str]] = [item.label for item in objects]
+        names: list[str | None] = [item.label for item in objects]
         if len(objects) > _SINGLE_ITEMS:
             what = f"{what}, on {len(objects)} objects ({', '.join(item.label for item in objects[:3])}, ...)"
             names = [None]

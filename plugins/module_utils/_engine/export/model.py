@@ -8,15 +8,15 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, NamedTuple, Optional, Tuple
+from typing import Any, NamedTuple
 
 
 class Skipped(NamedTuple):
     """Something that a manifest cannot express. ``object`` is as in results: type, schema, name, columns."""
 
     kind: str
-    role: Optional[str]
-    object: Optional[Dict[str, Any]]
+    role: str | None
+    object: dict[str, Any] | None
     what: str
     reason: str
 
@@ -24,5 +24,5 @@ class Skipped(NamedTuple):
 class Flat(NamedTuple):
     """The manifest, and what is not in it."""
 
-    manifest: Dict[str, Any]
-    skipped: Tuple[Skipped, ...]
+    manifest: dict[str, Any]
+    skipped: tuple[Skipped, ...]

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import re
-from typing import Iterable, List, Optional, Set
+from collections.abc import Iterable
 
 from ..catalog.state import Role, State
 from ..common.patterns import matches_any
@@ -38,9 +38,9 @@ class Roles:
         self._state = state
         self._choice = choice
         present = {role.name for role in state.roles.values()}
-        self.ignored: Set[int] = set()
-        self.unspeakable: Set[int] = set()
-        self._reserved: Set[int] = set()
+        self.ignored: set[int] = set()
+        self.unspeakable: set[int] = set()
+        self._reserved: set[int] = set()
         for role in state.roles.values():
             if matches(role.name, choice.ignore_roles):
                 self.ignored.add(role.oid)
@@ -79,17 +79,17 @@ class Roles:
         """Return the role's name for the manifest."""
         return PUBLIC.upper() if oid == PUBLIC_OID else self._state.roles[oid].name
 
-    def declared(self) -> List[Role]:
+    def declared(self) -> list[Role]:
         """Return the roles that the manifest declares, in their order. All others can be named without that."""
         roles = sorted(self._state.roles.values(), key=lambda role: role.name)
         return [role for role in roles if self.chosen(role.oid) and not self.reserved(role.oid)]
 
-    def ignore_patterns(self) -> List[str]:
+    def ignore_patterns(self) -> list[str]:
         """What ``ignore_roles`` has to say: what was asked, and the roles that no manifest can name."""
         names = sorted(self._state.roles[oid].name for oid in self.unspeakable)
         return list(dict.fromkeys([*self._choice.ignore_roles, *(find_pattern(name) for name in names)]))
 
 
-def role_name(state: State, oid: int) -> Optional[str]:
+def role_name(state: State, oid: int) -> str | None:
     """The role's name for a report; None for PUBLIC."""
     return None if oid == PUBLIC_OID else state.ref(oid).name

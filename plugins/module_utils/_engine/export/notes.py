@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import Dict, Iterator, List, Sequence
+from collections.abc import Iterator, Sequence
 
 from ..common.problems import LONGEST_NAME, join_names, shortened
 from .model import Flat, Skipped
@@ -17,14 +17,14 @@ from .model import Flat, Skipped
 _NAMED = 5
 
 
-def notes(flat: Flat) -> List[str]:
+def notes(flat: Flat) -> list[str]:
     """The texts of warnings."""
     return list(_schemas_left_out(flat))
 
 
-def left_out(skipped: Sequence[Skipped]) -> List[str]:
+def left_out(skipped: Sequence[Skipped]) -> list[str]:
     """What is not in the manifest as lines for people: of each reason the first few."""
-    by_reason: Dict[str, List[str]] = {}
+    by_reason: dict[str, list[str]] = {}
     for item in skipped:
         names = by_reason.setdefault(item.reason, [])
         names.append(_name(item) if len(names) < _NAMED else "")

@@ -9,7 +9,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Optional, Tuple
 
 from ..manifest.spec import STORE_OPTIONS, Options
 
@@ -67,6 +66,6 @@ EXPORT_OPTIONS: Options = {
 class Choice:
     """What is asked for, as patterns; None means all."""
 
-    schemas: Optional[Tuple[str, ...]] = None
-    roles: Optional[Tuple[str, ...]] = None
-    ignore_roles: Tuple[str, ...] = ()
+    schemas: tuple[str, ...] | None = None
+    roles: tuple[str, ...] | None = None
+    ignore_roles: tuple[str, ...] = ()

@@ -8,8 +8,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Mapping, Tuple
+from typing import Any
 
 from ..catalog.cluster import read_cluster, read_settings
 from ..catalog.export_queries import Extras, read_extras
@@ -28,7 +29,7 @@ from ..run.plan import make_plan
 from ..sql.order import write_sql
 
 
-def read(connection: Connection) -> Tuple[State, Extras]:
+def read(connection: Connection) -> tuple[State, Extras]:
     """The whole state of the connected database: five or six round trips. With 10,000 tables that have equal ACLs they
     take some 0.2 s, because the server groups what is alike.
     """

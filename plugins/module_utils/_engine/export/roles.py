@@ -11,7 +11,8 @@ from __future__ import annotations
 import datetime
 import re
 from collections import defaultdict
-from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
+from collections.abc import Mapping, Sequence
+from typing import Any, Callable
 
 from ..catalog.export_queries import Extras
 from ..catalog.state import Membership, Role, State
@@ -58,17 +59,17 @@ class Attributes:
         self._state = state
         self._extras = extras
         self._leaks = leaks
-        self.skipped: List[Skipped] = []
+        self.skipped: list[Skipped] = []
         #: Whether a role without login is among those that a run with the manifest manages.
         self.without_login = False
 
-    def entry(self, role: Role) -> Dict[str, Any]:
+    def entry(self, role: Role) -> dict[str, Any]:
         """Return the entry of a role. One whose attributes no manifest can hold comes as external."""
         if not role.login:
             self.without_login = True
         if not self._expressible(role):
             return {"name": role.name, "external": True}
-        entry: Dict[str, Any] = {"name": role.name}
+        entry: dict[str, Any] = {"name": role.name}
         comment = self._comment(role)
         if comment:
             entry["comment"] = comment
@@ -104,7 +105,7 @@ class Attributes:
             return False
         return True
 
-    def _comment(self, role: Role) -> Optional[str]:
+    def _comment(self, role: Role) -> str | None:
         if not role.comment:
             return None
         if self._leaks(role.comment) or _holds_secret(role.comment):
@@ -115,9 +116,9 @@ class Attributes:
             return None
         return role.comment
 
-    def _config(self, role: Role) -> Optional[Dict[str, str]]:
+    def _config(self, role: Role) -> dict[str, str] | None:
         """The role's settings, all or none: a manifest that gives some of them resets the others."""
-        found: Dict[str, str] = {}
+        found: dict[str, str] = {}
         for name, value in sorted(role.config.items()):
             reason = self._setting_refused(name, value)
             if reason is not None:
@@ -128,7 +129,7 @@ class Attributes:
             found[fold(name) if is_custom(name) else name] = shown(name, elements(name, value))
         return dict(sorted(found.items()))
 
-    def _setting_refused(self, name: str, value: str) -> Optional[str]:
+    def _setting_refused(self, name: str, value: str) -> str | None:
         secret_name = is_custom(name) and _SECRET_WORD.search(name) and not _ABOUT.search(name)
         if secret_name or self._leaks(value) or _holds_secret(value):
             return "secret"
@@ -155,7 +156,7 @@ def _holds_secret(text: str) -> bool:
     return bool(_SECRET_TEXT.search(text)) or any(passwords_in_address(text))
 
 
-def written(instant: Instant) -> Optional[str]:
+def written(instant: Instant) -> str | None:
     """A point in time as ISO 8601 in UTC; None where it lies outside the years 1 to 9999."""
     if not isinstance(instant, int):
         return None
@@ -166,7 +167,7 @@ def written(instant: Instant) -> Optional[str]:
     return moment.isoformat() + "Z"
 
 
-def unread_records(records: Records) -> List[Skipped]:
+def unread_records(records: Records) -> list[Skipped]:
     """The item that says that it is unknown which roles without login have a password that this collection set."""
     problem = records.status.read_problem or records.status.fingerprint_problem
     if problem is None or not records.status.exists:
@@ -178,18 +179,18 @@ def unread_records(records: Records) -> List[Skipped]:
     return [Skipped("password", None, None, what, "password_records")]
 
 
-def membership_entries(state: State, roles: Roles) -> Tuple[List[Dict[str, Any]], List[Skipped]]:
+def membership_entries(state: State, roles: Roles) -> tuple[list[dict[str, Any]], list[Skipped]]:
     """The memberships as items of ``memberships``, by group.
 
     Not among them are those that no reconcile touches: of the roles of PostgreSQL and of services in each other, and
     what the creator of a role got by itself. These are skipped, except what PostgreSQL's predefined roles begin with.
     """
-    edges: Dict[Tuple[int, int], List[Membership]] = defaultdict(list)
+    edges: dict[tuple[int, int], list[Membership]] = defaultdict(list)
     for row in state.memberships:
         edges[row.group, row.member].append(row)
-    groups: Dict[str, List[Dict[str, Any]]] = defaultdict(list)
-    made: Dict[int, List[str]] = defaultdict(list)
-    skipped: List[Skipped] = []
+    groups: dict[str, list[dict[str, Any]]] = defaultdict(list)
+    made: dict[int, list[str]] = defaultdict(list)
+    skipped: list[Skipped] = []
     for (group, member), rows in sorted(edges.items()):
         if not roles.speakable(group) or not roles.speakable(member):
             continue
@@ -198,7 +199,7 @@ def membership_entries(state: State, roles: Roles) -> Tuple[List[Dict[str, Any]]
         name = state.roles[group].name
         if roles.reserved(group) and roles.reserved(member):
             if not (is_predefined(name) and is_predefined(state.roles[member].name)):
-                about: Dict[str, Any] = {"type": "role", "schema": None, "name": name, "columns": []}
+                about: dict[str, Any] = {"type": "role", "schema": None, "name": name, "columns": []}
                 what = f"the membership in {name}: PostgreSQL or a service made both roles"
                 skipped.append(Skipped("membership", state.roles[member].name, about, what, "provider"))
             continue
@@ -213,7 +214,7 @@ def membership_entries(state: State, roles: Roles) -> Tuple[List[Dict[str, Any]]
         shown_names = ", ".join(sorted(names)[:_NAMED]) + (", ..." if len(names) > _NAMED else "")
         what = f"what making {len(names)} role{'s' if len(names) > 1 else ''} gave it in them ({shown_names})"
         skipped.append(Skipped("membership", state.roles[member].name, None, what, "automatic_membership"))
-    alike: Dict[str, Tuple[List[str], List[Any]]] = {}
+    alike: dict[str, tuple[list[str], list[Any]]] = {}
     for name, members in sorted(groups.items()):
         entries = [member["name"] if len(member) == 1 else member for member in sorted(members, key=_name_of)]
         alike.setdefault(repr(entries), ([], entries))[0].append(name)
@@ -226,13 +227,13 @@ def _name_of(member: Mapping[str, Any]) -> str:
     return str(member["name"])
 
 
-def _member(name: str, attribute: bool, rows: Sequence[Membership]) -> Dict[str, Any]:
+def _member(name: str, attribute: bool, rows: Sequence[Membership]) -> dict[str, Any]:
     """A membership with its options: what any of the rows gives. ``attribute``: the member's INHERIT.
 
     ``inherit`` is there where a server of another version would decide otherwise: from PostgreSQL 16 on a new
     membership is inherited whatever the member's attribute, and before it the attribute alone counts.
     """
-    entry: Dict[str, Any] = {"name": name}
+    entry: dict[str, Any] = {"name": name}
     if any(row.admin for row in rows):
         entry["admin"] = True
     # Before PostgreSQL 16 there are no such options, so they are None.
@@ -244,7 +245,7 @@ def _member(name: str, attribute: bool, rows: Sequence[Membership]) -> Dict[str,
     return entry
 
 
-def counts(manifest: Mapping[str, Any]) -> Dict[str, int]:
+def counts(manifest: Mapping[str, Any]) -> dict[str, int]:
     """Return how many roles, memberships, schemas and lines a manifest has."""
 
     def number(value: Any) -> int:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import json
 from contextlib import closing
-from typing import Any, Callable, Dict, List
+from typing import Any, Callable
 
 from ..catalog.cluster import read_identity
 from ..catalog.state import State
@@ -42,7 +42,7 @@ from .roles import counts
 OPTIONS: Options = {**CONNECTION_OPTIONS, **EXPORT_OPTIONS}
 
 
-def export_manifest(task: Task, signals: Signals) -> Dict[str, Any]:
+def export_manifest(task: Task, signals: Signals) -> dict[str, Any]:
     """Do what the module ``pg_role_export`` is asked for, and return its result. Raises Failure and ManifestInvalid."""
     problems = task.read_options()
     params = task.params
@@ -111,7 +111,7 @@ def _look_for(state: State, choice: Choice, warn: Callable[[str], None]) -> None
     """
     schemas = [schema.name for schema in state.schemas.values() if not is_system_schema(schema.name)]
     present = {"schemas": schemas, "roles": [role.name for role in state.roles.values()]}
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     for option, what in (("schemas", "schema"), ("roles", "role")):
         patterns = getattr(choice, option) or ()
         found = present[option]
@@ -129,7 +129,7 @@ def _look_for(state: State, choice: Choice, warn: Callable[[str], None]) -> None
         raise as_failure(problems)
 
 
-def _result(state: State, flat: Flat) -> Dict[str, Any]:
+def _result(state: State, flat: Flat) -> dict[str, Any]:
     return {
         "changed": False,
         "manifest": flat.manifest,
@@ -149,7 +149,7 @@ def _visible(value: Any) -> Any:
     return {name: _visible(inner) for name, inner in value.items()} if isinstance(value, dict) else value
 
 
-def fitting(result: Dict[str, Any], dest: Any, check_mode: bool, warn: Callable[[str], None]) -> Dict[str, Any]:
+def fitting(result: dict[str, Any], dest: Any, check_mode: bool, warn: Callable[[str], None]) -> dict[str, Any]:
     """A result that is sure to arrive: the manifest then stands in the file alone, and long lists are halved until they
     fit. Without a file nothing is left out, because it would be nowhere.
     """

@@ -12,9 +12,10 @@ An entry with a problem still adds what is usable, so that one mistake does not 
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import product
-from typing import Any, Callable, Dict, FrozenSet, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple, Union
+from typing import Any, Callable, Optional
 
 from ..common import privileges
 from ..common.patterns import is_pattern
@@ -43,7 +44,7 @@ from .validator import Fields, Item, no_text
 _OID_MAX = 4294967295
 
 #: A schema and a name, each None if the object has none.
-_Place = Tuple[Optional[str], Optional[str]]
+_Place = tuple[Optional[str], Optional[str]]
 
 
 class Builder:
@@ -53,7 +54,7 @@ class Builder:
     foreign = False
 
     #: The kinds that each type covers.
-    covers: Mapping[str, Tuple[str, ...]] = privileges.COVERS
+    covers: Mapping[str, tuple[str, ...]] = privileges.COVERS
 
     def __init__(self, declared: Declarations) -> None:
         self._declared = declared
@@ -82,11 +83,11 @@ class Builder:
                 add(item.value)
         declared.ignore_roles += fields.texts("ignore_roles")
 
-    def name_role(self, fields: Fields, key: str) -> Optional[str]:
+    def name_role(self, fields: Fields, key: str) -> str | None:
         """Return the role under a key, and remember that the manifest names it."""
         return next(iter(self.name_roles(fields, key)), None)
 
-    def name_roles(self, fields: Fields, key: str) -> Tuple[str, ...]:
+    def name_roles(self, fields: Fields, key: str) -> tuple[str, ...]:
         """Return the roles under a key, and remember that the manifest names them."""
         items = fields.items(key)
         self._declared.named_roles += [(item.value, item.path) for item in items if item.value != privileges.PUBLIC]
@@ -125,7 +126,7 @@ class Builder:
         self._declared.profiles.setdefault(name, Profile(role, tuple(rules), tuple(defaults)))
         self._declared.declare_once("profile", name, fields.path)
 
-    def read_attributes(self, fields: Fields) -> Dict[str, Any]:
+    def read_attributes(self, fields: Fields) -> dict[str, Any]:
         """Return the attributes that an entry gives a role."""
         expiries = [time for time in (fields["password_valid_until"], fields["until"]) if isinstance(time, int)]
         expiry = min(expiries) if expiries else fields["password_valid_until"]
@@ -136,7 +137,7 @@ class Builder:
 
     def add_role(self, fields: Fields) -> None:
         """Add an entry of ``roles``."""
-        name: Optional[str] = fields["name"]
+        name: str | None = fields["name"]
         if name is None:
             return
         external = bool(fields["external"])
@@ -168,7 +169,7 @@ class Builder:
         if fields["member_of"] is not None:
             self.add_groups(name, fields, "member_of")
 
-    def _read_lending(self, fields: Optional[Fields]) -> Optional[Lending]:
+    def _read_lending(self, fields: Fields | None) -> Lending | None:
         if fields is None or fields.broken:
             return None
         return Lending(self.name_roles(fields, "to"), fields["hours"])
@@ -195,7 +196,7 @@ class Builder:
                 self._declared.people[group] = people.join(self._declared.people.get(group))
             self._add_edges(fields.items("members"), group=group)
 
-    def _add_edges(self, items: Iterable[Item], group: Optional[str] = None, member: Optional[str] = None) -> None:
+    def _add_edges(self, items: Iterable[Item], group: str | None = None, member: str | None = None) -> None:
         for item in items:
             options = item.value
             if not isinstance(options, Fields):
@@ -217,8 +218,8 @@ class Builder:
 
     def add_retirement(self, fields: Fields) -> None:
         """Add an entry of ``retirements``."""
-        role: Optional[str] = fields["role"]
-        heir: Optional[str] = fields["reassign_owned_to"]
+        role: str | None = fields["role"]
+        heir: str | None = fields["reassign_owned_to"]
         if role is None:
             return
         if privileges.is_predefined(role) or privileges.is_provider(role):
@@ -289,9 +290,9 @@ class Builder:
             if self.foreign and rule.present and rule.role != privileges.PUBLIC and rule.schema is not None:
                 self._declared.claims.append(("schema", rule.schema, rule.source))
 
-    def _read_rules(self, fields: Fields, roles: Tuple[str, ...], *, in_profile: bool = False) -> List[Rule]:
+    def _read_rules(self, fields: Fields, roles: tuple[str, ...], *, in_profile: bool = False) -> list[Rule]:
         """Return the rules of an entry: one for each type, schema and name."""
-        target: Optional[Fields] = fields["object"]
+        target: Fields | None = fields["object"]
         types = () if target is None else target.texts("type")
         columns = tuple(sorted(set(fields.texts("columns"))))
         option = self._read_grant_option(fields, roles)
@@ -299,7 +300,7 @@ class Builder:
             self._report.add(
                 fields.path_of("role"), "must not be empty, unless exclusive: true takes it from all roles"
             )
-        rules: List[Rule] = []
+        rules: list[Rule] = []
         for type_ in types:
             kinds = self.covers[type_]
             if columns and not privileges.KINDS[kinds[0]].column_privileges:
@@ -340,10 +341,10 @@ class Builder:
         elif rule.excepted and rule.future is None and rule.name == "*" and rule.present:
             self._report.add(fields.path_of("future"), f"is required beside except: {explain_future(rule.kind)}")
 
-    def _read_places(self, fields: Fields, type_: str, *, in_profile: bool) -> List[_Place]:
+    def _read_places(self, fields: Fields, type_: str, *, in_profile: bool) -> list[_Place]:
         """Return the schemas and names of the objects of a line, none if they are not usable."""
         kind = privileges.COVERS[type_][0]
-        names: List[Optional[str]] = []
+        names: list[str | None] = []
         wrong = dict(_find_misplaced(fields, type_, in_profile))
         for item in () if "name" in wrong else fields.items("name"):
             try:
@@ -356,17 +357,17 @@ class Builder:
             return []
         if fields.omitted("name"):
             names = [None]
-        schemas: Sequence[Optional[str]] = fields.texts("schema") or (None,)
+        schemas: Sequence[str | None] = fields.texts("schema") or (None,)
         return list(product(schemas, names))
 
-    def _read_default_rules(self, fields: Fields, roles: Sequence[str], entry: Optional[Fields]) -> List[DefaultRule]:
+    def _read_default_rules(self, fields: Fields, roles: Sequence[str], entry: Fields | None) -> list[DefaultRule]:
         """Return the rules of an item of ``grant`` in ``default_privileges``, or of a profile if there is no entry."""
         option = self._read_grant_option(fields, roles)
         present = fields["state"] != "absent"
         owners: Sequence[str] = () if entry is None else entry.texts("owner")
-        schemas: Sequence[Optional[str]] = () if entry is None else entry.texts("schema")
+        schemas: Sequence[str | None] = () if entry is None else entry.texts("schema")
         in_schema = entry is None or not entry.omitted("schema")
-        rules: List[DefaultRule] = []
+        rules: list[DefaultRule] = []
         for kind in fields.texts("on_type"):
             names = self._read_privileges(fields, kind)
             problem = self._find_default_problem(kind, roles, entry, in_schema=in_schema, present=present)
@@ -380,8 +381,8 @@ class Builder:
         return rules
 
     def _find_default_problem(
-        self, kind: str, roles: Sequence[str], entry: Optional[Fields], *, in_schema: bool, present: bool
-    ) -> Optional[Tuple[str, str]]:
+        self, kind: str, roles: Sequence[str], entry: Fields | None, *, in_schema: bool, present: bool
+    ) -> tuple[str, str] | None:
         """Return a key and what is wrong with it."""
         built_in = ", ".join(sorted(privileges.KINDS[kind].public))
         if in_schema and kind in ("schema", "large_object"):
@@ -396,8 +397,8 @@ class Builder:
             )
         return None
 
-    def _read_grant_option(self, fields: Fields, roles: Sequence[str]) -> Optional[bool]:
-        option: Optional[bool] = fields["with_grant_option"]
+    def _read_grant_option(self, fields: Fields, roles: Sequence[str]) -> bool | None:
+        option: bool | None = fields["with_grant_option"]
         if option and privileges.PUBLIC in roles:
             message = "PUBLIC cannot have the grant option, only a role can: leave it out"
         elif option and fields["state"] == "absent":
@@ -410,7 +411,7 @@ class Builder:
         self._report.add(fields.path_of("with_grant_option"), message)
         return None
 
-    def _read_privileges(self, fields: Fields, type_: str, *, on_columns: bool = False) -> FrozenSet[str]:
+    def _read_privileges(self, fields: Fields, type_: str, *, on_columns: bool = False) -> frozenset[str]:
         """Return the privileges of a line as the catalog spells them. ALL swallows the others.
 
         On columns ALL is resolved here: they have the same privileges on every server.
@@ -431,7 +432,7 @@ class Builder:
         return frozenset(known if on_columns else {privileges.ALL})
 
 
-def _read_guaranteed(items: Iterable[Optional[Fields]]) -> Tuple[Place, ...]:
+def _read_guaranteed(items: Iterable[Fields | None]) -> tuple[Place, ...]:
     """Return the places that objects of guarantees mean."""
     return tuple(
         Place(type_, schema, name, item.texts("except"))
@@ -448,7 +449,7 @@ def _has_columns(kind: str) -> bool:
     return bool(privileges.KINDS[kind].column_privileges)
 
 
-def _find_misplaced(fields: Fields, type_: str, in_profile: bool) -> Iterator[Tuple[str, str]]:
+def _find_misplaced(fields: Fields, type_: str, in_profile: bool) -> Iterator[tuple[str, str]]:
     """Return the keys that an object of this type must have and does not, or the other way round, with what to say."""
     kind = privileges.KINDS[privileges.COVERS[type_][0]]
     in_schema = kind.in_schema
@@ -468,7 +469,7 @@ def _find_misplaced(fields: Fields, type_: str, in_profile: bool) -> Iterator[Tu
             yield "name", f"is required: the {type_}'s name{every}"
 
 
-def _read_name(kind: str, raw: Union[str, int]) -> str:
+def _read_name(kind: str, raw: str | int) -> str:
     """Return an object's name as the catalog has it, or a pattern. Raises Refused."""
     if isinstance(raw, int) and kind != "large_object":
         raise Refused(no_text(raw))
@@ -492,7 +493,7 @@ def _routine(text: str) -> str:
     return text
 
 
-def _routine_name(text: str) -> Optional[str]:
+def _routine_name(text: str) -> str | None:
     """Return the name before the arguments; None if the text is neither ``name`` nor ``name(...)``."""
     for name, _arguments in split_signature(text):
         if len(name) > 1 and name.startswith('"') and name.endswith('"'):

@@ -11,8 +11,9 @@ Roles belong to the cluster, so every run knows the roles and memberships of all
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Dict, Mapping
+from typing import Any
 
 from ..common.problems import ManifestInvalid, Problem
 from .declarations import Declarations
@@ -26,7 +27,7 @@ from .text_checks import describe, show
 from .validator import join
 
 
-def read_policies(raw: Mapping[str, Any], secrets: Secrets, check: bool = False) -> Dict[str, Policy]:
+def read_policies(raw: Mapping[str, Any], secrets: Secrets, check: bool = False) -> dict[str, Policy]:
     """Return the policy of each database by name. Without the option ``databases``, the only name is empty.
 
     Raises ManifestInvalid with all that is wrong. ``check``: nothing is going to be changed.

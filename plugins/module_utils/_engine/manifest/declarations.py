@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Dict, List, NamedTuple, Optional, Set, Tuple
+from typing import NamedTuple
 
 from .policy import (
     DefaultRule,
@@ -33,8 +33,8 @@ class Profile:
     """
 
     role: DesiredRole
-    rules: Tuple[Rule, ...] = ()
-    default_rules: Tuple[DefaultRule, ...] = ()
+    rules: tuple[Rule, ...] = ()
+    default_rules: tuple[DefaultRule, ...] = ()
 
 
 class Binding(NamedTuple):
@@ -45,15 +45,15 @@ class Binding(NamedTuple):
     profile: str
     schema: str
     source: str
-    pattern: Optional[str] = None
-    owner_path: Optional[str] = None
+    pattern: str | None = None
+    owner_path: str | None = None
 
 
 class Cluster(NamedTuple):
     """What another tool calls the cluster that something is for. ``namespace`` is None where the file does not say."""
 
     name: str
-    namespace: Optional[str]
+    namespace: str | None
     source: str
 
 
@@ -63,33 +63,33 @@ class Declarations:
     def __init__(self) -> None:
         self.report = Report()
         #: ``role_pattern``, and ``default_owner`` in files of pgroles, which a manifest has once, with their paths.
-        self.shared: Dict[str, Tuple[str, str]] = {}
-        self.profiles: Dict[str, Profile] = {}
-        self.bindings: List[Binding] = []
-        self.schemas: Dict[str, DesiredSchema] = {}
-        self.roles: Dict[str, DesiredRole] = {}
-        self.edges: Dict[Tuple[str, str], DesiredEdge] = {}
-        self.stanzas: Dict[str, str] = {}
-        self.exclusive: Set[str] = set()
-        self.member_of: Dict[str, str] = {}
-        self.people: Dict[str, People] = {}
-        self.rules: List[Rule] = []
+        self.shared: dict[str, tuple[str, str]] = {}
+        self.profiles: dict[str, Profile] = {}
+        self.bindings: list[Binding] = []
+        self.schemas: dict[str, DesiredSchema] = {}
+        self.roles: dict[str, DesiredRole] = {}
+        self.edges: dict[tuple[str, str], DesiredEdge] = {}
+        self.stanzas: dict[str, str] = {}
+        self.exclusive: set[str] = set()
+        self.member_of: dict[str, str] = {}
+        self.people: dict[str, People] = {}
+        self.rules: list[Rule] = []
         #: Without an owner they are about the default owner.
-        self.default_rules: List[DefaultRule] = []
+        self.default_rules: list[DefaultRule] = []
         #: Where an owner has to be if there is no default owner, and why.
-        self.ownerless: Dict[str, str] = {}
-        self.retirements: Dict[str, DesiredRetirement] = {}
-        self.guarantees: List[Guarantee] = []
-        self.ignore_roles: Tuple[str, ...] = ()
+        self.ownerless: dict[str, str] = {}
+        self.retirements: dict[str, DesiredRetirement] = {}
+        self.guarantees: list[Guarantee] = []
+        self.ignore_roles: tuple[str, ...] = ()
         #: What files of other tools make managed by naming it, see ``Policy.claims``.
-        self.claims: List[Tuple[str, Optional[str], str]] = []
-        self.databases: List[ExpectedDatabase] = []
-        self.clusters: List[Cluster] = []
+        self.claims: list[tuple[str, str | None, str]] = []
+        self.databases: list[ExpectedDatabase] = []
+        self.clusters: list[Cluster] = []
         #: Every role that an entry names, with the path of the name.
-        self.named_roles: List[Tuple[str, str]] = []
+        self.named_roles: list[tuple[str, str]] = []
         #: Sections of which something is missing that others may refer to.
-        self.unreadable: Set[str] = set()
-        self._sources: Dict[Tuple[str, Optional[str], str], str] = {}
+        self.unreadable: set[str] = set()
+        self._sources: dict[tuple[str, str | None, str], str] = {}
 
     def mark_incomplete(self) -> None:
         """Remember that something could not be read which may declare what others refer to."""
@@ -102,13 +102,11 @@ class Declarations:
             message = f"{show(value)} differs from {show(first)} in {first_path}: a manifest has one {key}"
             self.report.add(path, message)
 
-    def get_shared(self, key: str) -> Optional[str]:
+    def get_shared(self, key: str) -> str | None:
         """Return a value that a manifest has once, None if no source gives it."""
         return self.shared.get(key, (None, ""))[0]
 
-    def declare_once(
-        self, what: str, name: str, source: str, role: Optional[str] = None, file: Optional[str] = None
-    ) -> bool:
+    def declare_once(self, what: str, name: str, source: str, role: str | None = None, file: str | None = None) -> bool:
         """Return whether a thing is declared for the first time, in a file if one is given, and report it if not."""
         first = self._sources.setdefault((what, file, name), source)
         if first != source:

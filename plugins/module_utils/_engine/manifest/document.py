@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, NamedTuple, Tuple
+from typing import Any, NamedTuple
 
 
 class Document(NamedTuple):
@@ -17,6 +17,6 @@ class Document(NamedTuple):
     ``merged``: the paths of dicts with a merge key (``<<``). What it stands for is in the content.
     """
 
-    content: Dict[Any, Any]
+    content: dict[Any, Any]
     path: str
-    merged: Tuple[str, ...] = ()
+    merged: tuple[str, ...] = ()

@@ -8,9 +8,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from itertools import chain
-from typing import Any, Dict, Iterable, List, Mapping, Optional, Tuple
+from typing import Any
 
 from ..common import privileges
 from ..common.patterns import is_pattern
@@ -26,7 +27,7 @@ from .text_checks import Refused, check_declared_role, fill_pattern, show
 from .validator import Suggester
 
 
-def manifest_to_policy(raw: Mapping[str, Any], secrets: Optional[Secrets] = None, check: bool = False) -> Policy:
+def manifest_to_policy(raw: Mapping[str, Any], secrets: Secrets | None = None, check: bool = False) -> Policy:
     """Return the policy that the module's raw arguments describe, or raise ManifestInvalid with all that is wrong.
 
     Secrets that are found on the way go into ``secrets``. ``check``: a check run, in which files of other
@@ -83,9 +84,9 @@ def expand(declared: Declarations, passwords: Any = None) -> Policy:
     )
 
 
-def _first(*pairs: Iterable[Tuple[str, str]]) -> Dict[str, str]:
+def _first(*pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
     """Names with the first path of each."""
-    paths: Dict[str, str] = {}
+    paths: dict[str, str] = {}
     for name, path in chain(*pairs):
         paths.setdefault(name, path)
     return paths
@@ -93,10 +94,10 @@ def _first(*pairs: Iterable[Tuple[str, str]]) -> Dict[str, str]:
 
 def _bind_profiles(
     declared: Declarations, schemas: Mapping[str, DesiredSchema]
-) -> Tuple[List[Rule], List[DefaultRule]]:
+) -> tuple[list[Rule], list[DefaultRule]]:
     """Add the roles that profiles generate, and return their rules."""
-    rules: List[Rule] = []
-    defaults: List[DefaultRule] = []
+    rules: list[Rule] = []
+    defaults: list[DefaultRule] = []
     known = Suggester(declared.profiles)
     for binding in declared.bindings:
         profile = declared.profiles.get(binding.profile)
@@ -140,7 +141,7 @@ def _find_pattern(declared: Declarations, binding: Binding) -> str:
     return binding.pattern or declared.get_shared("role_pattern") or DEFAULT_ROLE_PATTERN
 
 
-def _name_role(declared: Declarations, binding: Binding) -> Optional[str]:
+def _name_role(declared: Declarations, binding: Binding) -> str | None:
     """The name of the role that a profile generates for a schema, None if no role can have it."""
     name = fill_pattern(_find_pattern(declared, binding), binding.schema, binding.profile)
     try:

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Mapping
-from typing import Any, Dict, List, Sequence, Set
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from . import yaml_documents
 from .declarations import Declarations
@@ -38,12 +38,12 @@ class Files:
         self.check = check
         self.contents = contents
         #: What the paths in each file begin with.
-        self.paths: Dict[str, str] = {}
-        self._documents: Dict[str, List[Document]] = {}
+        self.paths: dict[str, str] = {}
+        self._documents: dict[str, list[Document]] = {}
         #: Handed over with a bundle that names them: they are read with it.
-        self._parts: Set[str] = set()
+        self._parts: set[str] = set()
 
-    def read_all(self, files: Sequence[str]) -> Dict[str, List[Document]]:
+    def read_all(self, files: Sequence[str]) -> dict[str, list[Document]]:
         """Parse the files. Return the documents of each one that is not part of a bundle, by path."""
         # A file has the same name in the messages about each database.
         given = [part for manifest in (self.raw.get("databases") or {}).values() for part in list_parts(manifest)]
@@ -63,7 +63,7 @@ class Files:
         """Return whether a file is read on its own, or was already read as a part of a bundle."""
         return file in self.paths and file not in self._parts
 
-    def read_part(self, file: str) -> List[Document]:
+    def read_part(self, file: str) -> list[Document]:
         """Return the documents of a file that a bundle names, none if they cannot be read."""
         if file not in self.paths:
             name = os.path.basename(file)

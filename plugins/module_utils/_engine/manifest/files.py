@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import base64
 import os
-from collections.abc import Mapping
-from typing import Any, Dict, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from ..common.problems import MISSING_LIBRARY
 from . import yaml_documents
@@ -48,7 +48,7 @@ def add_files(
         )
         report.add("manifest", message, code=MISSING_LIBRARY)
         return
-    contents: Dict[str, bytes] = {}
+    contents: dict[str, bytes] = {}
     for file in files:
         path = file["file"]
         if "error" in file:

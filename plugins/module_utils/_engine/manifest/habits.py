@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import re
-from typing import Collection, Mapping, Optional, Tuple
+from collections.abc import Collection, Mapping
 
 _ROLES = "roles: [{name: app}]"
 _GRANTS = "grants: [{role: app, privileges: [SELECT], object: {type: table, schema: shop, name: orders}}]"
@@ -145,7 +145,7 @@ HABITS: Mapping[str, Mapping[str, str]] = {
 }
 
 
-def habit(word: str, options: Collection[str]) -> Tuple[Optional[str], Optional[str]]:
+def habit(word: str, options: Collection[str]) -> tuple[str | None, str | None]:
     """Return the option that the word stands for and a hint, each None if unknown. ``options``: those of the place."""
     for mark, words in HABITS.items():
         advice = words.get(word.lower()) if mark in options else None

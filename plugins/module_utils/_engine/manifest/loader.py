@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from typing import Any, Iterable, List, Mapping, Optional, Sequence, Tuple
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
 from .builder import Builder
 from .declarations import Declarations
@@ -22,7 +23,7 @@ from .validator import Report, Suggester, Validator, join
 
 
 def read_manifest(
-    raw: Mapping[str, Any], secrets: Secrets, check: bool = False, database: Optional[str] = None
+    raw: Mapping[str, Any], secrets: Secrets, check: bool = False, database: str | None = None
 ) -> Declarations:
     """Return what is declared, with a report of all that is wrong.
 
@@ -54,7 +55,7 @@ def read_manifest(
     return declared
 
 
-def _name_parts(option: str, manifest: Any) -> List[Tuple[str, Any]]:
+def _name_parts(option: str, manifest: Any) -> list[tuple[str, Any]]:
     """Return the parts of a manifest, each with the beginning of its paths."""
     parts = list_parts(manifest)
     several = len([part for part in parts if not is_file(part)]) > 1

@@ -8,8 +8,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any, Callable, Mapping, Optional, Tuple
+from typing import Any, Callable
 
 from ..common.failure import Failure
 from ..model.state_changes import StateChange
@@ -37,7 +38,7 @@ class PasswordOptions:
     """How passwords are treated. ``cleartext``: a password itself may go over this connection."""
 
     update: str = "on_change"
-    key: Optional[bytes] = field(default=None, repr=False)
+    key: bytes | None = field(default=None, repr=False)
     cleartext: bool = True
 
     @property
@@ -53,18 +54,18 @@ class LoanRequest:
     group: str
     to: str
     hours: int
-    reason: Optional[str] = None
-    asked_by: Optional[str] = None
-    approved_by: Optional[str] = None
+    reason: str | None = None
+    asked_by: str | None = None
+    approved_by: str | None = None
 
 
 @dataclass(frozen=True)
 class AssumedChanges:
     """What an apply commits before a plan: expired access that it revokes, and a store that it creates."""
 
-    changes: Tuple[Any, ...] = ()
-    state_changes: Tuple[StateChange, ...] = ()
-    sql: Tuple[str, ...] = ()
+    changes: tuple[Any, ...] = ()
+    state_changes: tuple[StateChange, ...] = ()
+    sql: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -92,32 +93,32 @@ class RunOptions:
 
     check_mode: bool = False
     rehearse: bool = False
-    session_role: Optional[str] = None
+    session_role: str | None = None
     lock_timeout: int = 30
     statement_timeout: int = 0
     policy_options: PolicyOptions = field(default_factory=PolicyOptions)
     passwords: PasswordOptions = field(default_factory=PasswordOptions)
-    expected_system_identifier: Optional[str] = None
-    approved: Optional[Tuple[Mapping[str, Any], ...]] = None
+    expected_system_identifier: str | None = None
+    approved: tuple[Mapping[str, Any], ...] | None = None
     strict: bool = False
     preparing: bool = False
     only_own: bool = False
-    max_revokes: Optional[int] = None
-    max_leaving: Optional[int] = None
-    plan_file: Optional[str] = None
-    undo_file: Optional[str] = None
-    page_file: Optional[str] = None
-    explain: Optional[Tuple[str, ...]] = None
+    max_revokes: int | None = None
+    max_leaving: int | None = None
+    plan_file: str | None = None
+    undo_file: str | None = None
+    page_file: str | None = None
+    explain: tuple[str, ...] | None = None
     where: str = ""
     leaks: Callable[[str], bool] = lambda _text: False
-    reconnect: Optional[Callable[[], Any]] = None
+    reconnect: Callable[[], Any] | None = None
     connect_to: Callable[[str], Any] = _cannot_connect
-    standbys: Optional[Tuple[str, ...]] = None
-    connect_standby: Optional[Callable[[str], Any]] = None
+    standbys: tuple[str, ...] | None = None
+    connect_standby: Callable[[str], Any] | None = None
     lock_wait: int = 3000
     blocker_poll: float = 0.5
     state_db: str = DEFAULT_STATE_DB
-    state_owner: Optional[str] = None
+    state_owner: str | None = None
     records_usage: bool = False
     assumed: AssumedChanges = field(default_factory=AssumedChanges)
     seen: Callable[[Any], None] = lambda _state: None

@@ -9,10 +9,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, List
+from typing import Any
 
 
-def list_parts(manifest: Any) -> List[Any]:
+def list_parts(manifest: Any) -> list[Any]:
     """Return the parts of a manifest: files that the controller has read, and dicts with sections."""
     return manifest if isinstance(manifest, list) else [] if manifest is None else [manifest]
 

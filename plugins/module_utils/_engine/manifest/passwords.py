@@ -11,7 +11,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Dict, Optional
+from typing import Any
 
 from ..common.verifiers import problem_of, verifier_kind
 from .declarations import Declarations
@@ -53,7 +53,7 @@ def add_passwords(declared: Declarations, option: Any) -> list[str]:
     return warnings
 
 
-def read_option(report: Report, raw: Any) -> Dict[str, Password]:
+def read_option(report: Report, raw: Any) -> dict[str, Password]:
     """Return the passwords by role that the option gives. Its messages show no value."""
     given = raw
     if isinstance(raw, str):
@@ -65,7 +65,7 @@ def read_option(report: Report, raw: Any) -> Dict[str, Password]:
         if given is not None:
             report.add("passwords", f"must be a dict of passwords by role, not {describe(given, secret=True)}")
         return {}
-    passwords: Dict[str, Password] = {}
+    passwords: dict[str, Password] = {}
     for role, secret in given.items():
         path = join("passwords", role)
         if not isinstance(role, str):
@@ -82,7 +82,7 @@ def read_option(report: Report, raw: Any) -> Dict[str, Password]:
     return passwords
 
 
-def _find_problem(role: Optional[DesiredRole], name: str, known: Suggester) -> Optional[str]:
+def _find_problem(role: DesiredRole | None, name: str, known: Suggester) -> str | None:
     """Return why a role gets no password from the option."""
     if role is None:
         return f"the manifest declares no role {show(name)}{known.hint(name)}"

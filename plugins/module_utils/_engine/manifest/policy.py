@@ -11,18 +11,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from typing import FrozenSet, Mapping, Optional, Tuple, Union
 
 from ..common.privileges import DEFAULT_COVERS
 from ..common.problems import join_names
 from ..common.timestamps import HOUR, Instant, instant
 
 #: Settings of a role by their folded names: the elements of a list that the server quotes, else one text.
-Config = Mapping[str, Tuple[str, ...]]
+Config = Mapping[str, tuple[str, ...]]
 
 #: The role attributes that a manifest declares, with what an omitted one means (PostgreSQL's own defaults).
-ATTRIBUTE_DEFAULTS: Mapping[str, Union[bool, int, str]] = {
+ATTRIBUTE_DEFAULTS: Mapping[str, bool | int | str] = {
     "login": False,
     "superuser": False,
     "createdb": False,
@@ -52,7 +52,7 @@ class Password:
 class Lending:
     """Who can borrow a role: logins, and members of groups. ``hours``: the most."""
 
-    to: Tuple[str, ...]
+    to: tuple[str, ...]
     hours: int
 
     def latest_expiry(self, first_granted_at: int) -> int:
@@ -67,9 +67,9 @@ class People:
     """
 
     ends_sessions: bool = False
-    excepted: Tuple[str, ...] = ()
+    excepted: tuple[str, ...] = ()
 
-    def join(self, other: Optional[People]) -> People:
+    def join(self, other: People | None) -> People:
         """Return what two entries say about the same group."""
         if other is None:
             return self
@@ -92,19 +92,19 @@ class DesiredRole:
     external: bool = False
     generated: bool = False
     additive: bool = False
-    comment: Optional[str] = None
-    config: Optional[Config] = None
-    attributes: Mapping[str, Union[bool, Instant]] = field(default_factory=dict)
-    password: Optional[Password] = None
+    comment: str | None = None
+    config: Config | None = None
+    attributes: Mapping[str, bool | Instant] = field(default_factory=dict)
+    password: Password | None = None
     password_encryption: str = "scram-sha-256"
     named_password: bool = False
-    profile: Optional[str] = None
-    schema: Optional[str] = None
-    naming: Optional[str] = None
+    profile: str | None = None
+    schema: str | None = None
+    naming: str | None = None
     login_key: str = "login"
-    until: Optional[int] = None
+    until: int | None = None
     ended: bool = False
-    lend: Optional[Lending] = None
+    lend: Lending | None = None
     #: Whether it is only listed as a member: then only LOGIN is managed, and neither its other attributes nor members.
     person: bool = False
     #: Whether its sessions end when it loses LOGIN.
@@ -135,11 +135,11 @@ class DesiredEdge:
     member: str
     source: str
     admin: bool = False
-    inherit: Optional[bool] = None
-    set: Optional[bool] = None
+    inherit: bool | None = None
+    set: bool | None = None
     by_attribute: bool = False
     unsaid: bool = False
-    until: Optional[int] = None
+    until: int | None = None
 
 
 @dataclass(frozen=True)
@@ -153,9 +153,9 @@ class DesiredSchema:
 
     name: str
     source: str
-    owner: Optional[str] = None
-    create_owner: Optional[str] = None
-    creators: Tuple[str, ...] = ()
+    owner: str | None = None
+    create_owner: str | None = None
+    creators: tuple[str, ...] = ()
     spares_public: bool = False
 
 
@@ -170,33 +170,33 @@ class Rule:
     columns: what it means depends on the server.
     """
 
-    roles: Tuple[str, ...]
-    privileges: FrozenSet[str]
-    kinds: Tuple[str, ...]
-    schema: Optional[str]
-    name: Optional[str]
+    roles: tuple[str, ...]
+    privileges: frozenset[str]
+    kinds: tuple[str, ...]
+    schema: str | None
+    name: str | None
     source: str
     present: bool = True
-    columns: Tuple[str, ...] = ()
+    columns: tuple[str, ...] = ()
     #: None if the entry omits it. Only False revokes the grant option outside managed schemas.
-    with_grant_option: Optional[bool] = None
+    with_grant_option: bool | None = None
     #: Whether no other role may have the privileges.
     exclusive: bool = False
     #: Whether it is also about later objects. None: the line does not say, and ``*`` means so.
-    future: Optional[bool] = None
+    future: bool | None = None
     #: Names and patterns that a pattern leaves out.
-    excepted: Tuple[str, ...] = ()
+    excepted: tuple[str, ...] = ()
     #: Nothing else comes with it, as in files of other tools.
     alone: bool = False
     #: When it ends, in microseconds since 1970 UTC, and whether that is over. Then it takes what it gave.
-    until: Optional[int] = None
+    until: int | None = None
     ended: bool = False
     #: It comes from a pattern for schemas, so the object need not exist in each of them.
     anywhere: bool = False
     #: Where the object's name is, in a file that has it elsewhere than below ``source``.
-    place: Optional[str] = None
+    place: str | None = None
     #: For a recorded expiry: the literal labels of its objects, which no pattern or signature syntax applies to.
-    recorded_objects: FrozenSet[str] = frozenset()
+    recorded_objects: frozenset[str] = frozenset()
 
     @property
     def kind(self) -> str:
@@ -216,7 +216,7 @@ class Rule:
         return self.can_reach_later and self.future is not False and not self.alone
 
     @property
-    def role(self) -> Optional[str]:
+    def role(self) -> str | None:
         """The role that a problem with this rule is about."""
         return self.roles[0] if len(self.roles) == 1 else None
 
@@ -230,13 +230,13 @@ class DefaultRule:
     """
 
     owner: str
-    schema: Optional[str]
+    schema: str | None
     kind: str
     role: str
-    privileges: FrozenSet[str]
+    privileges: frozenset[str]
     source: str
     present: bool = True
-    with_grant_option: Optional[bool] = None
+    with_grant_option: bool | None = None
     alone: bool = False
     later: bool = False
     permits: bool = False
@@ -249,7 +249,7 @@ class DesiredRetirement:
 
     name: str
     source: str
-    heir: Optional[str] = None
+    heir: str | None = None
     drop_owned: bool = False
     terminate_sessions: bool = False
 
@@ -268,10 +268,10 @@ class DesiredRetirement:
 class Place:
     """What a guarantee is about. None means all; ``schema`` and ``name`` can be patterns."""
 
-    type: Optional[str] = None
-    schema: Optional[str] = None
-    name: Optional[str] = None
-    excepted: Tuple[str, ...] = ()
+    type: str | None = None
+    schema: str | None = None
+    name: str | None = None
+    excepted: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -285,12 +285,12 @@ class Guarantee:
 
     source: str
     verb: str
-    only: Tuple[str, ...] = ()
-    role: Optional[str] = None
-    places: Tuple[Place, ...] = (Place(),)
-    allow: Tuple[Place, ...] = ()
+    only: tuple[str, ...] = ()
+    role: str | None = None
+    places: tuple[Place, ...] = (Place(),)
+    allow: tuple[Place, ...] = ()
     #: Names in ``only`` that end there, with the moment.
-    ends: Tuple[Tuple[str, int], ...] = ()
+    ends: tuple[tuple[str, int], ...] = ()
 
     def __str__(self) -> str:
         where = join_names([_describe(place) for place in self.places if place != Place()])
@@ -319,7 +319,7 @@ class ExpectedDatabase:
     name: str
     source: str
     connected: bool = False
-    owner: Optional[str] = None
+    owner: str | None = None
 
 
 @dataclass(frozen=True)
@@ -332,9 +332,9 @@ class Loan:
     member: str
     first: int
     until: int
-    reason: Optional[str] = None
-    asked_by: Optional[str] = None
-    approved_by: Optional[str] = None
+    reason: str | None = None
+    asked_by: str | None = None
+    approved_by: str | None = None
     #: Whether its time is over, so that the run takes it back.
     over: bool = False
 
@@ -354,50 +354,50 @@ class Policy:
     """
 
     roles: Mapping[str, DesiredRole] = field(default_factory=dict)
-    edges: Mapping[Tuple[str, str], DesiredEdge] = field(default_factory=dict)
+    edges: Mapping[tuple[str, str], DesiredEdge] = field(default_factory=dict)
     stanzas: Mapping[str, str] = field(default_factory=dict)
-    exclusive: FrozenSet[str] = frozenset()
+    exclusive: frozenset[str] = frozenset()
     member_of: Mapping[str, str] = field(default_factory=dict)
     #: Groups of people whose logins the run manages (see ``changes/people.py``). Those who leave now, and which of them
     #: were never in the list.
     people: Mapping[str, People] = field(default_factory=dict)
-    leaving: FrozenSet[str] = frozenset()
-    strangers: FrozenSet[str] = frozenset()
+    leaving: frozenset[str] = frozenset()
+    strangers: frozenset[str] = frozenset()
     schemas: Mapping[str, DesiredSchema] = field(default_factory=dict)
-    rules: Tuple[Rule, ...] = ()
-    default_rules: Tuple[DefaultRule, ...] = ()
-    claims: Tuple[Tuple[str, Optional[str], str], ...] = ()
+    rules: tuple[Rule, ...] = ()
+    default_rules: tuple[DefaultRule, ...] = ()
+    claims: tuple[tuple[str, str | None, str], ...] = ()
     retirements: Mapping[str, DesiredRetirement] = field(default_factory=dict)
-    guarantees: Tuple[Guarantee, ...] = ()
-    ignore_roles: Tuple[str, ...] = ()
+    guarantees: tuple[Guarantee, ...] = ()
+    ignore_roles: tuple[str, ...] = ()
     #: Databases that have to be as they are said to be. A plan never changes one.
-    databases: Tuple[ExpectedDatabase, ...] = ()
+    databases: tuple[ExpectedDatabase, ...] = ()
     named_roles: Mapping[str, str] = field(default_factory=dict)
     #: The roles that the manifest also names as something other than a member.
-    named_apart: FrozenSet[str] = frozenset()
+    named_apart: frozenset[str] = frozenset()
     #: What has ended (see ``changes/ends.py``): memberships as (group, member), and the paths of lines. And when
     #: others end.
-    ended_edges: FrozenSet[Tuple[str, str]] = frozenset()
-    ended: Tuple[str, ...] = ()
+    ended_edges: frozenset[tuple[str, str]] = frozenset()
+    ended: tuple[str, ...] = ()
     ends: Mapping[str, int] = field(default_factory=dict)
     #: Lent memberships that stay or are over, by what identifies their rows (see ``changes/loans.py``).
-    loans: Mapping[Tuple[int, int, Optional[int]], Loan] = field(default_factory=dict)
+    loans: Mapping[tuple[int, int, int | None], Loan] = field(default_factory=dict)
     #: All lent memberships, also of groups that the manifest no longer lends.
-    lent: FrozenSet[Tuple[int, int, Optional[int]]] = frozenset()
+    lent: frozenset[tuple[int, int, int | None]] = frozenset()
     #: Where entries are in files, by path.
     lines: Mapping[str, int] = field(default_factory=dict)
     #: Lines that do nothing.
-    warnings: Tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
 
     @property
-    def expiries(self) -> Tuple[int, ...]:
+    def expiries(self) -> tuple[int, ...]:
         """The ``until`` values of its roles, memberships and grants, in microseconds since 1970 UTC."""
         times = [*(role.until for role in self.roles.values()), *(edge.until for edge in self.edges.values())]
         times += (rule.until for rule in self.rules)
         return tuple(time for time in times if time is not None)
 
     @property
-    def first_end(self) -> Optional[int]:
+    def first_end(self) -> int | None:
         """When the first thing in it ends, in microseconds since 1970 UTC."""
         exceptions = [end for guarantee in self.guarantees for _name, end in guarantee.ends]
         return min([*self.expiries, *exceptions], default=None)

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Collection, Dict, Iterable, Iterator, List, Mapping, Optional, Set, Tuple
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from ..common import privileges
 from ..common.patterns import is_pattern, matches
@@ -21,7 +21,7 @@ from .validator import Report
 
 def check_memberships(declared: Declarations) -> None:
     """Report memberships that PostgreSQL refuses."""
-    groups: Dict[str, List[str]] = {}
+    groups: dict[str, list[str]] = {}
     for (group, member), edge in declared.edges.items():
         if "pg_database_owner" in (group, member):
             verb = "has no members but the database's owner" if group == "pg_database_owner" else "cannot be a member"
@@ -37,15 +37,15 @@ def check_memberships(declared: Declarations) -> None:
         declared.report.add(declared.edges[cycle[0], cycle[-1]].source, message, role=cycle[-1])
 
 
-def _find_cycles(groups: Mapping[str, List[str]]) -> Iterator[Tuple[str, ...]]:
+def _find_cycles(groups: Mapping[str, list[str]]) -> Iterator[tuple[str, ...]]:
     """The cycles that a walk from every role meets, each role on at most one path at a time."""
-    done: Set[str] = set()
+    done: set[str] = set()
     for start in groups:
         if start in done:
             continue
-        path: List[str] = [start]
-        positions: Dict[str, int] = {start: 0}
-        walks: List[Iterator[str]] = [iter(groups[start])]
+        path: list[str] = [start]
+        positions: dict[str, int] = {start: 0}
+        walks: list[Iterator[str]] = [iter(groups[start])]
         while walks:
             following = next(walks[-1], None)
             if following is None:
@@ -64,21 +64,21 @@ def _find_cycles(groups: Mapping[str, List[str]]) -> Iterator[Tuple[str, ...]]:
 # ---- rules ---------------------------------------------------------------------------------------------------------
 
 
-def _list_takers(rules: Iterable[Rule]) -> Mapping[str, List[Rule]]:
+def _list_takers(rules: Iterable[Rule]) -> Mapping[str, list[Rule]]:
     """Return by role the rules that take something from it."""
-    taken: Dict[str, List[Rule]] = defaultdict(list)
+    taken: dict[str, list[Rule]] = defaultdict(list)
     for rule in rules:
         for role in () if rule.present else rule.roles:
             taken[role].append(rule)
     return taken
 
 
-def find_idle_rules(rules: Iterable[Rule]) -> Dict[str, str]:
+def find_idle_rules(rules: Iterable[Rule]) -> dict[str, str]:
     """Return the lines that give nothing, each with one that takes all of it."""
     rules = list(rules)
     taken = _list_takers(rules)
-    given: Dict[str, Set[str]] = defaultdict(set)
-    idle: Dict[str, str] = {}
+    given: dict[str, set[str]] = defaultdict(set)
+    idle: dict[str, str] = {}
     for rule in rules if taken else ():
         for role in rule.roles if rule.present else ():
             # What takes only the existing objects leaves the later ones.
@@ -126,7 +126,7 @@ def check_schema_patterns(report: Report, rules: Iterable[Rule], schemas: Collec
             report.add(f"{rule.source}.object.{key}", message, hint=hint)
 
 
-def _meet(one: Optional[str], other: Optional[str]) -> bool:
+def _meet(one: str | None, other: str | None) -> bool:
     return _reaches(one, other) or _reaches(other, one)
 
 
@@ -146,7 +146,7 @@ def _covers(taken: Rule, given: Rule) -> bool:
     )
 
 
-def _reaches(pattern: Optional[str], name: Optional[str]) -> bool:
+def _reaches(pattern: str | None, name: str | None) -> bool:
     return pattern == name or (pattern is not None and name is not None and matches(name, pattern))
 
 

@@ -15,8 +15,8 @@ from __future__ import annotations
 import ast
 import json
 import re
-from collections.abc import Mapping
-from typing import AbstractSet, Any, Collection, Iterable, Iterator, List, Optional, Set, Tuple
+from collections.abc import Collection, Iterable, Iterator, Mapping, Set
+from typing import Any
 
 from .spec import ROLE_OPTIONS
 
@@ -46,13 +46,13 @@ class Secrets:
     """Every secret that the run knows."""
 
     def __init__(self) -> None:
-        self._texts: Set[str] = set()
+        self._texts: set[str] = set()
         #: Each way in which a secret may be written, and the secret.
-        self._spelt: List[Tuple[str, str]] = []
+        self._spelt: list[tuple[str, str]] = []
         #: Those of the run's own login, as far as the manifest does not declare them too.
-        self.own: Set[str] = set()
+        self.own: set[str] = set()
         #: What the manifest's files hold.
-        self.written: List[Any] = []
+        self.written: list[Any] = []
 
     def add(self, text: Any) -> None:
         """One more secret, from the manifest; what is empty or no text is none."""
@@ -66,15 +66,15 @@ class Secrets:
         for text in found:
             self.add(text)
 
-    def texts(self) -> AbstractSet[str]:
+    def texts(self) -> Set[str]:
         """The secrets themselves."""
         return self._texts
 
-    def within(self, text: str) -> Set[str]:
+    def within(self, text: str) -> set[str]:
         """The secrets that a text holds, also where it has them quoted for SQL or JSON."""
         return {secret for form, secret in self._spelt if form in text}
 
-    def mask(self, text: str, secrets: Optional[Collection[str]] = None) -> str:
+    def mask(self, text: str, secrets: Collection[str] | None = None) -> str:
         """A text without the secrets, or without some of them."""
         found = [form for form, secret in self._spelt if (secrets is None or secret in secrets) and form in text]
         for form in sorted(found, key=len, reverse=True):
@@ -135,7 +135,7 @@ def _secrets_in(value: Any) -> Iterator[str]:
 
 
 def _scalars(value: Any, keys: bool = False) -> Iterator[Any]:
-    pending: List[Any] = [value]
+    pending: list[Any] = [value]
     while pending:
         item = pending.pop()
         if isinstance(item, Mapping):
@@ -148,7 +148,7 @@ def _scalars(value: Any, keys: bool = False) -> Iterator[Any]:
             yield item
 
 
-def _pairs(text: str) -> Iterator[Tuple[str, str]]:
+def _pairs(text: str) -> Iterator[tuple[str, str]]:
     """The key=value and "key": "value" pairs of a text."""
     for match in _PAIR.finditer(text):
         yield match.group(1), match.group(2).strip("'\"")
@@ -225,13 +225,13 @@ def of_arguments(raw: Mapping[str, Any], environment: Mapping[str, str], *, unkn
         yield from of_unknown(part)
 
 
-def sections_of(raw: Mapping[str, Any]) -> List[Mapping[str, Any]]:
+def sections_of(raw: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     """Return the dicts with sections that the option ``manifest`` has."""
     manifest = structure(raw.get("manifest"))
     return [part for part in (manifest if isinstance(manifest, list) else [manifest]) if isinstance(part, Mapping)]
 
 
-def of_login(raw: Mapping[str, Any], environment: Mapping[str, str]) -> Set[str]:
+def of_login(raw: Mapping[str, Any], environment: Mapping[str, str]) -> set[str]:
     """The secrets of the run itself, which the author of a manifest need not know."""
     own = {name: raw[name] for name in ("login_password", "fingerprint_key", "connect_params") if name in raw}
     beside = {name: value for name, value in raw.items() if name not in own}
@@ -246,7 +246,7 @@ def by_chance(secret: str) -> bool:
     return len(secret) <= WORD_BY_CHANCE and re.fullmatch(r"\(?[^\W\d]+\)?", secret) is not None
 
 
-def distinctive(raw: Mapping[str, Any], result: Mapping[str, Any]) -> Set[str]:
+def distinctive(raw: Mapping[str, Any], result: Mapping[str, Any]) -> set[str]:
     """The secrets in a module's arguments that Ansible can mask in everything it prints from then on, without making it
     unreadable. What stands under an unknown key is most likely no secret at all.
 

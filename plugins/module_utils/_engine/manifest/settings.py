@@ -13,11 +13,11 @@ an empty list, which ALTER ROLE ... SET ... TO NULL stores from PostgreSQL 19 on
 from __future__ import annotations
 
 import re
-from typing import List, Sequence, Tuple
+from collections.abc import Sequence
 
 from .text_checks import Refused, check_name, check_text, show
 
-Value = Tuple[str, ...]
+Value = tuple[str, ...]
 
 #: Lists of names. The server quotes their elements one by one (GUC_LIST_QUOTE in guc_tables.c) and folds those without
 #: quotes to lower case (SplitIdentifierString).
@@ -84,7 +84,7 @@ def _elements(name: str, text: str, *, folded: bool) -> Value:
     if not text.strip():
         # An empty name among names leads nowhere, and every version stores it. An empty library would end each login.
         return ("",) if name in _NAME_LISTS else ()
-    found: List[str] = []
+    found: list[str] = []
     position = 0
     while True:
         match = _ELEMENT.match(text, position)
@@ -125,7 +125,7 @@ def elements(name: str, stored: str) -> Value:
         return (stored,)
 
 
-def _words(text: str) -> List[str]:
+def _words(text: str) -> list[str]:
     return [fold(word.strip()) for word in text.split(",")]
 
 

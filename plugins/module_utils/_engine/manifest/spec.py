@@ -23,15 +23,15 @@ No option of the manifest has ``default``: then an omitted one could not be told
 
 from __future__ import annotations
 
-from typing import Any, Dict, FrozenSet, Tuple
+from typing import Any
 
 from ..common.privileges import COVERS, KINDS
 
 #: The most seconds of a timeout: PostgreSQL stores milliseconds as a signed 32-bit number.
 LONGEST_WAIT = 2147483
 
-Option = Dict[str, Any]
-Options = Dict[str, Option]
+Option = dict[str, Any]
+Options = dict[str, Option]
 
 #: What another tool's file has and nothing is read from.
 IGNORED: Option = {"type": "any"}
@@ -1018,17 +1018,17 @@ CONNECTION_OPTIONS: Options = {
     "connect_params": {"type": "dict"},
     "session_role": {"type": "str"},
 }
-CONNECTION_NAMES: FrozenSet[str] = frozenset({*CONNECTION_OPTIONS, "ssl_rootcert"})
+CONNECTION_NAMES: frozenset[str] = frozenset({*CONNECTION_OPTIONS, "ssl_rootcert"})
 
 #: The names of everything that the module takes.
-MODULE_OPTIONS: Tuple[str, ...] = (*MANIFEST_OPTIONS, *RUN_OPTIONS, *sorted(CONNECTION_NAMES))
+MODULE_OPTIONS: tuple[str, ...] = (*MANIFEST_OPTIONS, *RUN_OPTIONS, *sorted(CONNECTION_NAMES))
 
 _ANSIBLE_KEYS = frozenset({"type", "elements", "required", "choices", "aliases", "no_log", "default"})
 
 
-def ansible_options(options: Options) -> Dict[str, Any]:
+def ansible_options(options: Options) -> dict[str, Any]:
     """Options as AnsibleModule wants them: without the keys that only this collection reads."""
-    result: Dict[str, Any] = {}
+    result: dict[str, Any] = {}
     for name, option in options.items():
         plain = {key: value for key, value in option.items() if key in _ANSIBLE_KEYS}
         if "options" in option:

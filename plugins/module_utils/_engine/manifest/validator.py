@@ -12,8 +12,8 @@ import datetime
 import difflib
 import math
 import re
-from collections.abc import Mapping
-from typing import Any, Dict, Iterable, List, NamedTuple, Optional, Set, Tuple
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
 
 from ..common import privileges
 from ..common.problems import MANIFEST_INVALID, Problem, find_line
@@ -56,26 +56,26 @@ class Item(NamedTuple):
 class Fields:
     """The usable values of one dict by the options' own names, and in ``broken`` the names of the unusable ones."""
 
-    def __init__(self, path: str, values: Optional[Dict[str, Any]] = None) -> None:
+    def __init__(self, path: str, values: dict[str, Any] | None = None) -> None:
         self.path = path
         self._prefix = path if not path or path.endswith(": ") else f"{path}."
-        self.values: Dict[str, Any] = {} if values is None else values
-        self.broken: Set[str] = set()
+        self.values: dict[str, Any] = {} if values is None else values
+        self.broken: set[str] = set()
         #: The paths of keys that stand elsewhere, or under another name.
-        self.paths: Dict[str, str] = {}
+        self.paths: dict[str, str] = {}
 
     def __getitem__(self, name: str) -> Any:
         """The value; None when it was omitted or unusable."""
         return self.values.get(name)
 
-    def items(self, name: str) -> Tuple[Item, ...]:
+    def items(self, name: str) -> tuple[Item, ...]:
         """Return the usable elements of a list, or a single value as the only one."""
         value = self.values.get(name)
         if value is None or isinstance(value, tuple):
             return value or ()
         return (Item(self.path_of(name), value),)
 
-    def texts(self, name: str) -> Tuple[Any, ...]:
+    def texts(self, name: str) -> tuple[Any, ...]:
         """Return the usable elements of a list, without their paths."""
         return tuple(item.value for item in self.items(name))
 
@@ -111,15 +111,15 @@ class Suggester:
         self._names = sorted(set(names))
         self._lower = {name.lower(): name for name in self._names}
         self._budget = budget
-        self._nearest: Dict[str, Optional[str]] = {}
+        self._nearest: dict[str, str | None] = {}
 
-    def nearest(self, name: str) -> Optional[str]:
+    def nearest(self, name: str) -> str | None:
         """Return the nearest known name, or None."""
         if name not in self._nearest:
             self._nearest[name] = self._search(name)
         return self._nearest[name]
 
-    def _search(self, name: str) -> Optional[str]:
+    def _search(self, name: str) -> str | None:
         same = self._lower.get(name.lower())
         if same is not None:
             return same
@@ -139,18 +139,18 @@ class Report:
     """Collects what is wrong with a manifest. ``files``: the whole name of each file, by what its paths begin with."""
 
     def __init__(self) -> None:
-        self.problems: List[Problem] = []
-        self.files: Dict[str, str] = {}
+        self.problems: list[Problem] = []
+        self.files: dict[str, str] = {}
         #: The lines of what files hold, by path.
-        self.lines: Dict[str, int] = {}
+        self.lines: dict[str, int] = {}
 
     def add(
         self,
         path: str,
         message: str,
         *,
-        role: Optional[str] = None,
-        hint: Optional[str] = None,
+        role: str | None = None,
+        hint: str | None = None,
         code: str = MANIFEST_INVALID,
     ) -> None:
         """Add a problem."""
@@ -163,7 +163,7 @@ class Report:
         line = find_line(path, self.lines)
         self.problems.append(Problem(shown, self.file_of(path), who, None, message, hint, code, line=line))
 
-    def file_of(self, path: str) -> Optional[str]:
+    def file_of(self, path: str) -> str | None:
         """Return the whole name of the file that a path lies in, None for an option."""
         return next((file for prefix, file in self.files.items() if path.startswith(prefix)), None)
 
@@ -182,7 +182,7 @@ class Validator:
         *,
         native: bool = False,
         camel: bool = False,
-        role: Optional[str] = None,
+        role: str | None = None,
         secret: bool = False,
     ) -> None:
         self.report = report
@@ -190,10 +190,10 @@ class Validator:
         self._camel = camel
         self._role = role
         self._secret = secret
-        self._suggesters: Dict[Tuple[str, ...], Suggester] = {}
-        self._requirements: Dict[int, Tuple[Options, Tuple[str, ...]]] = {}
+        self._suggesters: dict[tuple[str, ...], Suggester] = {}
+        self._requirements: dict[int, tuple[Options, tuple[str, ...]]] = {}
 
-    def _refuse(self, path: str, message: str, hint: Optional[str] = None) -> Any:
+    def _refuse(self, path: str, message: str, hint: str | None = None) -> Any:
         self.report.add(path, message, role=self._role, hint=hint)
         return BROKEN
 
@@ -206,7 +206,7 @@ class Validator:
 
     # -- dicts --
 
-    def read_fields(self, raw: Any, holder: Option, path: str = "") -> Optional[Fields]:
+    def read_fields(self, raw: Any, holder: Option, path: str = "") -> Fields | None:
         """Return a dict whose keys are ``holder['options']``, or None if it is unusable as a whole."""
         options: Options = holder["options"]
         if not isinstance(raw, Mapping):
@@ -216,7 +216,7 @@ class Validator:
             self._refuse(path, _no_dict(raw, secret), hint)
             return None
         fields = Fields(path)
-        written: Dict[str, object] = {}
+        written: dict[str, object] = {}
         for key, item in raw.items():
             name = self._find_option(key, item, holder, fields)
             if name is None or item is None:
@@ -239,7 +239,7 @@ class Validator:
                 fields.broken.add(name)
         return fields
 
-    def _required(self, options: Options) -> Tuple[str, ...]:
+    def _required(self, options: Options) -> tuple[str, ...]:
         """The names of the required ones among some options, worked out once for all dicts that have them."""
         known = self._requirements.get(id(options))
         if known is None:
@@ -248,7 +248,7 @@ class Validator:
             known = self._requirements[id(options)] = (options, names)
         return known[1]
 
-    def _find_option(self, key: Any, item: Any, holder: Option, fields: Fields) -> Optional[str]:
+    def _find_option(self, key: Any, item: Any, holder: Option, fields: Fields) -> str | None:
         """The option that a key means, or None (after saying why). What was probably meant counts as broken."""
         options: Options = holder["options"]
         if isinstance(key, str) and key in options:
@@ -368,7 +368,7 @@ class Validator:
             return self._refuse(path, f"must be a list, not {describe(raw, secret=secret)}", hint)
         if not raw and option.get("nonempty"):
             return self._refuse(path, "must not be empty")
-        items: List[Item] = []
+        items: list[Item] = []
         outer = self._role, self._secret
         about = option.get("about")
         for number, entry in enumerate(raw):
@@ -391,7 +391,7 @@ class Validator:
         if not isinstance(raw, Mapping):
             return self._refuse(path, f"must be a dict, not {describe(raw)}")
         holder: Option = {"options": option["values"]}
-        entries: Dict[str, Fields] = {}
+        entries: dict[str, Fields] = {}
         for key, item in raw.items():
             entry_path = join(path, key)
             if not isinstance(key, str):
@@ -413,8 +413,8 @@ class Validator:
         """Settings of a role by their folded names."""
         if not isinstance(raw, Mapping):
             return self._refuse(path, f"must be a dict, not {describe(raw, secret=self._secret)}")
-        values: Dict[str, Tuple[str, ...]] = {}
-        written: Dict[str, str] = {}
+        values: dict[str, tuple[str, ...]] = {}
+        written: dict[str, str] = {}
         for key, item in raw.items():
             if not isinstance(key, str):
                 self._refuse(join(path, key), f"the name must be text, not {describe(key)}: quote it")

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Dict, FrozenSet, List, Optional, Set, Tuple
+from typing import Any
 
 try:
     import yaml
@@ -31,7 +31,7 @@ _MOST_ADDED = 500000
 _NO_TEMPLATES = "manifest files are not templated. Use manifest: \"{{ lookup('template', 'shop.yml') | from_yaml }}\""
 
 
-def read_documents(report: Report, path: str, content: bytes) -> Optional[List[Document]]:
+def read_documents(report: Report, path: str, content: bytes) -> list[Document] | None:
     """Return the file's documents, or None after saying why. Single values that cannot be used are BROKEN in them.
 
     Only a file in which each document is a Kubernetes resource may have several.
@@ -45,7 +45,7 @@ def read_documents(report: Report, path: str, content: bytes) -> Optional[List[D
     kind: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     loader = kind(text)
     try:
-        nodes: List[Any] = []
+        nodes: list[Any] = []
         while loader.check_node():
             nodes.append(loader.get_node())
         problem = _find_problem(nodes)
@@ -61,7 +61,7 @@ def read_documents(report: Report, path: str, content: bytes) -> Optional[List[D
     return None
 
 
-def _find_problem(nodes: List[Any]) -> Optional[str]:
+def _find_problem(nodes: list[Any]) -> str | None:
     """Why documents cannot be those of a manifest."""
     if len(nodes) == 1 and _is_something_else(nodes[0]):
         return "is no manifest: none of its keys is a section"
@@ -76,8 +76,8 @@ def _find_problem(nodes: List[Any]) -> Optional[str]:
     return None
 
 
-def _read_nodes(report: Report, path: str, nodes: List[Any], loader: Any) -> Optional[List[Document]]:
-    documents: List[Document] = []
+def _read_nodes(report: Report, path: str, nodes: list[Any], loader: Any) -> list[Document] | None:
+    documents: list[Document] = []
     usable = True
     for number, node in enumerate(nodes, 1):
         if _is_empty(node):
@@ -106,19 +106,19 @@ def _is_something_else(node: Any) -> bool:
     return bool(keys) and not any(known.nearest(key) for key in keys)
 
 
-def _title(node: Any) -> Optional[str]:
+def _title(node: Any) -> str | None:
     """Kind and name of a resource; None for what is none."""
     top = _scalars(node)
     if "apiVersion" not in top or "kind" not in top:
         return None
-    named: Dict[str, str] = {}
+    named: dict[str, str] = {}
     for key, value in node.value:
         if isinstance(key, yaml.ScalarNode) and key.value == "metadata":
             named = _scalars(value)
     return title_of(top["kind"], named.get("name"))
 
 
-def _scalars(node: Any, any_value: bool = False) -> Dict[str, Any]:
+def _scalars(node: Any, any_value: bool = False) -> dict[str, Any]:
     """The keys that are text, and their values. ``any_value``: not only those that are text."""
     if not isinstance(node, yaml.MappingNode):
         return {}
@@ -148,7 +148,7 @@ def _added(root: Any) -> int:
 
     An alias inside of what it stands for counts as nothing here. Stops counting where it is far too many.
     """
-    sizes: Dict[int, int] = {}
+    sizes: dict[int, int] = {}
 
     def size(node: Any) -> int:
         key = id(node)
@@ -168,12 +168,12 @@ class _Reader:
     def __init__(self, report: Report, loader: Any) -> None:
         self._report = report
         self._loader = loader
-        self._done: Dict[Tuple[int, bool], Any] = {}
-        self._open: Set[int] = set()
+        self._done: dict[tuple[int, bool], Any] = {}
+        self._open: set[int] = set()
         #: Whether braces are only text, because nothing is read from where they stand.
         self._unread = False
         #: The paths of dicts with a merge key.
-        self.merged: List[str] = []
+        self.merged: list[str] = []
 
     def _refuse(self, path: str, message: str) -> Any:
         self._report.add(path, message)
@@ -232,8 +232,8 @@ class _Reader:
 
     def _mapping(self, node: Any, path: str) -> Any:
         unread = _unread_keys(node, path)
-        lines: Dict[Any, int] = {}
-        pairs: List[Tuple[Any, Any]] = []
+        lines: dict[Any, int] = {}
+        pairs: list[tuple[Any, Any]] = []
         unusable = False
         for key_node, value_node in node.value:
             if key_node.tag == _TAG + "merge":
@@ -260,7 +260,7 @@ class _Reader:
         node.value = pairs
         self._loader.flatten_mapping(node)
         # Merged pairs come first, so what the mapping itself says wins.
-        result: Dict[Any, Any] = {}
+        result: dict[Any, Any] = {}
         for key_node, value_node in node.value:
             if not isinstance(key_node, yaml.ScalarNode):
                 continue
@@ -272,7 +272,7 @@ class _Reader:
         return BROKEN if unusable and not result else result
 
 
-def _unread_keys(node: Any, path: str) -> FrozenSet[str]:
+def _unread_keys(node: Any, path: str) -> frozenset[str]:
     """The keys of a mapping whose values nothing is read from: notes, and what a resource beside the others holds."""
     if path.endswith((".metadata", ": metadata")):
         return frozenset({"annotations"})

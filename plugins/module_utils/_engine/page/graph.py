@@ -14,7 +14,8 @@ the same picture.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Sequence, Set, Tuple
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from ..report.answers import GAINED, LOST, UNCHANGED
 from .model import Access, Edge
@@ -37,7 +38,7 @@ class Node(NamedTuple):
     key: str
     label: str
     note: str
-    members: Tuple[str, ...]
+    members: tuple[str, ...]
     sort: str
     plan: str
 
@@ -56,8 +57,8 @@ class Picture(NamedTuple):
     """``svg`` is empty where no role is a member of another. ``left_out``: roles that no place was left for."""
 
     svg: str
-    nodes: Tuple[Node, ...]
-    lines: Tuple[Line, ...]
+    nodes: tuple[Node, ...]
+    lines: tuple[Line, ...]
     left_out: int
 
 
@@ -87,16 +88,16 @@ def picture(access: Access, ident: str, links: Mapping[str, str]) -> Picture:
 # ---- places ----------------------------------------------------------------------------------------------------------
 
 
-def _nodes(access: Access, edges: Sequence[Edge]) -> List[Node]:
+def _nodes(access: Access, edges: Sequence[Edge]) -> list[Node]:
     """The roles that are in some membership. Too many are put together: those of a profile, then those with the same
     groups and members.
     """
-    told: Dict[str, Mapping[str, Any]] = {role["name"]: role for role in access.roles}
+    told: dict[str, Mapping[str, Any]] = {role["name"]: role for role in access.roles}
     names = sorted({name for edge in edges for name in (edge.group, edge.member)})
     single = [_single(name, told.get(name, {})) for name in names]
     if len(single) <= MOST_NODES:
         return single
-    by_profile: Dict[Tuple[str, str], List[str]] = defaultdict(list)
+    by_profile: dict[tuple[str, str], list[str]] = defaultdict(list)
     for name in names:
         profile = told.get(name, {}).get("profile")
         by_profile[("profile", profile) if profile else ("role", name)].append(name)
@@ -105,11 +106,11 @@ def _nodes(access: Access, edges: Sequence[Edge]) -> List[Node]:
         for (kind, word), found in sorted(by_profile.items())
     ]
     place = {name: number for number, (_word, found) in enumerate(groups) for name in found}
-    beside: Dict[int, Set[Tuple[bool, int]]] = defaultdict(set)
+    beside: dict[int, set[tuple[bool, int]]] = defaultdict(set)
     for edge in edges:
         beside[place[edge.member]].add((True, place[edge.group]))
         beside[place[edge.group]].add((False, place[edge.member]))
-    shared: Dict[Any, Tuple[str, List[str]]] = {}
+    shared: dict[Any, tuple[str, list[str]]] = {}
     for number, (word, found) in enumerate(groups):
         key = (word, number) if word else frozenset(beside[number])
         shared.setdefault(key, (word, []))[1].extend(found)
@@ -137,10 +138,10 @@ def _shared(names: Sequence[str], word: str) -> Node:
     return Node(f"c:{names[0]}", label, note, tuple(names), names[0], "unchanged")
 
 
-def _busiest(nodes: Sequence[Node], edges: Sequence[Edge], place: Mapping[str, str]) -> List[Node]:
+def _busiest(nodes: Sequence[Node], edges: Sequence[Edge], place: Mapping[str, str]) -> list[Node]:
     """What the plan does something about comes first, then what has most lines."""
     count: Counter[str] = Counter()
-    moved: Set[str] = {node.key for node in nodes if node.plan != UNCHANGED}
+    moved: set[str] = {node.key for node in nodes if node.plan != UNCHANGED}
     for edge in edges:
         ends = (place[edge.group], place[edge.member])
         count.update(ends)
@@ -149,8 +150,8 @@ def _busiest(nodes: Sequence[Node], edges: Sequence[Edge], place: Mapping[str, s
     return sorted(chosen, key=lambda node: node.sort)
 
 
-def _lines(edges: Iterable[Edge], place: Mapping[str, str], kept: Set[str]) -> List[Line]:
-    found: Dict[Tuple[str, str, str, str], int] = defaultdict(int)
+def _lines(edges: Iterable[Edge], place: Mapping[str, str], kept: set[str]) -> list[Line]:
+    found: dict[tuple[str, str, str, str], int] = defaultdict(int)
     for edge in edges:
         group, member = place[edge.group], place[edge.member]
         if group != member and group in kept and member in kept:
@@ -161,16 +162,16 @@ def _lines(edges: Iterable[Edge], place: Mapping[str, str], kept: Set[str]) -> L
 # ---- layers ----------------------------------------------------------------------------------------------------------
 
 
-def _layers(nodes: Sequence[Node], lines: Sequence[Line]) -> Dict[str, int]:
+def _layers(nodes: Sequence[Node], lines: Sequence[Line]) -> dict[str, int]:
     """The column of each place. Places that are put together may form a ring; it is cut where it closes."""
-    groups: Dict[str, List[str]] = defaultdict(list)
+    groups: dict[str, list[str]] = defaultdict(list)
     for line in lines:
         if line.group not in groups[line.member]:
             groups[line.member].append(line.group)
-    layer: Dict[str, int] = {}
+    layer: dict[str, int] = {}
     for node in nodes:
         pending = [(node.key, False)]
-        open_: Set[str] = set()
+        open_: set[str] = set()
         while pending:
             key, done = pending.pop()
             if done:
@@ -183,10 +184,10 @@ def _layers(nodes: Sequence[Node], lines: Sequence[Line]) -> Dict[str, int]:
     return layer
 
 
-def _ordered(columns: List[List[str]], links: Sequence[Tuple[str, str]]) -> None:
+def _ordered(columns: list[list[str]], links: Sequence[tuple[str, str]]) -> None:
     """Sort the columns so that lines cross less: by the mean place of the neighbours, from either side in turn."""
-    left: Dict[str, List[str]] = defaultdict(list)
-    right: Dict[str, List[str]] = defaultdict(list)
+    left: dict[str, list[str]] = defaultdict(list)
+    right: dict[str, list[str]] = defaultdict(list)
     for first, second in links:
         left[second].append(first)
         right[first].append(second)
@@ -199,7 +200,7 @@ def _ordered(columns: List[List[str]], links: Sequence[Tuple[str, str]]) -> None
             rank = {key: position for position, key in enumerate(near)}
             own = {key: position for position, key in enumerate(columns[index])}
 
-            def mean(key: str, rank: Mapping[str, int] = rank, own: Mapping[str, int] = own) -> Tuple[float, int]:
+            def mean(key: str, rank: Mapping[str, int] = rank, own: Mapping[str, int] = own) -> tuple[float, int]:
                 found = [rank[other] for other in beside[key]]  # noqa: B023
                 return (sum(found) / len(found) if found else float(own[key]), own[key])
 
@@ -209,11 +210,11 @@ def _ordered(columns: List[List[str]], links: Sequence[Tuple[str, str]]) -> None
 def _drawn(nodes: Sequence[Node], lines: Sequence[Line], ident: str, links: Mapping[str, str]) -> str:
     layer = _layers(nodes, lines)
     by_key = {node.key: node for node in nodes}
-    columns: List[List[str]] = [[] for _column in range(max(layer.values()) + 1)]
+    columns: list[list[str]] = [[] for _column in range(max(layer.values()) + 1)]
     for node in nodes:
         columns[layer[node.key]].append(node.key)
-    steps: List[Tuple[str, str]] = []
-    courses: List[List[str]] = []
+    steps: list[tuple[str, str]] = []
+    courses: list[list[str]] = []
     for number, line in enumerate(lines):
         ends = (line.group, line.member)
         if layer[line.group] > layer[line.member]:
@@ -243,8 +244,8 @@ def _drawn(nodes: Sequence[Node], lines: Sequence[Line], ident: str, links: Mapp
 
 
 def _placed(
-    columns: Sequence[Sequence[str]], nodes: Mapping[str, Node], steps: Sequence[Tuple[str, str]]
-) -> Tuple[Dict[str, Tuple[float, float]], int]:
+    columns: Sequence[Sequence[str]], nodes: Mapping[str, Node], steps: Sequence[tuple[str, str]]
+) -> tuple[dict[str, tuple[float, float]], int]:
     """The left middle of each place, and the height of all. Each place moves towards its neighbours as far as those
     above and below it leave room.
     """
@@ -252,12 +253,12 @@ def _placed(
     def size(key: str) -> int:
         return HEIGHT if key in nodes else LANE
 
-    beside: Dict[str, List[str]] = defaultdict(list)
+    beside: dict[str, list[str]] = defaultdict(list)
     for first, second in steps:
         beside[first].append(second)
         beside[second].append(first)
     total = max(sum(size(key) + ROW_GAP for key in column) for column in columns)
-    middle: Dict[str, float] = {}
+    middle: dict[str, float] = {}
     for column in columns:
         top = (total - sum(size(key) + ROW_GAP for key in column)) / 2
         for key in column:
@@ -271,7 +272,7 @@ def _placed(
             for key, spot in zip(column, _apart(wanted, [size(key) for key in column])):
                 middle[key] = spot
     top = min(middle[key] - size(key) / 2 for column in columns for key in column)
-    at: Dict[str, Tuple[float, float]] = {}
+    at: dict[str, tuple[float, float]] = {}
     bottom = 0.0
     for index, column in enumerate(columns):
         for key in column:
@@ -281,9 +282,9 @@ def _placed(
     return at, int(bottom + MARGIN + 0.5)
 
 
-def _apart(wanted: Sequence[float], sizes: Sequence[float]) -> List[float]:
+def _apart(wanted: Sequence[float], sizes: Sequence[float]) -> list[float]:
     """Places near to the wanted ones, in the same order, that do not touch: those that would are moved as one block."""
-    blocks: List[Tuple[float, List[float]]] = []  # the place of the first, and the distances of the others from it
+    blocks: list[tuple[float, list[float]]] = []  # the place of the first, and the distances of the others from it
     for index, spot in enumerate(wanted):
         start, inside = spot, [0.0]
         while blocks:
@@ -304,7 +305,7 @@ def _apart(wanted: Sequence[float], sizes: Sequence[float]) -> List[float]:
 
 
 def _line(
-    line: Line, course: Sequence[str], at: Mapping[str, Tuple[float, float]], nodes: Mapping[str, Node],
+    line: Line, course: Sequence[str], at: Mapping[str, tuple[float, float]], nodes: Mapping[str, Node],
     numbers: Mapping[str, int],
 ) -> str:  # fmt: skip
     """A line along its course. Through the columns between it goes level."""
@@ -337,7 +338,7 @@ def _line(
     )
 
 
-def _box(node: Node, spot: Tuple[float, float], links: Mapping[str, str], numbers: Mapping[str, int]) -> str:
+def _box(node: Node, spot: tuple[float, float], links: Mapping[str, str], numbers: Mapping[str, int]) -> str:
     """A place. Its words lie in a picture of their own, whose edge they cannot cross, whatever font a reader has."""
     x, y = spot
     sign = {GAINED: "+ ", LOST: f"{MINUS} "}.get(node.plan, "")

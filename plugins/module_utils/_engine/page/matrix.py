@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from typing import Dict, List, Mapping, NamedTuple, Sequence, Tuple
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from ..common.privileges import (
     KINDS,
@@ -41,7 +42,7 @@ Cells = Mapping[str, Mapping[str, Both]]
 
 def _both(before: Mapping[str, Mapping[str, Cell]], after: Mapping[str, Mapping[str, Cell]]) -> Cells:
     """The cells in which there is something before the plan or after it."""
-    found: Dict[str, Dict[str, Both]] = {}
+    found: dict[str, dict[str, Both]] = {}
     for name in dict.fromkeys((*before, *after)):
         old, new = before.get(name, {}), after.get(name, {})
         found[name] = {schema: Both(old.get(schema, {}), new.get(schema, {})) for schema in dict.fromkeys((*old, *new))}
@@ -109,10 +110,10 @@ def _cell(cell: Both) -> str:
 
 def _letters(before: Mapping[str, str], after: Mapping[str, str]) -> str:
     """The privileges on one kind of objects: those that stay, those that come, and those that go."""
-    texts: List[str] = []
+    texts: list[str] = []
     words = [word for word in (*LETTERS, *after, *before) if word in before or word in after]
     for reach, around in ((WHOLE, "{}"), (PARTLY, "({})"), (LATER, "[{}]")):
-        sorts: Tuple[List[str], List[str], List[str]] = ([], [], [])
+        sorts: tuple[list[str], list[str], list[str]] = ([], [], [])
         for word in dict.fromkeys(words):
             there = (before.get(word) == reach, after.get(word) == reach)
             if any(there):

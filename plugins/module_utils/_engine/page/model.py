@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from ..catalog.role_sets import list_bits
 from ..report.answers import (
@@ -29,7 +30,7 @@ PUBLIC = "PUBLIC"
 
 Item = Mapping[str, Any]
 #: By kind and privilege, how far it reaches.
-Cell = Dict[str, Dict[str, str]]
+Cell = dict[str, dict[str, str]]
 
 
 class Unreadable(ValueError):
@@ -39,8 +40,8 @@ class Unreadable(ValueError):
 class Way(NamedTuple):
     """How a role comes to what another one holds, which is the last of ``via``."""
 
-    via: Tuple[str, ...]
-    set_role: Optional[str]
+    via: tuple[str, ...]
+    set_role: str | None
     plan: str
 
 
@@ -51,17 +52,17 @@ class Edge(NamedTuple):
 
     group: str
     member: str
-    options: Tuple[str, ...]
+    options: tuple[str, ...]
     plan: str
     changed: Mapping[str, str]
-    reasons: Tuple[Tuple[str, Optional[str]], ...]
+    reasons: tuple[tuple[str, str | None], ...]
 
 
 class Row(NamedTuple):
     """Privileges on objects that are alike. ``schemas``: the places that share the row, empty for what lies in none."""
 
     item: Item
-    schemas: Tuple[str, ...]
+    schemas: tuple[str, ...]
     number: int
     plan: str
 
@@ -76,12 +77,12 @@ class Access:
         self.database: str = data["server"]["database"]
         self.roles: Sequence[Item] = data["roles"]
         self._edges: Sequence[Sequence[Any]] = data["memberships"]
-        self.held: Dict[str, List[Item]] = defaultdict(list)
-        self.memberships: Dict[str, List[Item]] = defaultdict(list)
+        self.held: dict[str, list[Item]] = defaultdict(list)
+        self.memberships: dict[str, list[Item]] = defaultdict(list)
         for item in data["held"]:
             place = self.memberships if item["object"]["type"] == ROLE else self.held
             place[item["role"]].append(item)
-        self.ways: Dict[str, List[Way]] = defaultdict(list)
+        self.ways: dict[str, list[Way]] = defaultdict(list)
         for role, via, set_role, plan in data["ways"]:
             if via and self.held.get(via[-1]):
                 self.ways[role].append(Way(tuple(via), set_role, plan))
@@ -90,9 +91,9 @@ class Access:
         """How many items of a list the file has no room for."""
         return int(self.data["counts"][name]) - len(self.data[name])
 
-    def edges(self) -> List[Edge]:
+    def edges(self) -> list[Edge]:
         """The memberships, each once, by group and member."""
-        found: Dict[Tuple[str, str], List[Tuple[str, str, Tuple[str, Optional[str]]]]] = defaultdict(list)
+        found: dict[tuple[str, str], list[tuple[str, str, tuple[str, str | None]]]] = defaultdict(list)
         for group, member, word, because, rule, plan in self._edges:
             found[group, member].append((word, plan, (because, rule)))
         edges = []
@@ -106,11 +107,11 @@ class Access:
 
     # ---- what a role has
 
-    def own(self, role: str) -> List[Row]:
+    def own(self, role: str) -> list[Row]:
         """What a role holds itself."""
         return rows(self.held.get(role, ()))
 
-    def through(self, way: Way) -> List[Row]:
+    def through(self, way: Way) -> list[Row]:
         """What a way brings, with what the plan does to it."""
         found = []
         for row in rows(item for item in self.held.get(way.via[-1], ()) if item["object"]["type"] != EVERYTHING):
@@ -119,11 +120,11 @@ class Access:
                 found.append(row._replace(plan=plan))
         return found
 
-    def cells(self, *, before: bool = False) -> Dict[str, Dict[str, Cell]]:
+    def cells(self, *, before: bool = False) -> dict[str, dict[str, Cell]]:
         """By role and place what the role can do there after the plan, or before it, beside what PUBLIC can."""
         shown = {role["name"] for role in self.roles}
         names = self.data["names"]
-        found: Dict[str, Dict[str, Cell]] = defaultdict(lambda: defaultdict(lambda: defaultdict(dict)))
+        found: dict[str, dict[str, Cell]] = defaultdict(lambda: defaultdict(lambda: defaultdict(dict)))
         for place, kind, privilege, *sides in self.data["matrix"]:
             for reach, text in zip(REACHES, sides[0 if before else 1]):
                 for number in list_bits(int(text, 16)):
@@ -132,7 +133,7 @@ class Access:
         return found
 
 
-def both(way: str, held: str) -> Optional[str]:
+def both(way: str, held: str) -> str | None:
     """What the plan does to a privilege that is held at the end of a way; None where it never arrives."""
     before = way != GAINED and held != GAINED
     after = way != LOST and held != LOST
@@ -141,9 +142,9 @@ def both(way: str, held: str) -> Optional[str]:
     return GAINED if after else LOST if before else None
 
 
-def rows(items: Iterable[Item]) -> List[Row]:
+def rows(items: Iterable[Item]) -> list[Row]:
     """Items as rows: those about all objects of a kind in a schema are put together with the same of other schemas."""
-    found: Dict[Tuple[Any, ...], List[Item]] = {}
+    found: dict[tuple[Any, ...], list[Item]] = {}
     for number, item in enumerate(items):
         target = item["object"]
         whole = target["schema"] is not None and target["name"] == "*"

@@ -11,7 +11,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
-from typing import Dict, List, Mapping, Sequence, Tuple, Union
+from collections.abc import Mapping, Sequence
 
 from . import sections
 from .graph import MOST_NODES, picture
@@ -24,9 +24,7 @@ from .text import MINUS, counted, escaped, more, named
 _POLICY = "default-src 'none'; style-src '{style}'; script-src '{script}'; base-uri 'none'; form-action 'none'"
 
 
-def page(
-    reports: Union[str, Sequence[str]], title: str = "Access to PostgreSQL databases", notes: Sequence[str] = ()
-) -> str:
+def page(reports: str | Sequence[str], title: str = "Access to PostgreSQL databases", notes: Sequence[str] = ()) -> str:
     """The page for the texts of one or several files that ``report_file`` has written, in this order. ``notes`` stand
     at its beginning.
 
@@ -81,7 +79,7 @@ def _hashed(text: str) -> str:
     return f"sha256-{base64.b64encode(hashlib.sha256(text.encode('utf-8')).digest()).decode('ascii')}"
 
 
-_PARTS: Sequence[Tuple[str, str]] = (
+_PARTS: Sequence[tuple[str, str]] = (
     ("c", "Plan summary"),
     ("p", "Plan"),
     ("g", "Roles and groups"),
@@ -118,7 +116,7 @@ def _database(access: Access, ident: str) -> str:
         f"{escaped(data['where'])} · PostgreSQL {escaped(data['server']['version'])} · as"
         f" {named(data['server']['executor'])} · mode {escaped(data['options']['mode'])}"
     )
-    contents: Dict[str, str] = {
+    contents: dict[str, str] = {
         "c": sections.changes(access),
         "g": _graph(access, drawn.svg, drawn.left_out, links, len(drawn.nodes)),
         "m": matrix(access, ident, links),
@@ -142,7 +140,7 @@ def _database(access: Access, ident: str) -> str:
 def _tiles(access: Access) -> str:
     data = access.data
     signs = [sign for sign, _text in data["plan_lines"]]
-    numbers: List[Tuple[int, str, str]] = [
+    numbers: list[tuple[int, str, str]] = [
         (int(data["counts"]["statements"]), "statement", "statements"),
         (signs.count("!") + signs.count("-"), "loss of access", "losses of access"),
         (signs.count("+"), "gain of access", "gains of access"),

@@ -8,8 +8,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
-from typing import Any, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple
+from typing import Any
 
 from ..report.answers import (
     ABSENT,
@@ -71,7 +72,7 @@ def tag(plan: str) -> str:
     return f' <span class="tag {plan}">{sign} {word}</span>'
 
 
-def behind(because: str, rule: Optional[str]) -> str:
+def behind(because: str, rule: str | None) -> str:
     """What stands behind a privilege."""
     words = _BEHIND.get(because, because)
     if rule is None:
@@ -138,14 +139,14 @@ def _origin(role: Item, links: Mapping[str, str]) -> str:
     return text + (" Its undeclared privileges are kept." if role.get("additive") else "")
 
 
-def _body(title: str, lines: Sequence[str], rest: int, noun: str, where: str = "") -> List[str]:
+def _body(title: str, lines: Sequence[str], rest: int, noun: str, where: str = "") -> list[str]:
     if not lines:
         return []
     last = f'<tr><td colspan="3" class="more">and {counted(rest, noun)} more{where}</td></tr>' if rest > 0 else ""
     return [f'<tbody><tr><th scope="rowgroup" colspan="3">{title}</th></tr>{"".join(lines)}{last}</tbody>']
 
 
-def _own(own: Sequence[Row], name: str, links: Mapping[str, str]) -> List[str]:
+def _own(own: Sequence[Row], name: str, links: Mapping[str, str]) -> list[str]:
     """What the role holds itself, by how it comes."""
     titles = {
         OWNER: "as owner",
@@ -153,10 +154,10 @@ def _own(own: Sequence[Row], name: str, links: Mapping[str, str]) -> List[str]:
         PREDEFINED: "as a predefined role",
         BY_PUBLIC: "everybody, through PUBLIC",
     }
-    found: Dict[str, List[Row]] = {}
+    found: dict[str, list[Row]] = {}
     for row in own:
         found.setdefault(titles.get(row.item["how"], "directly"), []).append(row)
-    parts: List[str] = []
+    parts: list[str] = []
     for title, held in sorted(found.items(), key=lambda item: (item[0] != "directly", item[0])):
         parts += _body(title, [_line(row, links) for row in held[:OWN]], len(held) - OWN, "row")
     return parts
@@ -202,7 +203,7 @@ def _target(row: Row) -> str:
     return f"{kind} {place}{named(name)}{columns}"
 
 
-def _memberships(items: Sequence[Item], links: Mapping[str, str]) -> List[str]:
+def _memberships(items: Sequence[Item], links: Mapping[str, str]) -> list[str]:
     """The groups of a role, with the way to those of its groups."""
     lines = []
     for item in sorted(items, key=lambda item: str(item["objects"][0])):
@@ -215,7 +216,7 @@ def _memberships(items: Sequence[Item], links: Mapping[str, str]) -> List[str]:
     return _body("member of", lines[:OWN], len(lines) - OWN, "group")
 
 
-def _way(access: Access, way: Way, links: Mapping[str, str]) -> List[str]:
+def _way(access: Access, way: Way, links: Mapping[str, str]) -> list[str]:
     brought = access.through(way)
     later = f", after SET ROLE {_linked(way.set_role, links)}" if way.set_role else ""
     title = f"through {_chain(way.via, links)}{later}{tag(way.plan)}"
@@ -274,7 +275,7 @@ def changes(access: Access) -> str:
 
 def plan(access: Access) -> str:
     """The statements in their order, with what stands behind each."""
-    statements: Sequence[Tuple[str, Sequence[str]]] = access.data["statements"]
+    statements: Sequence[tuple[str, Sequence[str]]] = access.data["statements"]
     if not statements:
         return '<p class="soft">Nothing is to be done: the database is as the manifest says.</p>'
     lines = []
@@ -295,7 +296,7 @@ def backlog(access: Access, links: Mapping[str, str]) -> str:
     counts: Mapping[str, int] = access.data["backlog"]
     if not counts:
         return '<p class="soft">No role keeps anything undeclared.</p>'
-    rows: Dict[str, List[str]] = {}
+    rows: dict[str, list[str]] = {}
     for line in access.data["kept"]:
         # A line about later objects has its role inside.
         item = line["grant"][0] if "grant" in line else line

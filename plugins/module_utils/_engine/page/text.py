@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import html
 import unicodedata
-from typing import Sequence
+from collections.abc import Sequence
 
 from ..common.problems import visible
 

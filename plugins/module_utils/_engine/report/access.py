@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
 from ..catalog.state import Role
 from ..common.problems import shortened
@@ -47,7 +48,7 @@ _NAMED = ("schema", "database")
 
 _WORDS = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login")
 
-Item = Dict[str, Any]
+Item = dict[str, Any]
 
 
 def describe_access(
@@ -60,7 +61,7 @@ def describe_access(
 
 def collect_report(
     run: RunResult, options: PolicyOptions, policy: Policy, rows: Sequence[Row], *, check_mode: bool, where: str
-) -> Dict[str, Any]:
+) -> dict[str, Any]:
     """Return everything that a report says, in a stable order and without the time. ``run`` has a survey."""
     survey, plan, server = run.survey, run.plan, run.server
     if survey is None:
@@ -68,7 +69,7 @@ def collect_report(
     held, number = _held(survey.held)
     kept = list_backlog(plan.suppressed, run.after or run.state, run.usage, brief=True)
     withheld = list_withheld(plan.withheld, brief=True)
-    lists: Dict[str, List[Any]] = {
+    lists: dict[str, list[Any]] = {
         "held": held,
         "ways": [list(way) for way in _ways(survey.ways)],
         "memberships": [list(edge) for edge in survey.edges],
@@ -104,7 +105,7 @@ def collect_report(
 
 def _role(asked: Asked, run: RunResult, survey: Survey, policy: Policy) -> Item:
     """Describe a role as the plan leaves it, or a dropped one as it was."""
-    role: Optional[Role] = None
+    role: Role | None = None
     for state, oid in ((survey.after, asked.after), (run.state, asked.before)):
         if role is None and oid is not None:
             role = state.roles.get(oid)
@@ -126,11 +127,11 @@ def _role(asked: Asked, run: RunResult, survey: Survey, policy: Policy) -> Item:
     return item
 
 
-def _held(held: Iterable[Explained]) -> Tuple[List[Item], int]:
+def _held(held: Iterable[Explained]) -> tuple[list[Item], int]:
     """Return what roles hold, and the number of items. Items that differ only in the privilege are one. If there are
     too many, memberships in the farthest groups are left out first.
     """
-    found: Dict[Tuple[Any, ...], Tuple[Explained, List[str]]] = {}
+    found: dict[tuple[Any, ...], tuple[Explained, list[str]]] = {}
     for one in _apart(held):
         key = (one.answer._replace(privilege=""), *one[1:])
         found.setdefault(key, (one, []))[1].append(one.answer.privilege)
@@ -145,7 +146,7 @@ def _held(held: Iterable[Explained]) -> Tuple[List[Item], int]:
     return items, len(together)
 
 
-def _ways(ways: Sequence[WayThrough]) -> List[WayThrough]:
+def _ways(ways: Sequence[WayThrough]) -> list[WayThrough]:
     """Return the ways. If there are too many, the longest come last."""
     return sorted(ways, key=lambda way: len(way.via)) if len(ways) > MOST["ways"] else list(ways)
 
@@ -159,9 +160,9 @@ def _apart(held: Iterable[Explained]) -> Iterator[Explained]:
             yield one
 
 
-def _statements(run: RunResult) -> List[Tuple[Optional[str], List[str]]]:
+def _statements(run: RunResult) -> list[tuple[str | None, list[str]]]:
     """Return the statements with the reasons for each."""
-    behind: Mapping[str, List[str]] = {item.text: list(list_reasons(item.changes)) for item in run.behind}
+    behind: Mapping[str, list[str]] = {item.text: list(list_reasons(item.changes)) for item in run.behind}
     return [(shortened(text, LONGEST_STATEMENT), behind.get(text, [])) for text in run.sql]
 
 

@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterable, List, Mapping
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from ..changes.model import (
     AddMember,
@@ -26,12 +27,12 @@ from ..changes.model import (
 _ATTRIBUTES = {"inherit": "INHERIT", "connection_limit": "CONNECTION LIMIT", "valid_until": "VALID UNTIL"}
 
 
-def list_altered_roles(changes: Iterable[Change]) -> List[Dict[str, Any]]:
+def list_altered_roles(changes: Iterable[Change]) -> list[dict[str, Any]]:
     """Return an item for each such role, by name.
 
     ``altered`` names what else changes about a role that is there, ``password`` says if it is ``set`` or ``removed``.
     """
-    found: Dict[str, Dict[str, Any]] = {}
+    found: dict[str, dict[str, Any]] = {}
     for change in changes:
         if not isinstance(change, (AlterRole, CommentRole, CreateRole, DropRole, SetConfig, SetPassword)):
             continue
@@ -56,9 +57,9 @@ def list_altered_roles(changes: Iterable[Change]) -> List[Dict[str, Any]]:
     return [found[name] for name in sorted(found)]
 
 
-def find_temporary(changes: Iterable[Change], ends: Mapping[str, int]) -> Dict[str, int]:
+def find_temporary(changes: Iterable[Change], ends: Mapping[str, int]) -> dict[str, int]:
     """Return the roles that get access for a time, with its first end. ``ends``: those of the manifest's lines."""
-    found: Dict[str, int] = {}
+    found: dict[str, int] = {}
     for change in changes if ends else ():
         if isinstance(change, Grant):
             if change.target.kind == "schema" and change.privileges == {"USAGE"}:

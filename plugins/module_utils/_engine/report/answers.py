@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple, Optional, Tuple
+from typing import NamedTuple
 
 from ..catalog.state import Object
 
@@ -41,16 +41,16 @@ class Answer(NamedTuple):
 
     role: str
     kind: str
-    schema: Optional[str]
-    column: Optional[str]
+    schema: str | None
+    column: str | None
     privilege: str
     grant_option: bool
-    grantor: Optional[str]
+    grantor: str | None
     how: str
-    via: Tuple[str, ...]
-    set_role: Optional[str]
+    via: tuple[str, ...]
+    set_role: str | None
     because: str
-    rule: Optional[str]
+    rule: str | None
     plan: str
 
 
@@ -69,8 +69,8 @@ class Explained(NamedTuple):
     """
 
     answer: Answer
-    objects: Tuple[Object, ...]
-    columns: Tuple[str, ...] = ()
+    objects: tuple[Object, ...]
+    columns: tuple[str, ...] = ()
     whole: bool = False
-    unusable: Tuple[Unusable, ...] = ()
-    child: Optional[str] = None
+    unusable: tuple[Unusable, ...] = ()
+    child: str | None = None

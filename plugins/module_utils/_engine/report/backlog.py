@@ -9,20 +9,10 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import (
     Any,
     Callable,
-    Dict,
-    FrozenSet,
-    Iterable,
-    Iterator,
-    List,
-    Mapping,
-    Optional,
-    Sequence,
-    Set,
-    Tuple,
-    Union,
 )
 
 from ..catalog.acl import Acl
@@ -45,15 +35,15 @@ GIVEN = "used: other roles have it from this one"
 
 
 def list_backlog(
-    changes: Iterable[Union[Revoke, RevokeDefault]], state: State, usage: Optional[UsageReport], *, brief: bool
-) -> List[Dict[str, Any]]:
+    changes: Iterable[Revoke | RevokeDefault], state: State, usage: UsageReport | None, *, brief: bool
+) -> list[dict[str, Any]]:
     """Return lines of ``grants``, and lines of ``default_privileges`` for later objects. What was not used comes first.
 
     ``brief``: name three objects in each line and count the others.
     """
-    lines: Dict[Tuple[str, str], Lines] = defaultdict(Lines)
+    lines: dict[tuple[str, str], Lines] = defaultdict(Lines)
     #: By role, owner, kind, grant option and privileges, the schemas. None: all of them.
-    later: Dict[Tuple[str, str, str, bool, FrozenSet[str]], Set[Optional[str]]] = defaultdict(set)
+    later: dict[tuple[str, str, str, bool, frozenset[str]], set[str | None]] = defaultdict(set)
     acls = AclLookup(state)
     defaults = {
         (row.owner, state.schemas[row.schema].name if row.schema else None, row.kind): row.acl
@@ -81,7 +71,7 @@ def list_backlog(
                         lines[role, text].add(*place, alike, option=option, column=column)
     found = [(role, text, entry) for (role, text), of_role in lines.items() for entry in of_role.join({}, ())]
     for (role, owner, kind, option, privileges), schemas in later.items():
-        grant: Dict[str, Any] = {"role": role, "privileges": list(in_order(privileges, TYPES[kind])), "on_type": kind}
+        grant: dict[str, Any] = {"role": role, "privileges": list(in_order(privileges, TYPES[kind])), "on_type": kind}
         if option:
             grant["with_grant_option"] = True
         if None in schemas:
@@ -94,13 +84,13 @@ def list_backlog(
     return [{**_finish(entry, brief=brief), "usage": text} for _role, text, entry in found]
 
 
-def write_rules(kept: Iterable[Mapping[str, Any]], can_use: Callable[[str, Optional[str]], bool]) -> Dict[str, Any]:
+def write_rules(kept: Iterable[Mapping[str, Any]], can_use: Callable[[str, str | None], bool]) -> dict[str, Any]:
     """Return the lines of ``list_backlog`` as a manifest that takes what was not used, and declares the rest.
 
     It leaves out names that a manifest cannot hold, and what would open a schema. ``can_use``: whether a role can use a
     schema.
     """
-    sections: Dict[str, Any] = {"grants": [], "default_privileges": []}
+    sections: dict[str, Any] = {"grants": [], "default_privileges": []}
     for line in kept:
         rule = {name: value for name, value in line.items() if name != "usage"}
         unused = line["usage"].startswith("not_seen")
@@ -121,14 +111,14 @@ def write_rules(kept: Iterable[Mapping[str, Any]], can_use: Callable[[str, Optio
     return {name: section for name, section in sections.items() if section}
 
 
-def _describe(usage: Optional[UsageReport], change: Revoke, names: Sequence[str], privilege: str) -> Mapping[str, str]:
+def _describe(usage: UsageReport | None, change: Revoke, names: Sequence[str], privilege: str) -> Mapping[str, str]:
     """Return whether a privilege on objects is used, by their names."""
     if usage is None:
         return dict.fromkeys(names, "unknown")
     return usage.describe(change.grantee.oid, change.target.kind, change.target.schema, names, privilege)
 
 
-def _split(change: Union[Revoke, RevokeDefault], acl: Acl) -> Iterator[Tuple[bool, FrozenSet[str]]]:
+def _split(change: Revoke | RevokeDefault, acl: Acl) -> Iterator[tuple[bool, frozenset[str]]]:
     """Return the privileges that the role has with and without grant option."""
     grantor = change.grantor if isinstance(change, Revoke) else change.owner
     option = frozenset(
@@ -139,7 +129,7 @@ def _split(change: Union[Revoke, RevokeDefault], acl: Acl) -> Iterator[Tuple[boo
     yield from ((flag, names) for flag, names in ((False, change.privileges - option), (True, option)) if names)
 
 
-def _finish(entry: Entry, *, brief: bool) -> Dict[str, Any]:
+def _finish(entry: Entry, *, brief: bool) -> dict[str, Any]:
     """Return a line with lists where a play expects them."""
     line = dict(entry)
     for key in ("privileges", "columns"):

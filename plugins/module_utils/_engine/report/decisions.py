@@ -14,20 +14,12 @@ import datetime
 import io
 import re
 from collections import defaultdict
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from typing import (
     Any,
     Callable,
-    Container,
-    Dict,
-    Iterable,
-    Iterator,
-    List,
-    Mapping,
     NamedTuple,
     Optional,
-    Sequence,
-    Set,
-    Tuple,
 )
 
 from ..common.grouping import group_by
@@ -59,8 +51,8 @@ class Decision(NamedTuple):
     number: int
     word: str
     reviewer: str
-    until: Optional[str] = None
-    about: Tuple[str, ...] = ()
+    until: str | None = None
+    about: tuple[str, ...] = ()
     use: str = ""
 
 
@@ -78,14 +70,14 @@ class Decided(NamedTuple):
     unclear: Sequence[str]
 
 
-def read_decisions(content: bytes, today: str) -> Tuple[List[Decision], List[str]]:
+def read_decisions(content: bytes, today: str) -> tuple[list[Decision], list[str]]:
     """Return the decisions in a table, and what is wrong in it. ``today``: the day, as 2026-12-24."""
     lines = list(io.StringIO(_decode(content), newline=""))
     # A spreadsheet can write a line before the names of the columns.
     start = next((number for number, line in enumerate(lines) if "decision" in line.lower()), 0)
     rows = csv.reader(lines[start:], delimiter=max(",;\t", key="".join(lines[start : start + 1]).count))
-    found: List[Decision] = []
-    wrong: List[str] = []
+    found: list[Decision] = []
+    wrong: list[str] = []
     try:
         names = [name.strip().lower() for name in next(rows, [])]
         if not {"no", *_ABOUT, "use", "decision", "reviewer"} <= set(names):
@@ -118,7 +110,7 @@ def _decode(content: bytes) -> str:
         return content.decode("cp1252", "replace")
 
 
-def _read_decision(row: Mapping[str, str]) -> Optional[Decision]:
+def _read_decision(row: Mapping[str, str]) -> Decision | None:
     """Return the decision in a row, or None if it is none."""
     word, number = row["decision"].lower(), row["no"].partition(".")[0]
     about = describe_row(row[name] for name in _ABOUT)
@@ -128,7 +120,7 @@ def _read_decision(row: Mapping[str, str]) -> Optional[Decision]:
     return Decision(int(number), word if until is None else UNTIL, row["reviewer"], until, about, row["use"])
 
 
-def _read_day(text: str) -> Optional[str]:
+def _read_day(text: str) -> str | None:
     """Return a day as 2027-03-31, or None if it is none, or if it is unclear which number is the month."""
     match = _DAY.fullmatch(text)
     if match is None:
@@ -146,12 +138,12 @@ def _read_day(text: str) -> Optional[str]:
         return None
 
 
-def describe_row(cells: Iterable[str]) -> Tuple[str, ...]:
+def describe_row(cells: Iterable[str]) -> tuple[str, ...]:
     """Return what a row says of who can do what, however a spreadsheet saved it."""
     return tuple(re.sub(r"['\s]+", "", cell) for cell in cells)
 
 
-_Place = Tuple[str, str, Optional[str], str, Tuple[str, ...], str, bool]
+_Place = tuple[str, str, Optional[str], str, tuple[str, ...], str, bool]
 
 
 def _split(item: Item) -> Iterator[_Place]:
@@ -175,12 +167,12 @@ def decide(
     What is already so is left out. ``ends``: the last day of the places in the manifest that have one. ``ignores``:
     whether the manifest ignores a role. ``additive``: roles that keep what no line names.
     """
-    rows: Dict[Tuple[str, ...], Item] = {}
+    rows: dict[tuple[str, ...], Item] = {}
     for item in reviewed:
         rows.setdefault(describe_row(get_cells(item, _ABOUT)), item)
     now = {place: item for item in current for place in _split(item)}
-    unclear: List[str] = []
-    found: List[Tuple[Decision, Item]] = []
+    unclear: list[str] = []
+    found: list[tuple[Decision, Item]] = []
     for decision in decisions:
         if decision.about in rows:
             found.append((decision, rows[decision.about]))
@@ -201,7 +193,7 @@ def decide(
 
 
 #: Whether something stays for good, and otherwise its last day.
-_Measure = Tuple[bool, str]
+_Measure = tuple[bool, str]
 _SHORTEST: _Measure = (False, "")
 
 
@@ -209,20 +201,20 @@ class _Conflicts:
     """Finds what a decision would take although another one, or none, lets it stay. Otherwise as for ``decide``."""
 
     def __init__(
-        self, found: Iterable[Tuple[Decision, Item]], now: Mapping[_Place, Item], ignores: Callable[[str], bool]
+        self, found: Iterable[tuple[Decision, Item]], now: Mapping[_Place, Item], ignores: Callable[[str], bool]
     ) -> None:
         self._ignores = ignores
-        self._decided: Dict[_Place, List[Decision]] = defaultdict(list)
+        self._decided: dict[_Place, list[Decision]] = defaultdict(list)
         for decision, item in found:
             for place in _split(item):
                 self._decided[place].append(decision)
         #: What roles have on the same object.
-        self._alike: Dict[Tuple[Any, ...], List[_Place]] = defaultdict(list)
+        self._alike: dict[tuple[Any, ...], list[_Place]] = defaultdict(list)
         #: By schema, the roles that have something there, and those that can use it themselves.
-        self._inside: Dict[Optional[str], Set[str]] = defaultdict(set)
-        self._able: Dict[Optional[str], Set[str]] = defaultdict(set)
+        self._inside: dict[str | None, set[str]] = defaultdict(set)
+        self._able: dict[str | None, set[str]] = defaultdict(set)
         #: By role, schema and privilege, what stays longest there. None: any privilege.
-        self._longest: Dict[Tuple[str, Optional[str], Optional[str]], _Measure] = {}
+        self._longest: dict[tuple[str, str | None, str | None], _Measure] = {}
         for place, item in now.items():
             if can_be_granted(item) and item["because"] not in _TAKEN:
                 self._alike[_get_object(place)].append(place)
@@ -233,7 +225,7 @@ class _Conflicts:
                     key = (place[0], place[2], privilege)
                     self._longest[key] = max(self._measure(place), self._longest.get(key, _SHORTEST))
 
-    def find(self, decision: Decision, place: _Place) -> Optional[str]:
+    def find(self, decision: Decision, place: _Place) -> str | None:
         """Return what is wrong with a decision about one privilege on one object."""
         role, type_, schema, name, columns, privilege, _option = place
         for other in self._decided[place]:
@@ -265,7 +257,7 @@ class _Conflicts:
         return decision is None or decision.word == KEEP, (decision and decision.until) or ""
 
 
-def _get_object(place: _Place) -> Tuple[Any, ...]:
+def _get_object(place: _Place) -> tuple[Any, ...]:
     """Return whose privilege on what it is, whatever the columns and the grant option."""
     role, type_, schema, name, _columns, privilege, _option = place
     return role, type_, schema, name, privilege
@@ -283,26 +275,26 @@ class _Answers:
         now: Mapping[_Place, Item],
         ends: Mapping[str, str],
         additive: Container[str],
-        shaken: Container[Optional[str]],
+        shaken: Container[str | None],
     ) -> None:
         self._now = now
         self._ends = ends
         self._additive = additive
         self._shaken = shaken
         #: By reason and end.
-        self._grants: Dict[Tuple[str, Optional[str]], Lines] = defaultdict(Lines)
+        self._grants: dict[tuple[str, str | None], Lines] = defaultdict(Lines)
         #: By owner and schema, the privileges of each role on a type of later objects.
-        self._later: Dict[Tuple[str, Optional[str]], Dict[Tuple[str, str], Set[str]]] = defaultdict(
+        self._later: dict[tuple[str, str | None], dict[tuple[str, str], set[str]]] = defaultdict(
             lambda: defaultdict(set)
         )
         #: By group and member.
-        self._members: Dict[str, Dict[str, Decision]] = defaultdict(dict)
-        self._in_group: Dict[str, List[Item]] = defaultdict(list)
+        self._members: dict[str, dict[str, Decision]] = defaultdict(dict)
+        self._in_group: dict[str, list[Item]] = defaultdict(list)
         for place, item in now.items():
             if place[1] == ROLE:
                 self._in_group[place[3]].append(item)
         #: What to change in declared memberships, each once.
-        self._moves: Dict[str, None] = {}
+        self._moves: dict[str, None] = {}
         #: By the words before and after them, the privileges on each object.
         self._changes: _Notes = defaultdict(lambda: defaultdict(set))
         self._fixed: _Notes = defaultdict(lambda: defaultdict(set))
@@ -388,7 +380,7 @@ class _Answers:
                 role, type_, schema, name, [privilege], option=option and present, present=present, column=column
             )
 
-    def list_notes(self) -> Tuple[List[str], List[str], List[str]]:
+    def list_notes(self) -> tuple[list[str], list[str], list[str]]:
         """Return what to change in the manifest, what no REVOKE takes, and what no longer fits."""
         changes, fixed, unfit = (
             [f"{begin} {_describe_places(places)}{end}" for (begin, end), places in notes.items()]
@@ -398,7 +390,7 @@ class _Answers:
 
     def write_manifest(self) -> Mapping[str, Sequence[Entry]]:
         """Return sections with new lines."""
-        grants: List[Entry] = []
+        grants: list[Entry] = []
         for (reason, until), lines in self._grants.items():
             for entry in lines.join({}, ()):
                 entry.update({**({"until": until} if until else {}), "reason": reason})
@@ -418,10 +410,10 @@ class _Answers:
     def _describe_group(self, group: str, changed: Mapping[str, Decision]) -> Entry:
         """Return a line with the members that were decided on, or with all members if one leaves."""
         leaves = {name for name, decision in changed.items() if decision.word == REVOKE}
-        members: List[Any] = []
+        members: list[Any] = []
         for item in sorted(self._in_group[group], key=lambda item: str(item["role"])):
             name = item["role"]
-            member: Dict[str, Any] = {"name": name, **({"admin": True} if "ADMIN" in item["privileges"] else {})}
+            member: dict[str, Any] = {"name": name, **({"admin": True} if "ADMIN" in item["privileges"] else {})}
             if name in changed and changed[name].until:
                 member["until"] = changed[name].until
             if name not in leaves and (leaves or name in changed) and member not in members:
@@ -446,10 +438,10 @@ def _may_have_used(reviewed: str, now: str) -> bool:
 
 
 #: By the words before and after them, the privileges on each object.
-_Notes = Dict[Tuple[str, str], Dict[str, Set[str]]]
+_Notes = dict[tuple[str, str], dict[str, set[str]]]
 
 
-def _describe_places(places: Mapping[str, Set[str]]) -> str:
+def _describe_places(places: Mapping[str, set[str]]) -> str:
     """Return privileges and objects, such as ``SELECT, UPDATE on table s.t``."""
     alike = group_by(places, lambda where: tuple(sorted(places[where])))
     return "; ".join(f"{', '.join(privileges)} on {join_names(found)}" for privileges, found in alike.items())

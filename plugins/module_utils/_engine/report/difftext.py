@@ -14,7 +14,8 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
-from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, Sequence, Tuple, Union
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, Callable
 
 from ..catalog.state import State
 from ..changes import model
@@ -29,16 +30,16 @@ _PLAIN = re.compile(r"(?:[(A-Za-z_][\w.*()/+-]*(?: [\w.*()/+-]+)*|\d+(?:kB|MB|GB
 _WORDS = {"true", "false", "yes", "no", "on", "off", "null", "y", "n"}
 
 #: The lines of a section before and after the plan.
-Sides = Tuple[List[str], List[str]]
+Sides = tuple[list[str], list[str]]
 
 
 #: The number of objects by kind and schema.
-Totals = Mapping[Tuple[str, str], int]
+Totals = Mapping[tuple[str, str], int]
 
 
 def write_diff(
     plan: Plan, database: str, leaks: Callable[[str], bool] = lambda _text: False, state: State | None = None
-) -> List[Dict[str, str]]:
+) -> list[dict[str, str]]:
     """Return the diff of one database, or an empty list if nothing changes and no revoke is suppressed.
 
     Suppressed revokes are under the key ``suppressed``. The action plugin prints them, because Ansible shows no diff
@@ -102,7 +103,7 @@ def to_yaml(value: Any) -> str:
 
 def _entries(plan: Plan, section: str, leaks: Callable[[str], bool]) -> Sides:
     """Return what the changes of a section show. Those about the same thing share an entry."""
-    sides: Tuple[Dict[Any, Dict[str, Any]], ...] = ({}, {})
+    sides: tuple[dict[Any, dict[str, Any]], ...] = ({}, {})
     for change in plan.changes:
         if change.diff_section == section:
             key = change.database or "", str(change.get_subject()[3])
@@ -113,7 +114,7 @@ def _entries(plan: Plan, section: str, leaks: Callable[[str], bool]) -> Sides:
     return before, after
 
 
-def _merge(into: Dict[str, Any], values: Mapping[str, Any], hide: Callable[[str], bool]) -> None:
+def _merge(into: dict[str, Any], values: Mapping[str, Any], hide: Callable[[str], bool]) -> None:
     for key, value in values.items():
         if isinstance(value, Mapping):
             _merge(into.setdefault(key, {}), value, hide)
@@ -121,7 +122,7 @@ def _merge(into: Dict[str, Any], values: Mapping[str, Any], hide: Callable[[str]
             into[key] = MASK if isinstance(value, str) and hide(value) else value
 
 
-def _lines(section: str, key: Tuple[str, str], values: Mapping[str, Any]) -> List[str]:
+def _lines(section: str, key: tuple[str, str], values: Mapping[str, Any]) -> list[str]:
     database, name = key
     if section == "memberships":
         members = [f"    - {to_yaml({'name': member, **options})}" for member, options in sorted(values.items())]
@@ -135,7 +136,7 @@ def _lines(section: str, key: Tuple[str, str], values: Mapping[str, Any]) -> Lis
 
 def _privileges(
     changes: Iterable[model.Change],
-) -> Iterator[Tuple[int, Union[model.PrivilegeChange, model.DefaultChange], bool]]:
+) -> Iterator[tuple[int, model.PrivilegeChange | model.DefaultChange, bool]]:
     """Return the side that shows a change (0 is before the plan, 1 after it), the change, and whether with a grant
     option.
     """
@@ -163,7 +164,7 @@ def _count_objects(state: State) -> Totals:
 def _grants(changes: Iterable[model.Change], totals: Totals, option_key: str) -> Sides:
     """Return the lines for privileges on objects. ``option_key`` marks those that concern a grant option."""
     kinds = list(KINDS)
-    labels: Dict[Tuple[Any, ...], set[str]] = {}
+    labels: dict[tuple[Any, ...], set[str]] = {}
     for side, change, option in _privileges(changes):
         if isinstance(change, (model.Grant, model.Revoke)):
             target = change.target

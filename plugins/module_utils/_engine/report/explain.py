@@ -13,8 +13,9 @@ bring. An owner counts by its entries in the ACL, as PostgreSQL counts.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import NamedTuple
 
 from ..catalog.acl import Entry
 from ..catalog.grants import EVERYWHERE, REACHED_SINCE
@@ -65,16 +66,16 @@ class Asked(NamedTuple):
     """A role that the user asked for: its OID before and after the plan, None if it does not exist then."""
 
     name: str
-    before: Optional[int]
-    after: Optional[int]
+    before: int | None
+    after: int | None
 
 
 def find_asked_roles(
     names: Sequence[str], before: State, after: State, plan: Plan
-) -> Tuple[List[Asked], List[Problem]]:
+) -> tuple[list[Asked], list[Problem]]:
     """Return the roles that the user asked for, each once, and a problem for each that does not exist."""
-    found: Dict[str, Asked] = {}
-    problems: List[Problem] = []
+    found: dict[str, Asked] = {}
+    problems: list[Problem] = []
     gone = Leaving.of(plan.changes).roles
     for number, name in enumerate(names):
         if name.lower() == PUBLIC:
@@ -98,7 +99,7 @@ def find_asked_roles(
 
 def explain_access(
     questions: Sequence[str], before: State, outcome: Decision, lookups: Lookups, access: PlannedAccess | None
-) -> Tuple[Tuple[Explained, ...], List[Problem]]:
+) -> tuple[tuple[Explained, ...], list[Problem]]:
     """Return what roles have, and who has something on objects, with a problem for each that does not exist.
 
     ``questions``: names of roles, and objects such as ``table shop.orders``. A plan with problems is not explained.
@@ -162,7 +163,7 @@ def _attribute_to(parent: ComparedObjects, item: Explained, child: str) -> Expla
     return item._replace(answer=answer, objects=tuple(parent.objects), whole=False, child=child)
 
 
-def find_place(text: str) -> Optional[Tuple[Tuple[str, ...], Optional[str], str]]:
+def find_place(text: str) -> tuple[tuple[str, ...], str | None, str] | None:
     """Return the kinds, schema and name of an object such as ``table shop.orders``, or None if the text is none."""
     word, _space, name = text.partition(" ")
     kinds = COVERS.get(word)
@@ -172,9 +173,7 @@ def find_place(text: str) -> Optional[Tuple[Tuple[str, ...], Optional[str], str]
     return (kinds, schema, label) if KINDS[kinds[0]].in_schema and dot else (kinds, None, name)
 
 
-def _select(
-    found: Iterable[ComparedObjects], place: Tuple[Tuple[str, ...], Optional[str], str]
-) -> List[ComparedObjects]:
+def _select(found: Iterable[ComparedObjects], place: tuple[tuple[str, ...], str | None, str]) -> list[ComparedObjects]:
     """Return the objects of a place."""
     kinds, schema, name = place
     chosen = []
@@ -191,8 +190,8 @@ class WayThrough(NamedTuple):
     """
 
     role: str
-    via: Tuple[str, ...]
-    set_role: Optional[str]
+    via: tuple[str, ...]
+    set_role: str | None
     plan: str
 
 
@@ -203,7 +202,7 @@ class Edge(NamedTuple):
     member: str
     option: str
     because: str
-    rule: Optional[str]
+    rule: str | None
     plan: str
 
 
@@ -217,13 +216,13 @@ class Survey(NamedTuple):
     room for. Those are the ones that lead farthest.
     """
 
-    roles: Tuple[Asked, ...]
+    roles: tuple[Asked, ...]
     after: State
-    held: Tuple[Explained, ...]
-    ways: Tuple[WayThrough, ...]
-    edges: Tuple[Edge, ...]
-    names: Tuple[str, ...]
-    matrix: Tuple[Cells, ...]
+    held: tuple[Explained, ...]
+    ways: tuple[WayThrough, ...]
+    edges: tuple[Edge, ...]
+    names: tuple[str, ...]
+    matrix: tuple[Cells, ...]
     left_out: Mapping[str, int] = {}
 
 
@@ -264,7 +263,7 @@ def _farthest(lengths: Iterable[int]) -> int:
     return max(counts, default=1)
 
 
-class _Names(Dict[int, str]):
+class _Names(dict[int, str]):
     """The names of roles, each looked up once, because long ways have the same groups again and again."""
 
     def __init__(self, before: State, after: State) -> None:
@@ -284,13 +283,13 @@ class _Explanation:
         self._reasons = Reasons(policy, after, plan, lookups)
         self._old = Ways(before, Powers(before))
         self._new = Ways(after, Powers(after, plan.changes))
-        self._found: Dict[Answer, List[Object]] = defaultdict(list)
+        self._found: dict[Answer, list[Object]] = defaultdict(list)
         self._names = _Names(before, after)
         #: Answers about longer ways are only counted.
-        self.farthest: Optional[int] = None
+        self.farthest: int | None = None
         self.left_out = 0
 
-    def of(self, asked: Iterable[Asked], found: Sequence[ComparedObjects], *, alone: bool = False) -> List[Explained]:
+    def of(self, asked: Iterable[Asked], found: Sequence[ComparedObjects], *, alone: bool = False) -> list[Explained]:
         """Return the answers. ``alone``: without what comes from other roles and PUBLIC."""
         roles = list(asked)
         ways = [
@@ -300,7 +299,7 @@ class _Explanation:
             for role in roles
         ]
         # By role, whose ways lead to it: no object is looked at once for each role.
-        reached: Dict[int, List[int]] = defaultdict(list)
+        reached: dict[int, list[int]] = defaultdict(list)
         for number, (role, old, new) in enumerate(ways):
             self._as_superuser(role)
             self._memberships(role)
@@ -327,7 +326,7 @@ class _Explanation:
         ]
         return iter(sorted(found, key=lambda way: (way.set_role is not None, len(way.via), way.via, way.plan)))
 
-    def groups_of(self, role: Asked) -> Mapping[Tuple[int, str], Tuple[int, ...]]:
+    def groups_of(self, role: Asked) -> Mapping[tuple[int, str], tuple[int, ...]]:
         """Return the groups of a role after the plan, and the way to each."""
         return self._new.memberships(role.after)
 
@@ -353,7 +352,7 @@ class _Explanation:
                     reason = self._reasons.of_lost_edge([(group, role.before or 0)])
                     yield Edge(name, role.name, word, *reason, LOST)
 
-    def _set_role(self, way: Way) -> Optional[str]:
+    def _set_role(self, way: Way) -> str | None:
         return None if way.set_role is None else self._name(way.set_role)
 
     # ---- what ACLs say
@@ -361,12 +360,12 @@ class _Explanation:
     def _entries(
         self,
         compared: ComparedObjects,
-        column: Optional[str],
-        ways: Sequence[Tuple[Asked, Mapping[int, Way], Mapping[int, Way]]],
+        column: str | None,
+        ways: Sequence[tuple[Asked, Mapping[int, Way], Mapping[int, Way]]],
         reached: Mapping[int, Sequence[int]],
     ) -> None:
         was, is_ = compared.before.get(column, {}), compared.after.get(column, {})
-        by_grantee: Dict[int, List[Entry]] = defaultdict(list)
+        by_grantee: dict[int, list[Entry]] = defaultdict(list)
         for row in sorted({*was, *is_}):
             by_grantee[row[0]].append(row)
         concerned = [ways[at] for at in sorted({at for grantee in by_grantee for at in reached.get(grantee, ())})]
@@ -395,11 +394,11 @@ class _Explanation:
         self,
         role: Asked,
         compared: ComparedObjects,
-        column: Optional[str],
+        column: str | None,
         privilege: str,
         way: Way,
         holder: int,
-        owner: Optional[int],
+        owner: int | None,
         reason: Reason,
         plan: str,
     ) -> Answer:
@@ -413,7 +412,7 @@ class _Explanation:
     def _made(
         self,
         role: Asked,
-        place: Tuple[str, Optional[str], Optional[str]],
+        place: tuple[str, str | None, str | None],
         privilege: str,
         way: Way,
         how: str,
@@ -427,7 +426,7 @@ class _Explanation:
     def _name(self, oid: int) -> str:
         return self._names[oid]
 
-    def _path(self, way: Way) -> Tuple[str, ...]:
+    def _path(self, way: Way) -> tuple[str, ...]:
         return tuple(map(self._names.__getitem__, way.path))
 
     def _ownership(
@@ -495,11 +494,11 @@ class _Explanation:
 
     # ---- order
 
-    def _in_order(self, names: Sequence[str], counts: Mapping[Tuple[str, Optional[str]], int]) -> List[Explained]:
+    def _in_order(self, names: Sequence[str], counts: Mapping[tuple[str, str | None], int]) -> list[Explained]:
         """Return what was found by role, kind, schema, objects and privilege. Columns of the same objects share an
         item.
         """
-        columns: Dict[Tuple[Answer, Tuple[Object, ...]], Set[str]] = defaultdict(set)
+        columns: dict[tuple[Answer, tuple[Object, ...]], set[str]] = defaultdict(set)
         for answer, objects in self._found.items():
             unique = tuple(sorted(set(objects), key=lambda item: (item.label, item.oid)))
             # What is on a relation is not put together with what is on columns of it.
@@ -507,7 +506,7 @@ class _Explanation:
             columns[key].update(() if answer.column is None else (answer.column,))
         rank = {name: number for number, name in enumerate(names)}
         kinds = {kind: number for number, kind in enumerate((EVERYTHING, ROLE, *KINDS))}
-        result: List[Explained] = []
+        result: list[Explained] = []
         for (answer, named), found in columns.items():
             everywhere = named == (_NO_OBJECT,)
             count = 0 if is_system_schema(answer.schema or "") else counts.get((answer.kind, answer.schema), 0)
@@ -528,15 +527,15 @@ class _Explanation:
         return result
 
 
-def _counts(found: Sequence[ComparedObjects]) -> Mapping[Tuple[str, Optional[str]], int]:
+def _counts(found: Sequence[ComparedObjects]) -> Mapping[tuple[str, str | None], int]:
     """Count the objects by kind and schema."""
-    counts: Dict[Tuple[str, Optional[str]], int] = defaultdict(int)
+    counts: dict[tuple[str, str | None], int] = defaultdict(int)
     for compared in found:
         counts[compared.kind, compared.schema] += len(compared.objects)
     return counts
 
 
-def _alone(role: Optional[int]) -> Mapping[int, Way]:
+def _alone(role: int | None) -> Mapping[int, Way]:
     return {} if role is None else {role: Way()}
 
 
@@ -545,7 +544,7 @@ def _privilege_rank(answer: Answer) -> int:
     return words.index(answer.privilege) if answer.privilege in words else len(words)
 
 
-def _sides(since: Optional[Way], until: Optional[Way]) -> Iterator[Tuple[Way, str]]:
+def _sides(since: Way | None, until: Way | None) -> Iterator[tuple[Way, str]]:
     """Return the ways to a privilege before and after, and what the plan does to each. With and without SET ROLE are
     two ways.
     """

@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterable, List
+from collections.abc import Iterable
+from typing import Any
 
 from ..common.problems import join_names
 from ..sql.statement import SHOWN
@@ -16,7 +17,7 @@ from .answers import EVERYTHING, Explained
 from .items import describe_object
 
 
-def explained_items(explained: Iterable[Explained], *, brief: bool) -> List[Dict[str, Any]]:
+def explained_items(explained: Iterable[Explained], *, brief: bool) -> list[dict[str, Any]]:
     """Return one item for each way to a privilege on objects that are alike. ``brief``: with the names of three
     objects.
     """
@@ -30,7 +31,7 @@ def explained_items(explained: Iterable[Explained], *, brief: bool) -> List[Dict
     ]
 
 
-def describe_privilege(item: Explained, *, brief: bool) -> Dict[str, Any]:
+def describe_privilege(item: Explained, *, brief: bool) -> dict[str, Any]:
     """Return the keys that ``explain`` and the HTML report share."""
     answer = item.answer
     labels = [one.label for one in item.objects]
@@ -52,7 +53,7 @@ def describe_privilege(item: Explained, *, brief: bool) -> Dict[str, Any]:
     }
 
 
-def _name(item: Explained, labels: List[str]) -> str:
+def _name(item: Explained, labels: list[str]) -> str:
     if item.whole or item.answer.kind == EVERYTHING:
         return "*"
     return join_names(labels, most=SHOWN)

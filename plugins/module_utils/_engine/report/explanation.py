@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Any, Dict, List, Mapping, Sequence, Tuple
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from ..common.problems import join_names, visible
 
@@ -23,14 +24,14 @@ _MARKS = {"unchanged": " ", "gained": "+", "lost": "-"}
 _HOW = {"owner": "owner", "superuser": "superuser", "public": "everybody (PUBLIC)", "direct": "granted directly"}
 
 
-def describe_answers(items: Sequence[Mapping[str, Any]], questions: Sequence[str], *, reasons: bool) -> List[str]:
+def describe_answers(items: Sequence[Mapping[str, Any]], questions: Sequence[str], *, reasons: bool) -> list[str]:
     """Return the lines, by role or by object as the questions are. Answers that differ only in the privilege share one.
 
     ``reasons``: whether to name the lines of the manifest.
     """
     roles = {text.lower() for text in questions}
     supers = [item["role"] for item in items if item["how"] == "superuser" and item["role"].lower() not in roles]
-    found: Dict[Tuple[str, ...], List[str]] = {}
+    found: dict[tuple[str, ...], list[str]] = {}
     for item in items:
         about_role = item["role"].lower() in roles and not item["parent_of"]
         if item["role"] in supers:
@@ -45,11 +46,11 @@ def describe_answers(items: Sequence[Mapping[str, Any]], questions: Sequence[str
         if item["parent_of"]:
             title += f" (includes the rows of {item['parent_of']})"
         found.setdefault((title, _MARKS[item["plan"]], name, how, _describe_unusable(item)), []).append(privilege)
-    rows: Dict[str, List[Tuple[str, ...]]] = defaultdict(list)
+    rows: dict[str, list[tuple[str, ...]]] = defaultdict(list)
     for (title, mark, name, how, unusable), privileges in found.items():
         privileges = ["everything"] if "OWNER" in privileges else list(dict.fromkeys(privileges))
         rows[title].append((f"{mark} {visible(name)}", visible(how), ", ".join(privileges) + visible(unusable)))
-    lines: List[str] = []
+    lines: list[str] = []
     for title, table in rows.items():
         widths = [min(_WIDEST, max(len(row[number]) for row in table)) for number in range(2)]
         lines.append(visible(title))

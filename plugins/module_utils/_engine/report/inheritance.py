@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import Dict, List, Mapping, Optional, Set, Tuple
+from collections.abc import Mapping
 
 from ..catalog.memberships import Way
 from ..catalog.state import State
@@ -26,7 +26,7 @@ class Ways:
         self._state = state
         self._powers = powers
 
-    def of(self, role: Optional[int]) -> Mapping[int, Way]:
+    def of(self, role: int | None) -> Mapping[int, Way]:
         """Return whose privileges a role has, itself included, with the shortest way to each. A superuser needs no SET
         ROLE.
         """
@@ -42,7 +42,7 @@ class Ways:
     def is_superuser(self, role: int) -> bool:
         return role in self._state.roles and self._state.roles[role].superuser
 
-    def superuser(self, role: Optional[int]) -> Optional[Way]:
+    def superuser(self, role: int | None) -> Way | None:
         """Return how a role is a superuser: by its own attribute, which no member inherits, or by SET ROLE. None if it
         is none.
         """
@@ -53,12 +53,12 @@ class Ways:
         able = [other for other in self._powers.find_settable(role) if self.is_superuser(other)]
         return Way(self._powers.find_paths(role, "set")[able[0]], able[0]) if able else None
 
-    def memberships(self, role: Optional[int]) -> Mapping[Tuple[int, str], Tuple[int, ...]]:
+    def memberships(self, role: int | None) -> Mapping[tuple[int, str], tuple[int, ...]]:
         """Return the shortest way to each group of a role, by what the role can do with the group."""
         if role is None or role == PUBLIC_OID:
             return {}
         powers = self._powers
-        found: Dict[Tuple[int, str], Tuple[int, ...]] = {}
+        found: dict[tuple[int, str], tuple[int, ...]] = {}
         for word, way in ((INHERITS, "inherit"), (SETS, "set")):
             found.update(((group, word), path) for group, path in powers.find_paths(role, way).items() if group != role)
         reached = powers.find_paths(role, "member")
@@ -70,12 +70,12 @@ class Ways:
                 found[group, IS_MEMBER] = path
         return found
 
-    def direct(self, role: Optional[int]) -> Mapping[int, Set[str]]:
+    def direct(self, role: int | None) -> Mapping[int, set[str]]:
         """Return the groups of a role's own memberships, with the options of these memberships."""
         if role is None or role == PUBLIC_OID:
             return {}
         powers = self._powers
-        found: Dict[int, Set[str]] = {}
+        found: dict[int, set[str]] = {}
         for way, word in (("member", IS_MEMBER), ("inherit", INHERITS), ("set", SETS)):
             for group in powers.find_direct_groups(role, way):
                 found.setdefault(group, set()).add(word)
@@ -84,10 +84,10 @@ class Ways:
         return {group: words - {IS_MEMBER} or words for group, words in found.items()}
 
     @staticmethod
-    def last_edge(role: int, path: Tuple[int, ...]) -> Tuple[int, int]:
+    def last_edge(role: int, path: tuple[int, ...]) -> tuple[int, int]:
         """Return the membership that a path ends with: group and member."""
         return path[-1], path[-2] if len(path) > 1 else role
 
-    def edges(self, role: int, path: Tuple[int, ...]) -> List[Tuple[int, int]]:
+    def edges(self, role: int, path: tuple[int, ...]) -> list[tuple[int, int]]:
         """Return the memberships of a path: group and member."""
         return list(zip(path, (role, *path)))

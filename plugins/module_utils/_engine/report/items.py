@@ -8,10 +8,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby
 from operator import attrgetter
-from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, Callable, NamedTuple
 
 from ..catalog.state import Object
 from ..changes.filters import UNMANAGED_PRIVILEGE
@@ -28,9 +29,7 @@ _RANKS = {kind: rank for rank, kind in enumerate(KINDS)}
 _MOST_UNMANAGED = 200
 
 
-def describe_object(
-    kind: str, schema: Optional[str], name: Optional[str], columns: Iterable[str] = ()
-) -> Dict[str, Any]:
+def describe_object(kind: str, schema: str | None, name: str | None, columns: Iterable[str] = ()) -> dict[str, Any]:
     """Return an object as it is in the result."""
     return {"type": kind, "schema": schema, "name": name, "columns": list(columns)}
 
@@ -38,21 +37,21 @@ def describe_object(
 class _Part(NamedTuple):
     """What one item is about: a role, an object, and a change or the part of it that is about ``single``."""
 
-    role: Optional[str]
+    role: str | None
     kind: str
-    schema: Optional[str]
-    name: Optional[str]
+    schema: str | None
+    name: str | None
     change: Change
-    columns: Tuple[str, ...] = ()
-    single: Optional[Object] = None
+    columns: tuple[str, ...] = ()
+    single: Object | None = None
     reason: str = ""
 
     @property
-    def position(self) -> Tuple[Any, ...]:
+    def position(self) -> tuple[Any, ...]:
         """What decides on the order of items. It does not depend on the catalog's, because each GRANT changes that."""
         return self.role or "", _RANKS.get(self.kind, len(_RANKS)), self.schema or "", self.name or "", self.columns
 
-    def describe(self, *, brief: bool) -> Dict[str, Any]:
+    def describe(self, *, brief: bool) -> dict[str, Any]:
         """Return what the items of all lists have."""
         change = self.change
         if self.single is not None and isinstance(change, (Grant, Revoke)):
@@ -85,16 +84,16 @@ class Items:
     to compose their statements takes time.
     """
 
-    def __init__(self, parts: Iterable[_Part], make: Callable[[_Part], Dict[str, Any]]) -> None:
+    def __init__(self, parts: Iterable[_Part], make: Callable[[_Part], dict[str, Any]]) -> None:
         self._parts = list(parts)
         self._make = make
 
     def __len__(self) -> int:
         return len(self._parts)
 
-    def first(self, most: Optional[int] = None) -> List[Dict[str, Any]]:
+    def first(self, most: int | None = None) -> list[dict[str, Any]]:
         """Return the first ``most`` items."""
-        items: List[Dict[str, Any]] = []
+        items: list[dict[str, Any]] = []
         by_position = attrgetter("position")
         for _position, parts in groupby(sorted(self._parts, key=by_position), key=by_position):
             if most is not None and len(items) >= most:
@@ -118,7 +117,7 @@ def list_withheld(withheld: Sequence[Withheld], *, brief: bool) -> Items:
     """List the changes that a run does not make for other reasons."""
     grouped = find_grouped_reasons(withheld)
 
-    def make(part: _Part) -> Dict[str, Any]:
+    def make(part: _Part) -> dict[str, Any]:
         described = part.describe(brief=brief or part.reason in grouped)
         if isinstance(part.change, (GrantDefault, RevokeDefault)):
             described["object"]["owner"] = part.change.owner.name

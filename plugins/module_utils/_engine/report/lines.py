@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Any, Callable, Collection, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any, Callable, NamedTuple, Optional
 
 from ..common.patterns import matches
 from ..common.privileges import COVERS, KINDS, PUBLIC
@@ -29,29 +30,29 @@ _WITHOUT_USAGE: Mapping[str, str] = {
 _TYPE_ORDER: Mapping[str, int] = {name: number for number, name in enumerate(COVERS)}
 
 
-class Entry(Dict[str, Any]):
+class Entry(dict[str, Any]):
     """An item of a manifest, with a comment for people."""
 
-    comment: Optional[str] = None
+    comment: str | None = None
 
 
 class Line(NamedTuple):
     """A line of ``grants``. ``names`` is empty for the connected database."""
 
-    roles: Tuple[str, ...]
-    privileges: Tuple[str, ...]
+    roles: tuple[str, ...]
+    privileges: tuple[str, ...]
     type: str
-    schemas: Tuple[str, ...]
-    names: Tuple[str, ...]
-    columns: Tuple[str, ...] = ()
+    schemas: tuple[str, ...]
+    names: tuple[str, ...]
+    columns: tuple[str, ...] = ()
     option: bool = False
     present: bool = True
-    excepted: Tuple[str, ...] = ()
-    future: Optional[bool] = None
+    excepted: tuple[str, ...] = ()
+    future: bool | None = None
 
-    def as_entry(self, comment: Optional[str] = None) -> Entry:
+    def as_entry(self, comment: str | None = None) -> Entry:
         """Return the line as a manifest has it."""
-        target: Dict[str, Any] = {"type": self.type}
+        target: dict[str, Any] = {"type": self.type}
         if self.schemas:
             target["schema"] = _one_or_list(self.schemas)
         if self.names:
@@ -77,17 +78,17 @@ def _one_or_list(values: Sequence[Any]) -> Any:
 
 
 #: Role, type, schema, columns, grant option, present.
-_Key = Tuple[str, str, Optional[str], Tuple[str, ...], bool, bool]
+_Key = tuple[str, str, Optional[str], tuple[str, ...], bool, bool]
 
 
 class Lines:
     """Collects privileges object by object, and lines with ``*``."""
 
     def __init__(self) -> None:
-        self._named: Dict[_Key, Dict[str, Set[str]]] = defaultdict(lambda: defaultdict(set))
+        self._named: dict[_Key, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
         #: By role, type, schema, name, grant option and present: each privilege with its columns.
-        self._columns: Dict[Tuple[Any, ...], Dict[str, Set[str]]] = defaultdict(lambda: defaultdict(set))
-        self._whole: List[Line] = []
+        self._columns: dict[tuple[Any, ...], dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
+        self._whole: list[Line] = []
 
     def __bool__(self) -> bool:
         return bool(self._named or self._columns or self._whole)
@@ -96,13 +97,13 @@ class Lines:
         self,
         role: str,
         kind: str,
-        schema: Optional[str],
-        name: Optional[str],
+        schema: str | None,
+        name: str | None,
         privileges: Iterable[str],
         *,
         option: bool = False,
         present: bool = True,
-        column: Optional[str] = None,
+        column: str | None = None,
     ) -> None:
         """Add privileges that a role has on an object, or that it must not have. ``name``: None for the connected
         database.
@@ -141,20 +142,20 @@ class Lines:
                 self._columns[place][privilege].update(columns)
         self._whole += other._whole
 
-    def find_users(self) -> Set[str]:
+    def find_users(self) -> set[str]:
         """Return the roles that get something on objects in schemas, for which they need USAGE on the schema."""
         found = {line.roles[0] for line in self._whole if line.present}
         for holder in (self._named, self._columns):
             found |= {key[0] for key in holder if key[2] is not None and key[-1]}
         return found
 
-    def join(self, counts: Mapping[Tuple[str, str], int], schemas: Collection[str]) -> List[Entry]:
+    def join(self, counts: Mapping[tuple[str, str], int], schemas: Collection[str]) -> list[Entry]:
         """Return the lines, few and in a stable order. ``counts``: how many objects there are by schema and type.
         ``schemas``: those that the manifest declares.
         """
         lines = list(self._whole)
         for (role, type_, schema, columns, option, present), by_name in self._list_named().items():
-            alike: Dict[Tuple[str, ...], List[str]] = defaultdict(list)
+            alike: dict[tuple[str, ...], list[str]] = defaultdict(list)
             for name, found in by_name.items():
                 alike[in_order(found, type_)].append(name)
             for privileges, names in alike.items():
@@ -172,9 +173,9 @@ class Lines:
             for line in sorted(lines, key=_order)
         ]
 
-    def _list_named(self) -> Mapping[_Key, Mapping[str, Set[str]]]:
+    def _list_named(self) -> Mapping[_Key, Mapping[str, set[str]]]:
         """Return what names objects, with the columns as a part of the key."""
-        found: Dict[_Key, Dict[str, Set[str]]] = defaultdict(lambda: defaultdict(set))
+        found: dict[_Key, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
         for key, by_name in self._named.items():
             found[key].update(by_name)
         for (role, type_, schema, name, option, present), by_privilege in self._columns.items():
@@ -184,10 +185,10 @@ class Lines:
 
 
 def _join(
-    lines: Iterable[Line], part: Callable[[Line], Tuple[str, ...]], put: Callable[[Line, Tuple[str, ...]], Line]
-) -> List[Line]:
+    lines: Iterable[Line], part: Callable[[Line], tuple[str, ...]], put: Callable[[Line, tuple[str, ...]], Line]
+) -> list[Line]:
     """Make one line of those that differ only in one part."""
-    alike: Dict[Line, List[Tuple[str, ...]]] = {}
+    alike: dict[Line, list[tuple[str, ...]]] = {}
     for line in lines:
         alike.setdefault(put(line, ()), []).append(part(line))
     return [
@@ -196,7 +197,7 @@ def _join(
     ]
 
 
-def _shorten(names: Tuple[str, ...], declared: Collection[str]) -> Tuple[str, ...]:
+def _shorten(names: tuple[str, ...], declared: Collection[str]) -> tuple[str, ...]:
     """Return a pattern for many schemas if it means exactly these, as it only matches declared ones."""
     if len(names) < _MANY:
         return names
@@ -206,15 +207,15 @@ def _shorten(names: Tuple[str, ...], declared: Collection[str]) -> Tuple[str, ..
     return (pattern,) if {name for name in declared if matches(name, pattern)} == set(names) else names
 
 
-def _role_order(name: str) -> Tuple[bool, str]:
+def _role_order(name: str) -> tuple[bool, str]:
     return name != PUBLIC.upper(), name
 
 
-def _name_order(name: str) -> Tuple[int, str]:
+def _name_order(name: str) -> tuple[int, str]:
     return int(name) if name.isdigit() else 0, name
 
 
-def _order(line: Line) -> Tuple[Any, ...]:
+def _order(line: Line) -> tuple[Any, ...]:
     return (
         bool(line.schemas),
         line.schemas,
@@ -229,7 +230,7 @@ def _order(line: Line) -> Tuple[Any, ...]:
     )
 
 
-def _comment(line: Line, counts: Mapping[Tuple[str, str], int]) -> Optional[str]:
+def _comment(line: Line, counts: Mapping[tuple[str, str], int]) -> str | None:
     """Return a hint if the names are all that there are, or if a line takes what would come with others."""
     if not line.present and line.privileges == ("USAGE",) and line.roles != (PUBLIC.upper(),):
         return _WITHOUT_USAGE.get(line.type)
@@ -239,7 +240,7 @@ def _comment(line: Line, counts: Mapping[Tuple[str, str], int]) -> Optional[str]
     return f'all {many} {line.type}s: write "*" if later ones are meant, too'
 
 
-def in_order(privileges: Iterable[str], type_: str) -> Tuple[str, ...]:
+def in_order(privileges: Iterable[str], type_: str) -> tuple[str, ...]:
     """Return privileges in the order of PostgreSQL's documentation."""
     known = list(KINDS[COVERS[type_][0]].privileges)
     return tuple(sorted(privileges, key=known.index))

@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Dict, Iterator, List, Mapping, NamedTuple, Tuple
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
 
 from ..catalog.access import Access
 from ..catalog.role_sets import AFTER_SET_ROLE, EVERYBODY, HAS, RoleSet
@@ -29,22 +30,22 @@ class Cells(NamedTuple):
     place: str
     kind: str
     privilege: str
-    before: Tuple[RoleSet, RoleSet, RoleSet]
-    after: Tuple[RoleSet, RoleSet, RoleSet]
+    before: tuple[RoleSet, RoleSet, RoleSet]
+    after: tuple[RoleSet, RoleSet, RoleSet]
 
 
-_Place = Tuple[str, str, str]
+_Place = tuple[str, str, str]
 
 
-def read_matrix(access: PlannedAccess) -> Tuple[Cells, ...]:
+def read_matrix(access: PlannedAccess) -> tuple[Cells, ...]:
     """Return all cells in which there is a role. Only PUBLIC has what everybody has, and superusers have one cell."""
     sides = [_read(side) for side in (access.before, access.after)]
     empty = (0, 0, 0)
     return tuple(Cells(*place, *(side.get(place, empty) for side in sides)) for place in sorted({*sides[0], *sides[1]}))
 
 
-def _read(access: Access) -> Mapping[_Place, Tuple[RoleSet, RoleSet, RoleSet]]:
-    found: Dict[_Place, List[Tuple[RoleSet, RoleSet, bool]]] = defaultdict(list)
+def _read(access: Access) -> Mapping[_Place, tuple[RoleSet, RoleSet, RoleSet]]:
+    found: dict[_Place, list[tuple[RoleSet, RoleSet, bool]]] = defaultdict(list)
     for place, has, able, whole in _list_holders(access):
         found[place].append((has, able, whole))
     supers = access.roles.superusers
@@ -60,7 +61,7 @@ def _read(access: Access) -> Mapping[_Place, Tuple[RoleSet, RoleSet, RoleSet]]:
     return {place: sets for place, sets in cells.items() if any(sets)}
 
 
-def _list_holders(access: Access) -> Iterator[Tuple[_Place, RoleSet, RoleSet, bool]]:
+def _list_holders(access: Access) -> Iterator[tuple[_Place, RoleSet, RoleSet, bool]]:
     """Return who has each privilege on groups of objects, at once and after SET ROLE; False for single columns."""
     roles = access.roles
     unseen = roles.superusers[AFTER_SET_ROLE]

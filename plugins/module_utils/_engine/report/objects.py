@@ -11,7 +11,7 @@ tables.
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import List, Optional, Tuple
+from typing import Optional
 
 from ..catalog.state import Object, State
 from ..changes.model import CreateSchema, Plan, Revoke
@@ -29,7 +29,7 @@ from ..checks.resulting_acls import (
 from ..common.privileges import SHARED_KINDS, is_system_schema
 
 #: A revoke that is not made, and why: a reason of the documentation's table, or None for the override.
-Held = Tuple[Revoke, Optional[str]]
+Held = tuple[Revoke, Optional[str]]
 
 #: Only superusers have these on PostgreSQL's own tables, whatever ACLs say (pg_class_aclmask in aclchk.c).
 _NEVER_ON_CATALOGS = frozenset({"INSERT", "UPDATE", "DELETE", "TRUNCATE"})
@@ -43,18 +43,18 @@ class ComparedObjects:
     """
 
     kind: str
-    schema: Optional[str]
+    schema: str | None
     extension: bool
-    owner: Optional[int]
+    owner: int | None
     before: ObjectEntries
-    heir: Optional[int]
+    heir: int | None
     after: ObjectEntries
-    changes: Tuple[AclChange, ...]
-    held: Tuple[Held, ...]
-    objects: List[Object] = field(default_factory=list)
+    changes: tuple[AclChange, ...]
+    held: tuple[Held, ...]
+    objects: list[Object] = field(default_factory=list)
 
 
-def compare_acls(before: State, after: State, plan: Plan, powers: Powers) -> List[ComparedObjects]:
+def compare_acls(before: State, after: State, plan: Plan, powers: Powers) -> list[ComparedObjects]:
     """Return all objects in ``before``, and the schemas that the plan creates.
 
     PostgreSQL's own objects are left out unless their ACL is changed, or was. ``powers``: who can act as whom when the
@@ -63,7 +63,7 @@ def compare_acls(before: State, after: State, plan: Plan, powers: Powers) -> Lis
     resulting = ResultingAcls(plan.changes, after, powers)
     destroyed = Leaving.of(plan.changes).destroyed
     changes = [change for change in order_as_statements(plan.changes) if is_here(change)]
-    held: List[Held] = [
+    held: list[Held] = [
         *((change, None) for change in plan.suppressed if isinstance(change, Revoke)),
         *((item.change, item.reason) for item in plan.withheld if isinstance(item.change, Revoke)),
     ]
@@ -72,7 +72,7 @@ def compare_acls(before: State, after: State, plan: Plan, powers: Powers) -> Lis
     def compared(alike: AlikeObjects) -> ComparedObjects:
         group, made = alike.group, [change for change in alike.changes if id(change) not in reasons]
         now: ObjectEntries = {column: dict(acl.entries) for column, acl in alike.acls.items()}
-        heir: Optional[int]
+        heir: int | None
         heir, then = resulting.of(alike, made)
         if heir in destroyed and group.kind not in SHARED_KINDS:
             heir, then = None, {}

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Sequence
 
 from ..catalog.code_use import read_code_use
 from ..catalog.memberships import Memberships

@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from typing import Dict, Iterable, Iterator, Optional, Sequence, Tuple
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Optional
 
 from ..catalog.acl import Acl, Entry
 from ..catalog.memberships import DATABASE_OWNER
@@ -24,13 +25,13 @@ from .answers import ABSENT, DECLARED, KEPT, LENT, MEMBERSHIP, OWNER, PERMITTED,
 from .objects import ComparedObjects
 
 #: Why, and the places or the reason in words.
-Reason = Tuple[str, Optional[str]]
+Reason = tuple[str, Optional[str]]
 
 _NOTHING = Wanted()
 _MOST_PLACES = 3
 
 
-def listed(places: Iterable[str]) -> Optional[str]:
+def listed(places: Iterable[str]) -> str | None:
     """Return the first places in one text."""
     found = list(dict.fromkeys(place for place in places if place))
     return join_names(found, most=_MOST_PLACES) or None
@@ -48,14 +49,14 @@ class Reasons:
         self._moved = {change.name: change.source for change in plan.changes if isinstance(change, AlterSchemaOwner)}
         self._removed = select(plan.changes, RemoveMember)
         self._lent = {(loan.group, loan.member): str(loan) for loan in policy.loans.values()}
-        self._left: Dict[Tuple[int, int], str] = {}
+        self._left: dict[tuple[int, int], str] = {}
         for item in plan.withheld:
             if isinstance(item.change, RemoveMember):
                 self._left.setdefault((item.change.group.oid, item.change.member.oid), item.reason)
 
     # ---- privileges
 
-    def parts(self, compared: ComparedObjects, column: Optional[str]) -> Iterator[Tuple[Sequence[Object], Grantees]]:
+    def parts(self, compared: ComparedObjects, column: str | None) -> Iterator[tuple[Sequence[Object], Grantees]]:
         """Split alike objects by the rules about them. Return each part with what its rules grant."""
         owner = compared.heir if compared.heir is not None else compared.owner
         group = Group(
@@ -71,7 +72,7 @@ class Reasons:
             # Wildcards leave out what belongs to an extension.
             yield objects or compared.objects, named if compared.extension else grantees
 
-    def of_entry(self, row: Entry, compared: ComparedObjects, column: Optional[str], grantees: Grantees) -> Reason:
+    def of_entry(self, row: Entry, compared: ComparedObjects, column: str | None, grantees: Grantees) -> Reason:
         """Return why an entry is in the ACL after the plan."""
         grantee, privilege, _grantor = row
         wanted = grantees.get(grantee, _NOTHING)
@@ -92,7 +93,7 @@ class Reasons:
         return (OWNER if grantee == compared.heir else UNMANAGED), None
 
     def of_loss(
-        self, row: Entry, compared: ComparedObjects, column: Optional[str], lost: Iterable[Tuple[int, int]]
+        self, row: Entry, compared: ComparedObjects, column: str | None, lost: Iterable[tuple[int, int]]
     ) -> Reason:
         """Return why an entry, or the way to it, is gone. ``lost``: the memberships that the way consisted of."""
         for change in compared.changes:
@@ -110,7 +111,7 @@ class Reasons:
         """Return why the owner owns the objects after the plan."""
         return OWNER, self._owner_of(compared)
 
-    def of_lost_ownership(self, compared: ComparedObjects, lost: Iterable[Tuple[int, int]]) -> Reason:
+    def of_lost_ownership(self, compared: ComparedObjects, lost: Iterable[tuple[int, int]]) -> Reason:
         """Return why a role no longer owns the objects, or is no longer a member of the owner."""
         found = self._of_lost_way(lost)
         if found is not None:
@@ -118,7 +119,7 @@ class Reasons:
         dropped = None if compared.owner is None else self._dropped.get(compared.owner)
         return (RETIRED, dropped) if dropped is not None else (OWNER, self._owner_of(compared))
 
-    def _owner_of(self, compared: ComparedObjects) -> Optional[str]:
+    def _owner_of(self, compared: ComparedObjects) -> str | None:
         if compared.kind != "schema":
             return None
         name = compared.objects[0].name
@@ -128,7 +129,7 @@ class Reasons:
 
     # ---- memberships
 
-    def of_edge(self, edge: Tuple[int, int]) -> Reason:
+    def of_edge(self, edge: tuple[int, int]) -> Reason:
         """Return why a membership is there after the plan."""
         group, member = (self._after.ref(oid).name for oid in edge)
         if group == DATABASE_OWNER:
@@ -141,11 +142,11 @@ class Reasons:
         reason = self._left.get(edge)
         return (WITHHELD, reason) if reason is not None else (UNMANAGED, None)
 
-    def of_lost_edge(self, edges: Iterable[Tuple[int, int]]) -> Reason:
+    def of_lost_edge(self, edges: Iterable[tuple[int, int]]) -> Reason:
         """Return why a way through these memberships is gone."""
         return self._of_lost_way(edges) or (MEMBERSHIP, None)
 
-    def _of_lost_way(self, edges: Iterable[Tuple[int, int]]) -> Optional[Reason]:
+    def _of_lost_way(self, edges: Iterable[tuple[int, int]]) -> Reason | None:
         way = set(edges)
         for change in self._removed:
             if (change.group.oid, change.member.oid) in way and not change.replaced:
@@ -164,7 +165,7 @@ class Reasons:
         return UNMANAGED, None
 
 
-def _is_about(change: Revoke, row: Entry, column: Optional[str]) -> bool:
+def _is_about(change: Revoke, row: Entry, column: str | None) -> bool:
     grantee, privilege, grantor = row
     if change.option_only or change.grantee.oid != grantee or privilege not in change.privileges:
         return False

@@ -10,8 +10,9 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import inf
-from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Set, Tuple, Union
+from typing import Any, Callable
 
 from ..catalog.state import State
 from ..changes import model
@@ -53,22 +54,22 @@ FACTS = ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count")
 SHORTEST = {"suppressed_revokes": 5, "left_alone": 90}
 
 
-def count_suppressed(changes: Iterable[Union[Revoke, RevokeDefault]]) -> Dict[str, int]:
+def count_suppressed(changes: Iterable[Revoke | RevokeDefault]) -> dict[str, int]:
     """Return how many privileges each role keeps because of its override."""
-    counts: Dict[str, int] = {}
+    counts: dict[str, int] = {}
     for change in changes:
         counts[change.grantee.name] = counts.get(change.grantee.name, 0) + weight(change)
     return dict(sorted(counts.items()))
 
 
-def summary(plan: Plan) -> Dict[str, Any]:
+def summary(plan: Plan) -> dict[str, Any]:
     """Count what the plan changes. Each object counts for its privileges."""
-    changes: Mapping[type, List[Any]] = defaultdict(list, group_by(plan.changes, type))
+    changes: Mapping[type, list[Any]] = defaultdict(list, group_by(plan.changes, type))
 
-    def roles(*kinds: type) -> Set[int]:
+    def roles(*kinds: type) -> set[int]:
         return {change.role.oid for kind in kinds for change in changes[kind]}
 
-    def members(found: Iterable[Any]) -> Set[Tuple[int, int]]:
+    def members(found: Iterable[Any]) -> set[tuple[int, int]]:
         return {(change.group.oid, change.member.oid) for change in found}
 
     def privileges(kind: type) -> int:
@@ -101,7 +102,7 @@ def summary(plan: Plan) -> Dict[str, Any]:
     }
 
 
-def get_server_facts(state: State) -> Dict[str, Any]:
+def get_server_facts(state: State) -> dict[str, Any]:
     """Return which server the run is connected to, and as whom."""
     server = state.server
     return {
@@ -129,7 +130,7 @@ def names_of(state: State) -> Iterator[str]:
         yield from (name for names in other.belongings.policies.values() for name in names)
 
 
-def list_loans(loans: Iterable[Loan]) -> List[Dict[str, Any]]:
+def list_loans(loans: Iterable[Loan]) -> list[dict[str, Any]]:
     """Return the access that is lent, by its end."""
     return [
         {
@@ -144,7 +145,7 @@ def list_loans(loans: Iterable[Loan]) -> List[Dict[str, Any]]:
     ]
 
 
-def _find_next_end(run: RunResult) -> Optional[str]:
+def _find_next_end(run: RunResult) -> str | None:
     """Return when the next access ends: by a line, also a deleted one, or because it is lent."""
     planned = select(run.plan.state_changes, SetExpiry)
     replaced = {row for change in planned for row in change.replaces}
@@ -155,18 +156,18 @@ def _find_next_end(run: RunResult) -> Optional[str]:
     return instant(min(ends)) if ends else None
 
 
-def _find_usage_since(run: RunResult) -> Optional[str]:
+def _find_usage_since(run: RunResult) -> str | None:
     for change in select(run.plan.state_changes, RecordUsage):
         return instant(change.snapshot.since)
     return run.usage.since if run.usage else None
 
 
-def _describe_store(status: StoreStatus) -> Dict[str, Any]:
+def _describe_store(status: StoreStatus) -> dict[str, Any]:
     problem = status.read_problem
     return {"database": status.database, "problem": None if problem is None else problem.text}
 
 
-def list_warnings(run: RunResult, where: str) -> List[str]:
+def list_warnings(run: RunResult, where: str) -> list[str]:
     """Return the warnings of a run, each with its address: Ansible shows the same text only once for all hosts."""
     texts = list(run.warnings)
     ready = [
@@ -178,7 +179,7 @@ def list_warnings(run: RunResult, where: str) -> List[str]:
     return [f"{where}: {text}" for text in texts]
 
 
-def _list_changes(runs: Sequence[RunResult], lines: Sequence[PlanLine], applied: bool) -> Dict[str, Any]:
+def _list_changes(runs: Sequence[RunResult], lines: Sequence[PlanLine], applied: bool) -> dict[str, Any]:
     """Return the parts of the result that describe the changes of a database's transactions."""
     changes = [change for run in runs for change in run.plan.changes]
     other_losses = [line for run in runs for line in list_other_losses(run.plan.changes, run.state)]
@@ -193,12 +194,12 @@ def _list_changes(runs: Sequence[RunResult], lines: Sequence[PlanLine], applied:
     }
 
 
-def list_all_state_changes(runs: Sequence[RunResult]) -> List[Dict[str, object]]:
+def list_all_state_changes(runs: Sequence[RunResult]) -> list[dict[str, object]]:
     """Return the items of ``state_changes`` for several transactions."""
     return [item for run in runs for item in list_state_changes(run.plan.state_changes)]
 
 
-def _count_changes(runs: Sequence[RunResult]) -> Dict[str, Any]:
+def _count_changes(runs: Sequence[RunResult]) -> dict[str, Any]:
     """Return the counts of the last transaction, plus what the earlier ones change."""
     counts = summary(runs[-1].plan)
     for run in runs[:-1]:
@@ -219,7 +220,7 @@ def result_of(
     lines: Sequence[PlanLine] = (),
     applied: bool = False,
     summary_size: int = 0,
-) -> Dict[str, Any]:
+) -> dict[str, Any]:
     """Return the module's result without the summary. If it is too large, its lists are shortened, but not its counts.
 
     Args:
@@ -235,7 +236,7 @@ def result_of(
     """
     runs = [*earlier, run]
     plan, counts = run.plan, _count_changes(runs)
-    common: Dict[str, Any] = {
+    common: dict[str, Any] = {
         "changed": any(each.changed for each in runs),
         "check_mode": not applied,
         "suppressed_revoke_count": sum(counts["suppressed_revokes"].values()),
@@ -275,10 +276,10 @@ def _count(changes: Iterable[model.Change]) -> int:
     return sum(len(change.target.objects) if isinstance(change, (Grant, Revoke)) else 1 for change in changes)
 
 
-def _lists(run: RunResult, sql: Iterable[str], *, brief: bool, largest: float = inf) -> Dict[str, Any]:
+def _lists(run: RunResult, sql: Iterable[str], *, brief: bool, largest: float = inf) -> dict[str, Any]:
     """Return the lists of the result. ``largest``: make no more items than fit into so many characters."""
     plan = run.plan
-    lists: Dict[str, Any] = {"sql": list(sql), "suppressed_revokes": [], "left_alone": []}
+    lists: dict[str, Any] = {"sql": list(sql), "suppressed_revokes": [], "left_alone": []}
     if run.explained is not None:
         lists["explain"] = explained_items(run.explained, brief=brief)
     if plan.suppressed:
@@ -298,14 +299,14 @@ def size(result: Mapping[str, Any]) -> int:
     return len(json.dumps(result, ensure_ascii=False)) + len(json.dumps(repeated, ensure_ascii=False)) + _FRAME
 
 
-def _list_brief(run: RunResult) -> List[str]:
+def _list_brief(run: RunResult) -> list[str]:
     """Return the statements of a run in their short form."""
     # The first statements are those that earlier tries committed in other databases.
     committed = run.sql[: len(run.sql) - len(run.behind)]
     return [*committed, *(statement.brief for statement in run.behind)]
 
 
-def _shorten(runs: Sequence[RunResult], common: Mapping[str, Any], ranks: List[int], largest: int) -> Dict[str, Any]:
+def _shorten(runs: Sequence[RunResult], common: Mapping[str, Any], ranks: list[int], largest: int) -> dict[str, Any]:
     """Return a result with short statements and items, and halve its longest lists until it fits.
 
     ``ranks`` has the importance of each item of ``access_changes``.
@@ -319,7 +320,7 @@ def _shorten(runs: Sequence[RunResult], common: Mapping[str, Any], ranks: List[i
     managed = common["counts"]["managed"]
     lists = {name: value for name, value in result.items() if isinstance(value, list)}
     lists["managed"] = list(managed.items())
-    empty: Dict[str, List[Any]] = {name: [] for name in lists}
+    empty: dict[str, list[Any]] = {name: [] for name in lists}
     rest = size({**result, "counts": {**result["counts"], "managed": {}}, **empty})
     while rest + size(lists) > largest:
         # A diff is a single text, and useless in part.

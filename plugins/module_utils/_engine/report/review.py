@@ -13,20 +13,12 @@ import io
 import json
 import re
 from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import (
     Any,
     Callable,
-    Dict,
-    FrozenSet,
-    Iterable,
-    Iterator,
-    List,
-    Mapping,
     NamedTuple,
     Optional,
-    Sequence,
-    Set,
-    Tuple,
 )
 from zlib import crc32
 
@@ -83,7 +75,7 @@ _MOST_NAMES = 10
 
 _LETTERS = str.maketrans("0123456789", "ghijklmnop")
 
-Item = Dict[str, Any]
+Item = dict[str, Any]
 
 
 class _Key(NamedTuple):
@@ -91,18 +83,18 @@ class _Key(NamedTuple):
 
     role: str
     kind: str
-    schema: Optional[str]
-    columns: Tuple[str, ...]
+    schema: str | None
+    columns: tuple[str, ...]
     option: bool
     how: str
     because: str
-    rule: Optional[str]
+    rule: str | None
     use: str
 
 
 def list_review(
-    survey: Survey, usage: Optional[UsageReport], state: State, changes: Iterable[Change], *, planned: bool
-) -> List[Item]:
+    survey: Survey, usage: UsageReport | None, state: State, changes: Iterable[Change], *, planned: bool
+) -> list[Item]:
     """Return who can do what, in as few lines as possible. What comes from a group is told once, at the group.
 
     ``state``: that of the database, which ``changes`` are still to change. ``planned``: it is the one before the plan,
@@ -110,8 +102,8 @@ def list_review(
     """
     other = GAINED if planned else LOST
     reach = find_reach(state)
-    found: Dict[_Key, Dict[str, Set[str]]] = defaultdict(lambda: defaultdict(set))
-    whole: Dict[Tuple[str, Optional[str]], int] = {}
+    found: dict[_Key, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
+    whole: dict[tuple[str, str | None], int] = {}
     for item in survey.held:
         answer = item.answer
         if answer.plan == other or answer.kind == ROLE or is_predefined(answer.role):
@@ -137,9 +129,7 @@ def list_review(
     return [{"number": number, **item, "logins": logins.get(item["role"], [])} for number, item in enumerate(items, 1)]
 
 
-def _describe_use(
-    state: State, usage: Optional[UsageReport], item: Explained, names: Sequence[str]
-) -> Mapping[str, str]:
+def _describe_use(state: State, usage: UsageReport | None, item: Explained, names: Sequence[str]) -> Mapping[str, str]:
     answer = item.answer
     role = state.role_oid(answer.role)
     if usage is None or role is None or answer.how != DIRECT or answer.kind not in KINDS:
@@ -147,9 +137,9 @@ def _describe_use(
     return usage.describe(role, answer.kind, answer.schema, names, answer.privilege)
 
 
-def _join(by_name: Mapping[str, Set[str]]) -> Mapping[FrozenSet[str], List[str]]:
+def _join(by_name: Mapping[str, set[str]]) -> Mapping[frozenset[str], list[str]]:
     """Return the objects by their privileges."""
-    found: Dict[FrozenSet[str], List[str]] = defaultdict(list)
+    found: dict[frozenset[str], list[str]] = defaultdict(list)
     for name, privileges in by_name.items():
         found[frozenset(privileges)].append(name)
     return found
@@ -165,7 +155,7 @@ def find_reach(state: State) -> Reach:
     return lambda role, schema: powers.can_use_schema(state.role_oid(role) or PUBLIC_OID, schema)
 
 
-def _describe(key: _Key, names: List[str], privileges: Iterable[str], whole: Optional[int], reach: Reach) -> Item:
+def _describe(key: _Key, names: list[str], privileges: Iterable[str], whole: int | None, reach: Reach) -> Item:
     type_ = TYPES.get(key.kind, key.kind)
     known = key.kind in KINDS and set(privileges) <= set(KINDS[key.kind].privileges)
     place: Item = {"type": type_, **({"schema": key.schema} if key.schema is not None else {}), "name": names}
@@ -184,9 +174,7 @@ def _describe(key: _Key, names: List[str], privileges: Iterable[str], whole: Opt
     }
 
 
-def _make_item(
-    role: str, privileges: List[str], place: Item, way: str, because: str, rule: Optional[str] = None
-) -> Item:
+def _make_item(role: str, privileges: list[str], place: Item, way: str, because: str, rule: str | None = None) -> Item:
     """Return a line about something that has no statistics."""
     return {
         "role": role,
@@ -209,7 +197,7 @@ def _list_later(state: State, changes: Iterable[Change]) -> Iterator[Item]:
         if isinstance(change, RevokeDefault)
     }
     for row in state.default_acls:
-        found: Dict[Tuple[int, bool], Set[str]] = defaultdict(set)
+        found: dict[tuple[int, bool], set[str]] = defaultdict(set)
         for entry, option in row.acl.entries.items():
             if entry.grantee != row.owner:
                 found[entry.grantee, bool(option)].add(entry.privilege)
@@ -239,7 +227,7 @@ def _list_attributes(state: State, after: State) -> Iterator[Item]:
 
 def _list_members(edges: Iterable[Edge]) -> Iterator[Item]:
     """Return one line for each membership."""
-    found: Dict[Tuple[str, str], List[Edge]] = defaultdict(list)
+    found: dict[tuple[str, str], list[Edge]] = defaultdict(list)
     for edge in edges:
         if not is_predefined(edge.member):
             found[edge.member, edge.group].append(edge)
@@ -249,7 +237,7 @@ def _list_members(edges: Iterable[Edge]) -> Iterator[Item]:
         yield _make_item(member, held, place, _WAYS[ROLE], because, f"lent {rule}" if because == LENT else rule)
 
 
-def _list_logins(state: State) -> Mapping[str, List[str]]:
+def _list_logins(state: State) -> Mapping[str, list[str]]:
     """Return the logins that have what a role has, apart from superusers."""
     roles = Roles(state)
     found = {}
@@ -259,7 +247,7 @@ def _list_logins(state: State) -> Mapping[str, List[str]]:
     return found
 
 
-def say_where(type_: str, schema: Optional[str], names: str) -> str:
+def say_where(type_: str, schema: str | None, names: str) -> str:
     """Return what a line is about, for people."""
     kind = type_.replace("_", " ")
     if type_.startswith(LATER):
@@ -283,7 +271,7 @@ def write_table(items: Iterable[Item]) -> str:
     return "\ufeff" + stream.getvalue()
 
 
-def write_loans(rows: Iterable[Sequence[Optional[str]]]) -> str:
+def write_loans(rows: Iterable[Sequence[str | None]]) -> str:
     """Return what was lent as CSV. ``rows``: see ``read_history``."""
     stream = io.StringIO()
     writer = csv.writer(stream)
@@ -295,7 +283,7 @@ def write_loans(rows: Iterable[Sequence[Optional[str]]]) -> str:
     return "\ufeff" + stream.getvalue()
 
 
-def get_cells(item: Item, columns: Iterable[str]) -> List[str]:
+def get_cells(item: Item, columns: Iterable[str]) -> list[str]:
     """Return some cells of a row, as the table has them."""
     cells = dict(zip(COLUMNS, map(_write_cell, _list_cells(item))))
     return [cells[name] for name in columns]

@@ -9,8 +9,8 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 
 from ..catalog.state import Server, State
 from ..changes.model import Change, Plan
@@ -38,27 +38,27 @@ class RunResult:
     """
 
     plan: Plan
-    sql: Tuple[str, ...]
+    sql: tuple[str, ...]
     server: Server
     state: State
-    session_role: Optional[str] = None
-    warnings: Tuple[str, ...] = ()
+    session_role: str | None = None
+    warnings: tuple[str, ...] = ()
     timings: Mapping[str, float] = field(default_factory=dict)
     own: bool = False
-    explained: Optional[Tuple[Explained, ...]] = None
-    survey: Optional[Survey] = None
-    behind: Tuple[Statement, ...] = ()
+    explained: tuple[Explained, ...] | None = None
+    survey: Survey | None = None
+    behind: tuple[Statement, ...] = ()
     impact: Impact = field(default_factory=Impact)
-    guards: Tuple[Problem, ...] = ()
-    ended: Tuple[str, ...] = ()
+    guards: tuple[Problem, ...] = ()
+    ended: tuple[str, ...] = ()
     ends: Mapping[str, int] = field(default_factory=dict)
-    after: Optional[State] = None
-    usage: Optional[UsageReport] = None
-    loans: Tuple[Loan, ...] = ()
+    after: State | None = None
+    usage: UsageReport | None = None
+    loans: tuple[Loan, ...] = ()
     records: Records = field(default_factory=Records)
-    unended: Tuple[Problem, ...] = ()
+    unended: tuple[Problem, ...] = ()
     #: In check mode, the guards that the plan triggers, and what would make an apply fail.
-    findings: Tuple[EventLine, ...] = ()
+    findings: tuple[EventLine, ...] = ()
 
     @property
     def changed(self) -> bool:
@@ -72,12 +72,12 @@ class Progress:
     ``plan`` has the statements of the latest plan, after those that earlier attempts have committed.
     """
 
-    timings: Dict[str, float] = field(default_factory=dict)
-    databases: List[str] = field(default_factory=list)
-    changes: List[Change] = field(default_factory=list)
-    sql: List[str] = field(default_factory=list)
-    warnings: List[str] = field(default_factory=list)
-    plan: List[str] = field(default_factory=list)
+    timings: dict[str, float] = field(default_factory=dict)
+    databases: list[str] = field(default_factory=list)
+    changes: list[Change] = field(default_factory=list)
+    sql: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+    plan: list[str] = field(default_factory=list)
     _stage: str = ""
     _since: float = 0
 

@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Collection, Dict, FrozenSet, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Set, Tuple
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import NamedTuple, Optional
 
 from ..catalog.role_sets import HAS, Roles
 from ..catalog.state import State
@@ -30,7 +31,7 @@ from ..common.privileges import BOOTSTRAP_OID
 from ..common.timestamps import instant
 
 #: The words of which a statement has at least one if it takes a privilege. SELECT and the others need none.
-_TAKES: Mapping[str, FrozenSet[str]] = {
+_TAKES: Mapping[str, frozenset[str]] = {
     "INSERT": frozenset(("copy", "insert", "lock", "merge")),
     "UPDATE": frozenset(("lock", "merge", "share", "update")),
     "DELETE": frozenset(("delete", "lock", "merge")),
@@ -65,7 +66,7 @@ _WRITES = frozenset(("INSERT", "UPDATE", "DELETE", "TRUNCATE"))
 _TABLES = ("table", "view", "materialized_view")
 
 #: The privileges that statements show, by kind. PostgreSQL leaves no trace of the others.
-_SHOWN: Mapping[str, FrozenSet[str]] = {
+_SHOWN: Mapping[str, frozenset[str]] = {
     **dict.fromkeys(_TABLES, frozenset((_ALWAYS, *_TAKES))),
     "sequence": frozenset(("SELECT", "USAGE", "UPDATE")),
     "function": frozenset(("EXECUTE",)),
@@ -139,17 +140,17 @@ class _Code(NamedTuple):
     it can take on tables, None for those of the statement. ``written``: only statements that write run it.
     """
 
-    owner: Optional[int]
-    kinds: Optional[FrozenSet[str]]
-    words: FrozenSet[str]
+    owner: int | None
+    kinds: frozenset[str] | None
+    words: frozenset[str]
     written: bool = False
 
 
 #: Whose and which privileges code takes, and whether only statements that write run it.
-_Way = Tuple[Optional[int], Optional[FrozenSet[str]], bool]
+_Way = tuple[Optional[int], Optional[frozenset[str]], bool]
 
 
-def _find_kinds(words: Collection[str]) -> FrozenSet[str]:
+def _find_kinds(words: Collection[str]) -> frozenset[str]:
     """Return the privileges that a text with these words can take on tables."""
     return frozenset([_ALWAYS, *(name for name, needed in _TAKES.items() if not needed.isdisjoint(words))])
 
@@ -163,12 +164,12 @@ class _Trace:
     """
 
     def __init__(self) -> None:
-        self.words: Dict[str, Set[str]] = defaultdict(set)
-        self.hidden: Dict[str, int] = {}
-        self.problem: Optional[str] = None
+        self.words: dict[str, set[str]] = defaultdict(set)
+        self.hidden: dict[str, int] = {}
+        self.problem: str | None = None
         #: Whether the notes have doubts from before the time in which all statements are known.
         self.doubted = False
-        self.used: Dict[Tuple[str, Optional[str], str], Dict[str, int]] = defaultdict(dict)
+        self.used: dict[tuple[str, str | None, str], dict[str, int]] = defaultdict(dict)
 
     def add(self, other: _Trace) -> None:
         """Add what other statements can have used."""
@@ -185,7 +186,7 @@ class _Trace:
         for privilege, level in hidden.items():
             self.hidden[privilege] = max(level, self.hidden.get(privilege, 0))
 
-    def add_use(self, key: Tuple[str, Optional[str], str], verbs: Mapping[str, int]) -> None:
+    def add_use(self, key: tuple[str, str | None, str], verbs: Mapping[str, int]) -> None:
         """Add statements that certainly used something."""
         known = self.used[key]
         for verb, last in verbs.items():
@@ -199,22 +200,22 @@ class UsageReport:
         self._usage = usage
         self._state = state
         self._roles = Roles(state)
-        self._merged: Dict[int, _Trace] = {}
-        self._hidden_code: Dict[int, Mapping[_Way, Set[str]]] = {}
-        self._code: Dict[str, List[_Code]] = defaultdict(list)
-        self._reached: Dict[str, Mapping[_Way, Set[str]]] = {}
+        self._merged: dict[int, _Trace] = {}
+        self._hidden_code: dict[int, Mapping[_Way, set[str]]] = {}
+        self._code: dict[str, list[_Code]] = defaultdict(list)
+        self._reached: dict[str, Mapping[_Way, set[str]]] = {}
         self._read_code()
         self._functions = {get_part(name) for name, *_rest, function in usage.sources if function}
         #: Those with a source. Others can only run statements that they get.
         self._sources = {get_part(name) for name, text, *_rest, function in usage.sources if function and text}
         self._finders = {get_part(name) for name in usage.finders} | _CASTS
         self._readers = {get_part(name) for name, reads in usage.finders.items() if reads} | _READERS
-        self._places: Dict[str, Set[str]] = defaultdict(set)
+        self._places: dict[str, set[str]] = defaultdict(set)
         for schema, names in usage.names.items():
             for name in names:
                 self._places[fold(name)].add(schema)
         self._signs = self._read_signs()
-        self._traces: Dict[int, _Trace] = {}
+        self._traces: dict[int, _Trace] = {}
         if usage.problem is None:
             self._traces = self._read_statements(usage.statements)
             for seen in usage.seen:
@@ -240,11 +241,11 @@ class UsageReport:
             for old, new in find_renamed(statement.text or ""):
                 self._code[get_part(old)].append(_Code(None, None, frozenset((get_part(new),))))
 
-    def _reach(self, part: str) -> Mapping[_Way, Set[str]]:
+    def _reach(self, part: str) -> Mapping[_Way, set[str]]:
         """Return the words of all code that something with this name uses."""
         if part not in self._reached:
-            found: Dict[_Way, Set[str]] = defaultdict(set)
-            pending: List[Tuple[_Way, str]] = [((None, None, False), part)]
+            found: dict[_Way, set[str]] = defaultdict(set)
+            pending: list[tuple[_Way, str]] = [((None, None, False), part)]
             for (owner, kinds, written), word in pending:
                 for code in self._code.get(word.lstrip(_UNTRACKED), ()) if word != _UNTRACKED else ():
                     way = (
@@ -258,10 +259,10 @@ class UsageReport:
             self._reached[part] = found
         return self._reached[part]
 
-    def _read_signs(self) -> Mapping[Tuple[str, str], int]:
+    def _read_signs(self) -> Mapping[tuple[str, str], int]:
         """Return what the statistics say about tables and views. The plan for a view has all tables below it."""
         tables = self._usage.tables
-        by_part: Dict[str, int] = {}
+        by_part: dict[str, int] = {}
         for table in tables:
             if table.sign:
                 part = get_part(table.name)
@@ -276,9 +277,9 @@ class UsageReport:
 
     # ---- what statements used
 
-    def _read_statements(self, statements: Iterable[Statement]) -> Dict[int, _Trace]:
+    def _read_statements(self, statements: Iterable[Statement]) -> dict[int, _Trace]:
         """Return what statements can have used, by the role whose privileges they took."""
-        traces: Dict[int, _Trace] = defaultdict(_Trace)
+        traces: dict[int, _Trace] = defaultdict(_Trace)
         owners = {code.owner for codes in self._code.values() for code in codes if code.owner is not None}
         merges = self._state.server.version >= MERGES_RENAMED
         for owner in self._usage.subscribers:
@@ -298,11 +299,11 @@ class UsageReport:
                 self._add_hidden(traces, user, max(trace.hidden.values()))
         return traces
 
-    def _add(self, traces: Dict[int, _Trace], statement: Statement, text: str, user: int) -> None:
+    def _add(self, traces: dict[int, _Trace], statement: Statement, text: str, user: int) -> None:
         """Add what a statement can have used."""
         words = find_words(text)
         kinds = _find_kinds(words)
-        found: Dict[Tuple[int, FrozenSet[str]], Set[str]] = defaultdict(set)
+        found: dict[tuple[int, frozenset[str]], set[str]] = defaultdict(set)
         for word in words & self._code.keys():
             for (owner, taken, written), reached in self._reach(word).items():
                 if not written or kinds & _WRITES:
@@ -328,14 +329,14 @@ class UsageReport:
             if f"{word}(" in text.lower():
                 traces[user].add_use(("EXECUTE", None, word), {verb: last})
 
-    def _runs_others(self, words: Collection[str], reached: Set[str], *, own: bool) -> bool:
+    def _runs_others(self, words: Collection[str], reached: set[str], *, own: bool) -> bool:
         """Return whether other statements can run inside of one. ``own``: with the rights of who ran it."""
         return bool(reached & self._sources or (own and (self._functions | _RUNNERS).intersection(words)))
 
-    def _add_hidden(self, traces: Dict[int, _Trace], user: int, level: int) -> None:
+    def _add_hidden(self, traces: dict[int, _Trace], user: int, level: int) -> None:
         """Add what tables and views use that the texts do not show."""
         if level not in self._hidden_code:
-            found: Dict[_Way, Set[str]] = defaultdict(set)
+            found: dict[_Way, set[str]] = defaultdict(set)
             for (_schema, name), sign in self._signs.items():
                 if sign <= level and get_part(name) in self._code:
                     for key, reached in self._reach(get_part(name)).items():
@@ -345,7 +346,7 @@ class UsageReport:
             for privilege in (_ANY, *(taken or traces[user].hidden)):
                 traces[user if owner is None else owner].words[privilege] |= reached
 
-    def _find_unexplained(self) -> Set[Tuple[str, Optional[str]]]:
+    def _find_unexplained(self) -> set[tuple[str, str | None]]:
         """Return the tables that were read although no statement names them, and their schemas.
 
         The server does not count a statement whose cursor is still open at a ROLLBACK.
@@ -354,7 +355,7 @@ class UsageReport:
         for one, other, inherits in self._usage.related:
             if not inherits and {get_part(one), get_part(other)} & named:
                 named |= {get_part(one), get_part(other)}
-        children: Dict[str, List[str]] = defaultdict(list)
+        children: dict[str, list[str]] = defaultdict(list)
         for parent, child, inherits in self._usage.related:
             if inherits:
                 children[get_part(parent)].append(get_part(child))
@@ -425,13 +426,13 @@ class UsageReport:
     # ---- answers
 
     @property
-    def since(self) -> Optional[str]:
+    def since(self) -> str | None:
         """Since when all statements are known, None if they are not."""
         return None if self._usage.problem else instant(self._usage.since)
 
     def describe(
-        self, grantee: int, kind: str, schema: Optional[str], names: Iterable[str], privilege: str
-    ) -> Dict[str, str]:
+        self, grantee: int, kind: str, schema: str | None, names: Iterable[str], privilege: str
+    ) -> dict[str, str]:
         """Return whether a role's privilege on objects is used, by their names.
 
         Each text begins with ``used``, ``not_seen`` or ``unknown``.
@@ -449,7 +450,7 @@ class UsageReport:
         unused = f"not_seen since {write_time(usage.since)}"
         if 0 < usage.began // 60_000_000 < usage.since // 60_000_000 and not trace.doubted:
             unused += f", nor in the notes from {write_time(usage.began)} to {write_time(usage.noted)}"
-        found: Dict[str, str] = {}
+        found: dict[str, str] = {}
         reads = privilege in ("SELECT", "UPDATE", "DELETE", "USAGE")
         for name in names:
             verbs = self._find_use(trace, kind, schema, name, privilege)
@@ -477,11 +478,9 @@ class UsageReport:
             self._merged[grantee] = trace
         return self._merged[grantee]
 
-    def _find_use(
-        self, trace: _Trace, kind: str, schema: Optional[str], name: str, privilege: str
-    ) -> Mapping[str, int]:
+    def _find_use(self, trace: _Trace, kind: str, schema: str | None, name: str, privilege: str) -> Mapping[str, int]:
         """Return the kinds of statements that certainly used a privilege, with when they were last seen."""
-        found: Dict[str, int] = {}
+        found: dict[str, int] = {}
         if kind == "schema":
             for (_privilege, place, used), verbs in trace.used.items():
                 if place == fold(name) or (place is None and self._places.get(used) == {name}):
@@ -493,7 +492,7 @@ class UsageReport:
                 found.update(trace.used.get((privilege, None, plain), {}))
         return found
 
-    def _find_doubt(self, trace: _Trace, kind: str, schema: str, name: str, privilege: str) -> Optional[str]:
+    def _find_doubt(self, trace: _Trace, kind: str, schema: str, name: str, privilege: str) -> str | None:
         """Return why a statement can have used a privilege, or None."""
         if self._names(trace, kind, name, privilege):
             return _NAMED

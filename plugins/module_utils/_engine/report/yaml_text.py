@@ -13,7 +13,8 @@ Written by hand, because the machine that the module runs on need not have PyYAM
 from __future__ import annotations
 
 import re
-from typing import Any, List, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from ..common.problems import shows
 from .lines import Entry
@@ -30,7 +31,7 @@ _ESCAPES = {'"': '\\"', "\\": "\\\\", "\n": "\\n", "\t": "\\t", "\r": "\\r"}
 
 def to_yaml(manifest: Mapping[str, Any]) -> str:
     """Return the manifest's YAML text, each item on one line, with a newline at its end."""
-    lines: List[str] = []
+    lines: list[str] = []
     for section, value in manifest.items():
         if isinstance(value, list) and any(isinstance(item, Mapping) for item in value):
             lines.append(f"{section}:")

@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
+from collections.abc import Iterable, Sequence
+from typing import Any
 
 from ..catalog.queries import fetch
 from ..catalog.state import State
@@ -35,7 +36,7 @@ FROM (
 _NAMING = re.compile("default_(table_access_method|tablespace|text_search_config)|role|session_authorization")
 
 
-def find_missing_characters(connection: Connection, statements: Iterable[Statement]) -> List[Problem]:
+def find_missing_characters(connection: Connection, statements: Iterable[Statement]) -> list[Problem]:
     """Return a problem for each statement with a character that the database's encoding does not have."""
     encoding = connection.info.parameter_status("server_encoding")
     suspects = [statement for statement in statements if not statement.text.isascii()]
@@ -55,9 +56,9 @@ def find_missing_characters(connection: Connection, statements: Iterable[Stateme
     ]
 
 
-def find_refused_values(connection: Connection, changes: Iterable[Change], state: State) -> List[Problem]:
+def find_refused_values(connection: Connection, changes: Iterable[Change], state: State) -> list[Problem]:
     """Return a problem for each setting of a role that the server refuses: one round trip if there is none."""
-    settings: Dict[Tuple[str, str], List[SetConfig]] = {}
+    settings: dict[tuple[str, str], list[SetConfig]] = {}
     for change in changes:
         if isinstance(change, SetConfig) and change.value and _can_be_tried(fold(change.name), state):
             settings.setdefault((change.name, change.value[0]), []).append(change)
@@ -85,12 +86,12 @@ def _can_be_tried(name: str, state: State) -> bool:
     return can_be_set(name, state) and not _NAMING.fullmatch(name) and not is_quoted_list(name)
 
 
-def _try_values(connection: Connection, settings: Sequence[Tuple[str, str]]) -> Optional[psycopg.Error]:
+def _try_values(connection: Connection, settings: Sequence[tuple[str, str]]) -> psycopg.Error | None:
     names, values = zip(*settings)
     return _try(connection, _TRY_VALUES, [list(names), list(values)])
 
 
-def _try(connection: Connection, query: str, parameters: Sequence[Any]) -> Optional[psycopg.Error]:
+def _try(connection: Connection, query: str, parameters: Sequence[Any]) -> psycopg.Error | None:
     """Return the error if the server refuses a query. Raises psycopg.Error if the connection breaks."""
     try:
         fetch(connection, [(query, parameters)], recover=True)

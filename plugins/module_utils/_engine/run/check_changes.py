@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import List, NamedTuple, Optional, Tuple
+from typing import NamedTuple
 
 from ..changes.membership_cycles import prevent_cycles
 from ..changes.membership_grantors import choose_grantors
@@ -29,10 +29,10 @@ from ..manifest.policy import Policy
 class Checked(NamedTuple):
     """The changes in their final form, and what prevents them. ``powers`` is that of ``Decision``."""
 
-    changes: Tuple[Change, ...]
-    problems: Tuple[Problem, ...]
-    powers: Optional[Powers] = None
-    warnings: Tuple[str, ...] = ()
+    changes: tuple[Change, ...]
+    problems: tuple[Problem, ...]
+    powers: Powers | None = None
+    warnings: tuple[str, ...] = ()
 
 
 def check_changes(differences: Differences, policy: Policy, scope: Scope, options: PolicyOptions) -> Checked:
@@ -42,7 +42,7 @@ def check_changes(differences: Differences, policy: Policy, scope: Scope, option
         choose_grantors(differences.members, with_roles, differences.leaving.roles), with_roles
     )
     differences = replace(differences, members=tuple(members), wrong_members=(*differences.wrong_members, *cycles))
-    warnings: List[str] = []
+    warnings: list[str] = []
     if may_be_crowded(differences.privileges, after):
         privileges, crowded, too_many = make_room(differences.privileges, after)
         warnings += few(crowded, "objects with many grantees")

@@ -8,9 +8,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import replace
-from typing import Any, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple
+from typing import Any
 
 from ..catalog.cluster import read_cluster, read_identity
 from ..checks.password_checks import key_problem
@@ -56,7 +57,7 @@ OPTIONS: Options = {**MANIFEST_OPTIONS, **RUN_OPTIONS, **CONNECTION_OPTIONS}
 _NOTHING = "the manifest is empty, so this run manages nothing"
 
 
-def reconcile_access(task: Task, signals: Signals) -> Dict[str, Any]:
+def reconcile_access(task: Task, signals: Signals) -> dict[str, Any]:
     """Do what a task asks for, and return its result. Raises Failure and ManifestInvalid."""
     options, problems = read_options(task)
     try:
@@ -94,7 +95,7 @@ def reconcile_access(task: Task, signals: Signals) -> Dict[str, Any]:
     return result
 
 
-def _reconcile_all(task: Task, runs: Sequence[_DatabaseRun]) -> Dict[str, Any]:
+def _reconcile_all(task: Task, runs: Sequence[_DatabaseRun]) -> dict[str, Any]:
     """Reconcile several databases. All are planned before the first one changes."""
     _revoke_expired_everywhere(runs)
     if not task.check_mode:
@@ -132,7 +133,7 @@ def _revoke_expired_everywhere(runs: Sequence[_DatabaseRun]) -> None:
 
 def _sharing_store_creation(runs: Sequence[_DatabaseRun]) -> Iterator[_DatabaseRun]:
     """Yield the runs in order, so that only the first one that needs the state store plans to create it."""
-    planned: List[CreateStore] = []
+    planned: list[CreateStore] = []
     for run in runs:
         original = run.options
         assumed = replace(original.assumed, state_changes=(*original.assumed.state_changes, *planned))
@@ -142,10 +143,10 @@ def _sharing_store_creation(runs: Sequence[_DatabaseRun]) -> Iterator[_DatabaseR
         planned += run.store_creation
 
 
-def _join_results(databases: Mapping[str, Dict[str, Any]], diff: List[Any], *, facts: bool) -> Dict[str, Any]:
+def _join_results(databases: Mapping[str, dict[str, Any]], diff: list[Any], *, facts: bool) -> dict[str, Any]:
     """Return one result for several databases: what a task returns in any case, and the result of each database."""
     results = databases.values()
-    joined: Dict[str, Any] = {"changed": any(result["changed"] for result in results)}
+    joined: dict[str, Any] = {"changed": any(result["changed"] for result in results)}
     for name in ("summary", "sql", "state_changes", "suppressed_revokes"):
         joined[name] = [item for result in results for item in result[name]]
     joined["suppressed_revoke_count"] = sum(result["suppressed_revoke_count"] for result in results)
@@ -193,16 +194,16 @@ class _DatabaseRun:
         request = task.params["lend"]
         self._request = None if request is None else LoanRequest(**request.values)
         #: The transactions before the main one, until a result includes them.
-        self.unreported: List[RunResult] = []
+        self.unreported: list[RunResult] = []
         #: Why the task fails, after it has done everything else.
-        self.problems: List[Problem] = []
+        self.problems: list[Problem] = []
         #: The server time against which every expiry is compared.
         self.cutoff = 0
         #: The creation of the state store, if the latest plan includes it.
-        self.store_creation: List[CreateStore] = []
+        self.store_creation: list[CreateStore] = []
         self._expiry_done = False
         self._prepared_impact = Impact()
-        self._planned: Optional[Dict[str, List[str]]] = None
+        self._planned: dict[str, list[str]] | None = None
 
     def revoke_expired(self) -> None:
         """Revoke the access whose recorded expiry has passed. Raises Failure."""
@@ -242,7 +243,7 @@ class _DatabaseRun:
             "state": list_state_to_approve(run.plan.state_changes),
         }
 
-    def reconcile(self) -> Dict[str, Any]:
+    def reconcile(self) -> dict[str, Any]:
         """Reconcile the database, and return its result. Raises Failure."""
         history: Sequence[Any] = ()
         with self._connected() as (connection, store, options):
@@ -265,7 +266,7 @@ class _DatabaseRun:
         self.store_creation = select(run.plan.state_changes, CreateStore)
         return self._make_result(run, options, history)
 
-    def _choose_goal(self, options: RunOptions) -> Tuple[Goal, RunOptions]:
+    def _choose_goal(self, options: RunOptions) -> tuple[Goal, RunOptions]:
         """Return the goal and the options of the main transaction."""
         if options.check_mode:
             options = replace(options, assumed=_assume(options.assumed, self.unreported))
@@ -327,7 +328,7 @@ class _DatabaseRun:
         for text in list_warnings(run, options.where):
             self._task.warn(add_lines(text, self._policy.lines))
 
-    def _make_result(self, run: RunResult, options: RunOptions, history: Sequence[Any]) -> Dict[str, Any]:
+    def _make_result(self, run: RunResult, options: RunOptions, history: Sequence[Any]) -> dict[str, Any]:
         task, policy = self._task, self._policy
         self._warn_about(run, options)
         has_other_purpose = options.explain or options.records_usage or self._request is not None
@@ -376,7 +377,7 @@ class _DatabaseRun:
         return result
 
     @contextmanager
-    def _connected(self) -> Iterator[Tuple[Connection, Store, RunOptions]]:
+    def _connected(self) -> Iterator[tuple[Connection, Store, RunOptions]]:
         """Provide a connection, the state store, and the options that depend on the connection."""
         with closing(connect(self._login, self._task.secrets.mask)) as connection:
             options = self._complete_options(connection)
@@ -415,8 +416,8 @@ class _DatabaseRun:
         )
 
     def _write_page(
-        self, run: RunResult, result: Mapping[str, Any], rows: List[Row], options: RunOptions, history: Sequence[Any]
-    ) -> List[str]:
+        self, run: RunResult, result: Mapping[str, Any], rows: list[Row], options: RunOptions, history: Sequence[Any]
+    ) -> list[str]:
         """Write the page about everybody's access and the files for a review. Return lines for the summary.
 
         ``rows`` are the complete summary, and ``history`` lists temporary memberships. A failure is only a warning,

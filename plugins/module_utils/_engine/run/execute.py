@@ -9,9 +9,9 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
-from typing import Dict, List, Mapping, Optional, Sequence
 
 from ..catalog.commit_status import read_synchronous
 from ..catalog.loans import read_used_roles
@@ -152,7 +152,7 @@ def execute(
     return replace(run, plan=plan, sql=tuple(sql), own=bool(own), warnings=tuple(warnings), behind=tuple(statements))
 
 
-def _summarize_missing_privileges(problems: Sequence[Problem], state: State) -> List[Problem]:
+def _summarize_missing_privileges(problems: Sequence[Problem], state: State) -> list[Problem]:
     """Return one problem for all privileges that the login of a check run lacks, if it lacks any."""
     if not problems:
         return []
@@ -170,18 +170,18 @@ def _apply(
     progress: Progress,
     run: RunResult,
     statements: Sequence[Statement],
-    locks: Mapping[Optional[str], Locks],
-) -> List[str]:
+    locks: Mapping[str | None, Locks],
+) -> list[str]:
     """Run the statements of other databases and of the connected one, and verify the result. Return warnings."""
     state, plan, lock_table = run.state, run.plan, run.server.lock_table
-    texts: Dict[Optional[str], List[str]] = {}
+    texts: dict[str | None, list[str]] = {}
     for statement in statements:
         texts.setdefault(statement.database, []).append(statement.text)
     progress.start("apply")
     hidden = hide_passwords(connection, plan, policy, state)
 
     progress.start("elsewhere")
-    warnings: List[str] = []
+    warnings: list[str] = []
     for database in filter(None, texts):
         with explained(locks, database, lock_table):
             warnings += empty_roles(connection, database, texts[database], policy, run, options, progress)
@@ -205,11 +205,11 @@ def _find_problems(
     options: RunOptions,
     decision: Decision,
     statements: Sequence[Statement],
-    locks: Mapping[Optional[str], Locks],
+    locks: Mapping[str | None, Locks],
     state: State,
-) -> List[Problem]:
+) -> list[Problem]:
     """Find what would make the statements fail."""
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     databases = list(dict.fromkeys(statement.database for statement in statements if statement.database is not None))
     if databases and options.check_mode and options.rehearse:
         problems.append(refuse_rehearsal(databases))
@@ -228,7 +228,7 @@ def _find_problems(
 
 def _find_changed_people(
     connection: Connection, plan: Plan, policy: Policy, state: State, options: RunOptions
-) -> List[Problem]:
+) -> list[Problem]:
     """Return problems with lists of members that may be wrong."""
     problems = [*find_shrinking_groups(plan, state, policy, options.max_leaving), *find_strangers(plan, policy)]
     joining = find_joining_roles(plan, state, policy)
@@ -239,7 +239,7 @@ def _find_changed_people(
 
 def _warn_about_removed_users(
     guards: Sequence[Problem], policy: Policy, state: State, options: RunOptions
-) -> List[str]:
+) -> list[str]:
     """Announce the part of a plan that an apply commits even if a guard stops the rest. See ``DisableRemovedUsers``."""
     if options.policy_options.mode == "additive":
         return []
@@ -262,7 +262,7 @@ def _check_secrets(plan: Plan, sql: Sequence[str], run: RunResult, options: RunO
         raise as_failure([Problem(message="a password or key of this run is part of the plan's text", hint=hint)])
 
 
-def _warn_about_database(connection: Connection, policy: Policy, plan: Plan, state: State) -> List[str]:
+def _warn_about_database(connection: Connection, policy: Policy, plan: Plan, state: State) -> list[str]:
     schema = empty_handed(policy, plan.changes, state)
     if schema is None or not (state.server.database == "postgres" or is_used(connection)):
         return []
@@ -272,11 +272,11 @@ def _warn_about_database(connection: Connection, policy: Policy, plan: Plan, sta
     ]
 
 
-def _warn_about_passwords(plan: Plan, state: State, options: RunOptions) -> List[str]:
+def _warn_about_passwords(plan: Plan, state: State, options: RunOptions) -> list[str]:
     changes = select_sent_passwords(plan.changes)
     if not changes:
         return []
-    warnings: List[str] = []
+    warnings: list[str] = []
     login = state.server.session_user
     if any(change.role.oid == login for change in changes):
         warnings.append(f"the password of {state.ref(login).name} changes: the next run has to log in with the new one")

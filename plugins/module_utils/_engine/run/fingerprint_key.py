@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import List, Mapping, Optional, Tuple
+from collections.abc import Mapping
 
 from ..common.problems import Problem
 from ..manifest.secrets import KEY_VARIABLE
@@ -17,7 +17,7 @@ from ..manifest.secrets import KEY_VARIABLE
 SHORTEST_KEY = 16
 
 
-def read_key(option: Optional[str], environment: Mapping[str, str]) -> Tuple[Optional[bytes], List[Problem]]:
+def read_key(option: str | None, environment: Mapping[str, str]) -> tuple[bytes | None, list[Problem]]:
     """Return the key that the option or the environment gives, and what is wrong with it. An empty key is none."""
     text, path = option, "fingerprint_key"
     if not text:

@@ -8,8 +8,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import replace
-from typing import AbstractSet, Dict, FrozenSet, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import NamedTuple
 
 from ..catalog.cluster import read_cluster, read_settings
 from ..catalog.dependency_queries import read_belongings
@@ -49,7 +50,7 @@ def read_roles(connection: Connection, policy: Policy, options: RunOptions) -> S
     return state
 
 
-def _list_databases(policy: Policy) -> Set[str]:
+def _list_databases(policy: Policy) -> set[str]:
     names = {rule.name for rule in policy.rules if rule.kind == "database" and rule.name is not None}
     return names | {entry.name for entry in policy.databases}
 
@@ -106,7 +107,7 @@ def add_uninspected(connection: Connection, inspected: Inspected) -> Inspected:
     return inspected._replace(state=replace(state, uninspected=uninspected))
 
 
-def check_cluster(identifier: str, expected: Optional[str]) -> None:
+def check_cluster(identifier: str, expected: str | None) -> None:
     """Raise Failure unless the cluster has the expected system identifier."""
     if expected is None or expected == identifier:
         return
@@ -117,14 +118,14 @@ def check_cluster(identifier: str, expected: Optional[str]) -> None:
 
 def _names_outside_schemas(policy: Policy, version: int) -> Mapping[str, Sequence[str]]:
     """Return the names in rules on objects outside schemas, by kind. Schemas and databases are read anyway."""
-    names: Dict[str, Set[str]] = {}
+    names: dict[str, set[str]] = {}
     for rule in policy.rules:
         if rule.kind in NAMED_KINDS and rule.name is not None and KINDS[rule.kind].since <= version:
             names.setdefault(rule.kind, set()).add(rule.name)
     return {kind: sorted(of_kind) for kind, of_kind in names.items()}
 
 
-def _look_up_columns(connection: Connection, policy: Policy, state: State) -> Mapping[str, FrozenSet[int]]:
+def _look_up_columns(connection: Connection, policy: Policy, state: State) -> Mapping[str, frozenset[int]]:
     """Return which relations have the columns that rules name."""
     names = {column for rule in policy.rules for column in rule.columns}
     if not names:
@@ -133,7 +134,7 @@ def _look_up_columns(connection: Connection, policy: Policy, state: State) -> Ma
     return read_attributes(connection, schemas, sorted(names))
 
 
-def _look_up_serials(connection: Connection, policy: Policy, state: State) -> Mapping[int, Tuple[int, ...]]:
+def _look_up_serials(connection: Connection, policy: Policy, state: State) -> Mapping[int, tuple[int, ...]]:
     """Return the sequences that defaults of the tables use that a role may insert into."""
     schemas = {
         rule.schema
@@ -143,7 +144,7 @@ def _look_up_serials(connection: Connection, policy: Policy, state: State) -> Ma
     return read_serials(connection, _find_schemas(state, schemas)) if schemas else {}
 
 
-def _find_schemas(state: State, names: AbstractSet[Optional[str]]) -> List[int]:
+def _find_schemas(state: State, names: Set[str | None]) -> list[int]:
     """Return the OIDs of the schemas with these names that exist."""
     return sorted(schema.oid for schema in state.schemas.values() if schema.name in names)
 
@@ -159,7 +160,7 @@ def _look_up_routines(connection: Connection, policy: Policy, state: State) -> L
         return Lookups()
     names = sorted({name for text, _schema in signatures for name, _arguments in split_signature(text)})
     # An unqualified name can mean a type in the routine's own schema.
-    types: Dict[str, Optional[str]] = {}
+    types: dict[str, str | None] = {}
     for signature, schema in signatures:
         for text in type_texts([signature]):
             types.setdefault(qualify_type(text, schema) or text, schema)
@@ -174,9 +175,9 @@ def _look_up_routines(connection: Connection, policy: Policy, state: State) -> L
     return Lookups({oid: arguments for oid, _schema, _name, arguments in routines}, type_oids)
 
 
-def _find_unreadable_types(connection: Connection, policy: Policy, error: psycopg.Error) -> List[Problem]:
+def _find_unreadable_types(connection: Connection, policy: Policy, error: psycopg.Error) -> list[Problem]:
     """Ask for each argument type alone, and return a problem for each rule with one that the server cannot read."""
-    problems: List[Problem] = []
+    problems: list[Problem] = []
     for rule in policy.rules:
         for text in type_texts([str(rule.name)]) if rule.kind == "function" else ():
             try:

@@ -10,7 +10,8 @@ from __future__ import annotations
 
 import base64
 from collections import defaultdict
-from typing import Any, Dict, Iterator, List, Mapping, Optional, Set, Tuple
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from ..catalog.acl import default_acl
 from ..catalog.state import Database, Group, Members, Object, Role, Schema, Server, Setting, State
@@ -34,7 +35,7 @@ from .plan import make_plan
 _DATABASE = "the database"
 
 
-def judge_manifest(files: Mapping[str, str]) -> List[str]:
+def judge_manifest(files: Mapping[str, str]) -> list[str]:
     """Return the violations that the manifest's own entries cause. Raises ManifestInvalid.
 
     ``files``: the texts of the files by their paths.
@@ -61,7 +62,7 @@ def judge_manifest(files: Mapping[str, str]) -> List[str]:
     ]
 
 
-def _imagine(policy: Policy) -> Tuple[State, Lookups]:
+def _imagine(policy: Policy) -> tuple[State, Lookups]:
     """Return a server with everything that the manifest names, and no privileges. A pattern stands for an
     object of its own.
     """
@@ -71,13 +72,13 @@ def _imagine(policy: Policy) -> Tuple[State, Lookups]:
     roles = {BOOTSTRAP_OID: Role(BOOTSTRAP_OID, "postgres", superuser=True, login=True)}
     for name in names:
         desired = policy.roles.get(name)
-        attributes: Dict[str, Any] = dict(desired.attributes) if desired else {}
+        attributes: dict[str, Any] = dict(desired.attributes) if desired else {}
         may_log_in = (desired is None or desired.external) and not is_predefined(name)
         roles[oids[name]] = Role(oids[name], name, **{"login": may_log_in, **attributes})
     numbers = iter(range(200_000, 10_000_000))
-    schemas: Dict[str, Schema] = {}
+    schemas: dict[str, Schema] = {}
 
-    def add_schema(name: Optional[str], owner: Optional[str] = None) -> None:
+    def add_schema(name: str | None, owner: str | None = None) -> None:
         if name is not None and name not in schemas:
             oid = oids.get(owner or "postgres", BOOTSTRAP_OID)
             schemas[name] = Schema(next(numbers), name, oid, default_acl("schema", oid, version))
@@ -111,10 +112,10 @@ def _imagine(policy: Policy) -> Tuple[State, Lookups]:
 
 def _imagine_objects(
     policy: Policy, schemas: Mapping[str, Schema], version: int, numbers: Iterator[int]
-) -> Tuple[List[Group], Lookups]:
+) -> tuple[list[Group], Lookups]:
     """Return what the rules name, with the columns and argument types that they mention."""
-    found: Dict[Tuple[str, Optional[str]], Set[str]] = defaultdict(set)
-    columns: Dict[str, Set[str]] = defaultdict(set)
+    found: dict[tuple[str, str | None], set[str]] = defaultdict(set)
+    columns: dict[str, set[str]] = defaultdict(set)
     for rule in policy.rules:
         if rule.kind not in ("schema", "database") and rule.name is not None:
             found[rule.kind, rule.schema].add(rule.name)
@@ -124,16 +125,16 @@ def _imagine_objects(
         for place in guarantee.places:
             if place.schema is not None:
                 found["table", place.schema].add(place.name or "*")
-    groups: List[Group] = []
-    oids: Dict[str, int] = {}
-    arguments: Dict[int, Tuple[int, ...]] = {}
-    types: Dict[str, Optional[int]] = {}
+    groups: list[Group] = []
+    oids: dict[str, int] = {}
+    arguments: dict[int, tuple[int, ...]] = {}
+    types: dict[str, int | None] = {}
     for (kind, schema), names in sorted(found.items(), key=str):
         if schema is not None and is_system_schema(schema):
             continue
         parent = None if schema is None else schemas[schema]
         owner = BOOTSTRAP_OID if parent is None else parent.owner
-        items: List[Object] = []
+        items: list[Object] = []
         for name in sorted(names):
             oid = oids[f"{schema}.{name}"] = next(numbers)
             signature = next(iter(split_signature(name)), None) if kind == "function" and name.endswith(")") else None

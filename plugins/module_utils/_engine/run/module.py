@@ -11,7 +11,7 @@ from __future__ import annotations
 import gc
 import json
 import sys
-from typing import Any, Callable, Dict
+from typing import Any, Callable
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -27,7 +27,7 @@ class _Module(AnsibleModule):  # type: ignore[misc]
     would mask secrets in numbers and names, too.
     """
 
-    arguments: Dict[str, Any]
+    arguments: dict[str, Any]
 
     def _load_params(self) -> None:
         try:
@@ -41,7 +41,7 @@ class _Module(AnsibleModule):  # type: ignore[misc]
         self.arguments = {name: self.params.pop(name) for name in names}
 
 
-def run_module(options: Options, work: Callable[[Task, Signals], Dict[str, Any]]) -> None:
+def run_module(options: Options, work: Callable[[Task, Signals], dict[str, Any]]) -> None:
     """Do the work of a module with these options, and print its result."""
     # What is imported stays until the end, so the garbage collector need not search it again and again.
     gc.freeze()

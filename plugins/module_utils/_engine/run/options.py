@@ -9,8 +9,9 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, List, Mapping, Optional, Tuple
+from typing import Any
 
 from ..common.failure import as_failure
 from ..common.problems import Problem
@@ -35,7 +36,7 @@ _SAME = (
 _FILES = {"plan_file": "{database}.sql", "undo_file": "{database}-undo-{plan}.sql", "page_file": "{database}.html"}
 
 
-def read_options(task: Task) -> Tuple[RunOptions, List[Problem]]:
+def read_options(task: Task) -> tuple[RunOptions, list[Problem]]:
     """Return the options, without what takes a connection, and what is wrong with them."""
     problems = task.read_options()
     params = task.params
@@ -65,7 +66,7 @@ def read_options(task: Task) -> Tuple[RunOptions, List[Problem]]:
     return options, problems
 
 
-def find_approved(task: Task, database: str) -> Optional[Tuple[Mapping[str, Any], ...]]:
+def find_approved(task: Task, database: str) -> tuple[Mapping[str, Any], ...] | None:
     """Return the approved plans for databases of this name, or None if no approval is needed."""
     plans = task.params["plan"]
     if plans is None or task.params["reconciliation_mode"] == "ends_only":

@@ -13,9 +13,9 @@ shared objects.
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Dict, Iterable, Iterator, List, Sequence
 
 from ..catalog.cluster import read_cluster
 from ..catalog.dependency_queries import read_belongings
@@ -45,8 +45,8 @@ def read_other_databases(connection: Connection, policy: Policy, state: State, o
 
     This opens one read-only connection after the other, with six round trips each, and none if there is nothing.
     """
-    elsewhere: Dict[str, State] = {}
-    unread: Dict[str, str] = {}
+    elsewhere: dict[str, State] = {}
+    unread: dict[str, str] = {}
     for database, roles in roles_to_empty(policy, state, candidates(policy, state)).items():
         try:
             with _connect(connection, database, replace(options, check_mode=True, rehearse=False)) as other:
@@ -64,7 +64,7 @@ def empty_roles(
     run: RunResult,
     options: RunOptions,
     progress: Progress,
-) -> List[str]:
+) -> list[str]:
     """Run the plan's statements for another database, and commit there. Return warnings.
 
     ``connection`` is the main one. Raises Failure; then nothing is changed in the other database.

@@ -13,7 +13,6 @@ that the steps before it will have made.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import List, Optional, Tuple
 
 from ..catalog.acl import Acl
 from ..catalog.state import State
@@ -56,15 +55,15 @@ def make_plan(
     scope: Scope,
     lookups: Lookups,
     options: PolicyOptions,
-    passwords: Optional[PasswordOptions] = None,
+    passwords: PasswordOptions | None = None,
 ) -> Decision:
     """Return the changes that make the state match the policy, and the problems that prevent them."""
     passwords = passwords or PasswordOptions()
     differences = find_differences(policy, state, scope, lookups, options, passwords)
     after, withheld = differences.after, differences.withheld
-    changes: Tuple[Change, ...] = ()
+    changes: tuple[Change, ...] = ()
     problems, powers = differences.problems, None
-    unended: Tuple[Problem, ...] = ()
+    unended: tuple[Problem, ...] = ()
     warnings = few(differences.warnings, "objects with an owner for whom state: absent does nothing")
     if not differences.nothing_to_judge or after.triggers or warn.may_be_crowded((), after):
         changes, problems, powers, others = check_changes(differences, policy, scope, options)
@@ -121,7 +120,7 @@ def find_differences(
     ]
 
     # Roles: attributes, settings, comments and passwords.
-    wanted: List[Change] = list(find_role_changes(policy, state))
+    wanted: list[Change] = list(find_role_changes(policy, state))
     created = [change.role for change in wanted if isinstance(change, CreateRole)]
     wanted += find_password_changes(policy, state, passwords, created)
     roles, withheld = apply_filters(wanted, Context(policy, state, options))
@@ -213,7 +212,7 @@ def _ends_with_role(change: Change, leaving: Leaving) -> bool:
     return isinstance(change, (Revoke, RevokeDefault)) and change.grantee.oid in leaving.swept
 
 
-def _find_unneeded_overrides(policy: Policy, differences: Differences) -> Tuple[str, ...]:
+def _find_unneeded_overrides(policy: Policy, differences: Differences) -> tuple[str, ...]:
     """Return the roles with ``privilege_reconciliation: additive`` that would lose nothing without it."""
     skipped = [item.change for item in differences.withheld if item.reason in ("mode", "unknown_kind")]
     revokes = [change for change in skipped if isinstance(change, (Revoke, RevokeDefault))]

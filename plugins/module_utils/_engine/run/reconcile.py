@@ -11,8 +11,8 @@ If other sessions change the same things meanwhile, it starts again from a new i
 
 from __future__ import annotations
 
+from collections.abc import Collection, Sequence
 from dataclasses import replace
-from typing import Collection, List, Optional, Sequence
 
 from ..catalog.state import State
 from ..catalog.superuser_code import read_risky_users
@@ -68,7 +68,7 @@ def reconcile(connection: Connection, store: Store, goal: Goal, options: RunOpti
     applied then, but for what the failure names in other databases.
     """
     progress = Progress()
-    earlier: Optional[Failure] = None
+    earlier: Failure | None = None
     for attempt in range(1, ATTEMPTS + 1):
         try:
             with ending(connection):
@@ -90,7 +90,7 @@ def reconcile(connection: Connection, store: Store, goal: Goal, options: RunOpti
     return run
 
 
-def _blame_others(failure: Failure, earlier: Optional[Failure]) -> Failure:
+def _blame_others(failure: Failure, earlier: Failure | None) -> Failure:
     """Return the failure of the last attempt, as a collision if other sessions have caused it.
 
     An attempt leaves nothing behind. So a plan that never converges fails twice in the same words.
@@ -244,9 +244,9 @@ def _is_something_to_do(options: RunOptions, progress: Progress, decision: Decis
     return bool(progress.sql or options.plan_file or options.undo_file)
 
 
-def _warn_about_server(state: State) -> List[str]:
+def _warn_about_server(state: State) -> list[str]:
     server, strays = state.server, state.stray_sessions
-    warnings: List[str] = []
+    warnings: list[str] = []
     if strays:
         many = f"{len(strays)} sessions belong to roles that no longer exist"
         who = many if len(strays) > 1 else "1 session belongs to a role that no longer exists"

@@ -8,8 +8,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Dict, Mapping, NamedTuple, Sequence
+from typing import NamedTuple
 
 from ..catalog.queries import fetch
 from ..catalog.quoting import to_text
@@ -72,5 +73,5 @@ def _create_sealing_key(connection: Connection) -> str:
     return str(row[0])
 
 
-def _seal(key: str, secrets: Sequence[_Secret]) -> Dict[str, str]:
+def _seal(key: str, secrets: Sequence[_Secret]) -> dict[str, str]:
     return {secret.shown: seal(key, number, secret.statement, secret.locking) for number, secret in enumerate(secrets)}

@@ -12,7 +12,8 @@ Nothing here imports Ansible, so that a task on the controller does not pay for 
 from __future__ import annotations
 
 import os
-from typing import Any, Callable, Dict, FrozenSet, Iterable, List, Mapping, Optional
+from collections.abc import Iterable, Mapping
+from typing import Any, Callable
 
 from ..common.failure import Failure, as_failure, internal_failure
 from ..common.problems import LONGEST_TEXT, ManifestInvalid, Problem, shortened, visible
@@ -46,17 +47,17 @@ class Task:
         }
         self.check_mode = check_mode
         self.diff = diff
-        self.params: Dict[str, Any] = {}
-        self.warnings: List[str] = []
+        self.params: dict[str, Any] = {}
+        self.warnings: list[str] = []
         #: What the result has although the task fails: how far it got.
-        self.done: Dict[str, Any] = {}
+        self.done: dict[str, Any] = {}
         self._options = options
-        self._allowed: List[Callable[[], Iterable[str]]] = []
+        self._allowed: list[Callable[[], Iterable[str]]] = []
         self.secrets = Secrets()
         self.secrets.add_all(of_arguments(self.raw, os.environ))
         self.secrets.own = of_login(self.raw, os.environ)
 
-    def read_options(self) -> List[Problem]:
+    def read_options(self) -> list[Problem]:
         """Validate the arguments, and set ``params``. Return what is wrong with them."""
         report = Report()
         aliases = [alias for option in self._options.values() for alias in option.get("aliases", ())]
@@ -99,7 +100,7 @@ class Task:
         """Return whether a text contains a secret that is not there by chance."""
         return bool(self._find_leaked(self.secrets.within(text)))
 
-    def _find_leaked(self, secrets: Iterable[str]) -> FrozenSet[str]:
+    def _find_leaked(self, secrets: Iterable[str]) -> frozenset[str]:
         """Return those of the secrets in a text that are not there by chance.
 
         A secret of the run's own login does not count if the manifest has it in clear text. Otherwise each check run
@@ -116,11 +117,11 @@ class Task:
         # Masking replaces every quoted spelling of a secret, so each of them has to count here as well.
         return frozenset(leaked) - self.secrets.within(names)
 
-    def run(self, work: Callable[[Task, Signals], Dict[str, Any]]) -> Dict[str, Any]:
+    def run(self, work: Callable[[Task, Signals], dict[str, Any]]) -> dict[str, Any]:
         """Do the work, and return the task's result. A failure is a result, too."""
         signals = Signals()
-        failure: Optional[Failure] = None
-        result: Dict[str, Any] = {}
+        failure: Failure | None = None
+        result: dict[str, Any] = {}
         try:
             try:
                 signals.listen()
@@ -141,7 +142,7 @@ class Task:
             result = self._describe_failure(failure)
         return {**self._mask(result), **({"warnings": self.warnings} if self.warnings else {})}
 
-    def _describe_failure(self, failure: Failure) -> Dict[str, Any]:
+    def _describe_failure(self, failure: Failure) -> dict[str, Any]:
         if failure.sqlstate is not None:
             # The server may repeat what it was sent.
             failure = failure.masked(self.secrets.mask)
@@ -149,7 +150,7 @@ class Task:
         message = shortened(failure.text, LONGEST_TEXT)
         return {**self.done, "changed": changed, "failed": True, "msg": message, **failure.as_result()}
 
-    def _mask(self, result: Dict[str, Any]) -> Dict[str, Any]:
+    def _mask(self, result: dict[str, Any]) -> dict[str, Any]:
         """Return the result without the secrets that leaked into it.
 
         A password ``12`` must not turn counts into text, so what can be there by chance stays. No warning says so,

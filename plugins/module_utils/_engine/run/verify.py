@@ -8,9 +8,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Sequence, Set
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from typing import AbstractSet, Iterable, Iterator, List, Optional, Sequence, Set, Tuple
 
 from ..catalog.commit_status import read_access
 from ..catalog.dependencies import AUTOMATIC, OWNER, Code
@@ -106,11 +106,11 @@ def _check_reach(before: State, after: State, statements: Sequence[Statement]) -
             raise Failure("collision", COLLISION.format(f"{schema}.{new[0]} was created while the plan ran"))
 
 
-def _object_oids(state: State) -> Set[int]:
+def _object_oids(state: State) -> set[int]:
     return {item.oid for group in state.groups for item in group.members.objects()}
 
 
-def _known_oids(before: State, after: State, plan: Plan) -> Tuple[AbstractSet[int], AbstractSet[int]]:
+def _known_oids(before: State, after: State, plan: Plan) -> tuple[Set[int], Set[int]]:
     """Return the OIDs of the objects and roles that were inspected before the plan, or that it created."""
     schemas = {change.name for change in plan.changes if isinstance(change, CreateSchema)}
     roles = {change.role.name for change in plan.changes if isinstance(change, CreateRole)}
@@ -120,12 +120,12 @@ def _known_oids(before: State, after: State, plan: Plan) -> Tuple[AbstractSet[in
     return objects, before.roles.keys() | {role.oid for role in after.roles.values() if role.name in roles}
 
 
-def only_known(changes: Iterable[Change], objects: AbstractSet[int], roles: AbstractSet[int]) -> List[Change]:
+def only_known(changes: Iterable[Change], objects: Set[int], roles: Set[int]) -> list[Change]:
     """Return the changes as far as they are about these objects and roles."""
     return [known for change in changes for known in [_limit(change, objects, roles)] if known is not None]
 
 
-def _limit(change: Change, objects: AbstractSet[int], roles: AbstractSet[int]) -> Optional[Change]:
+def _limit(change: Change, objects: Set[int], roles: Set[int]) -> Change | None:
     grantee = getattr(change, "grantee", None)
     if grantee is not None and grantee.oid > 0 and grantee.oid not in roles:
         return None
@@ -159,7 +159,7 @@ def verify_handed_code(connection: Connection, changes: Sequence[Change], before
         raise Failure("collision", COLLISION.format(f"{join_names(changed)} changed before its owner did"))
 
 
-def _touched_oids(changes: Sequence[Change], before: State) -> Set[int]:
+def _touched_oids(changes: Sequence[Change], before: State) -> set[int]:
     """Return the OIDs on which the plan changes privileges. DROP OWNED does so on objects of others, too."""
     granted = {item.oid for change in changes if isinstance(change, (Grant, Revoke)) for item in change.target.objects}
     emptied = {change.role.oid for change in changes if isinstance(change, DropOwned)}
@@ -167,7 +167,7 @@ def _touched_oids(changes: Sequence[Change], before: State) -> Set[int]:
     return granted | {oid for entry in entries for oid, _column in entry.objects}
 
 
-def _uses(codes: Iterable[Code]) -> Set[Tuple[int, str, int, str]]:
+def _uses(codes: Iterable[Code]) -> set[tuple[int, str, int, str]]:
     """Return who can use which code, without what PostgreSQL calls by itself: that takes no privileges."""
     return {
         (oid, name, grantee, privilege)
@@ -178,7 +178,7 @@ def _uses(codes: Iterable[Code]) -> Set[Tuple[int, str, int, str]]:
     }
 
 
-def check_access(connection: Connection, session_role: Optional[str], sql: Sequence[str]) -> None:
+def check_access(connection: Connection, session_role: str | None, sql: Sequence[str]) -> None:
     """Raise Failure if the login is locked out of this database or of its session_role.
 
     ``checks/self_protection.py`` has judged the plan. This finds what the plan could not know.
@@ -198,7 +198,7 @@ def name_event_triggers(connection: Connection, options: RunOptions) -> Iterator
     try:
         yield
     except Failure as failure:
-        triggers: List[str] = []
+        triggers: list[str] = []
         refused = failure.code in ("insufficient_privilege", "server_error") and failure.hint is None
         if refused and failure.statement and not connection.closed:
             with suppress(Failure), read_only(connection, options):

@@ -11,7 +11,8 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-from typing import Any, Dict, List, Mapping, Optional, Sequence, Tuple
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from ..changes.filters import is_ignored
 from ..common.problems import add_lines, visible
@@ -36,8 +37,8 @@ _BACKLOG = """# This takes what was not used since {since} UTC, and declares the
 
 
 def write_review(
-    run: RunResult, kept: List[Dict[str, Any]], options: RunOptions, policy: Policy, history: Sequence[Any] = ()
-) -> List[str]:
+    run: RunResult, kept: list[dict[str, Any]], options: RunOptions, policy: Policy, history: Sequence[Any] = ()
+) -> list[str]:
     """Write the files beside the page. Return lines for the summary. Raises Failure.
 
     A table that was changed stays as it is, and what follows from its decisions is written. ``kept``: the lines in
@@ -52,7 +53,7 @@ def write_review(
     state = run.state if options.check_mode else run.survey.after
     changes = run.plan.changes if options.check_mode else ()
     found = list_review(run.survey, run.usage, state, changes, planned=options.check_mode)
-    items: List[Item] = without_leaks(found, options)
+    items: list[Item] = without_leaks(found, options)
     if kept:
         since = run.usage.since if run.usage else None
         head = _BACKLOG.format(since=since[:16]) if since else ""
@@ -79,12 +80,12 @@ def write_review(
 def _answer(
     run: RunResult,
     content: bytes,
-    reviewed: Optional[Mapping[str, Any]],
-    paths: Tuple[str, str],
-    items: List[Item],
+    reviewed: Mapping[str, Any] | None,
+    paths: tuple[str, str],
+    items: list[Item],
     days: Mapping[str, str],
     policy: Policy,
-) -> List[str]:
+) -> list[str]:
     """Write what follows from the decisions in a table. ``paths``: those of the table and of the answer."""
     table, answer = map(os.path.basename, paths)
     server = run.state.server
@@ -129,7 +130,7 @@ def _hash(content: bytes) -> str:
     return hashlib.sha256(content).hexdigest()
 
 
-def _read_reviewed(path: str) -> Optional[Mapping[str, Any]]:
+def _read_reviewed(path: str) -> Mapping[str, Any] | None:
     """Return what the reviewer saw, or None if the file is missing or not what a run wrote."""
     try:
         found = json.loads(read_whole(path)[0])

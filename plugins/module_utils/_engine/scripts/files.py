@@ -10,9 +10,9 @@ from __future__ import annotations
 
 import os
 import secrets
+from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
-from typing import Iterator, Optional, Sequence
 
 from ..catalog.state import State
 from ..checks.decision import Decision
@@ -25,7 +25,7 @@ from .psql_script import Frame, write_plan_script, write_undo_script
 from .undo import compose_undo
 
 
-def find_fault(path: str) -> Optional[str]:
+def find_fault(path: str) -> str | None:
     """Return why a file cannot be written, or None."""
     if not os.path.isabs(path) or "\0" in path:
         return "must be an absolute path on the host where the module runs"
@@ -128,7 +128,7 @@ class Scripts:
                 draft.place()
 
     @contextmanager
-    def undo(self) -> Iterator[Optional[Draft]]:
+    def undo(self) -> Iterator[Draft | None]:
         """Return what undoes the plan as a draft, which is deleted unless it is placed. Raises Failure.
 
         Each plan has a file of its own, so that a check run does not replace what undoes an apply.

@@ -13,9 +13,10 @@ name must not let the rest of the name reach psql as a command. Inside quotes, p
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
-from typing import Callable, Dict, Iterable, Iterator, List, Optional, Sequence, Tuple
+from typing import Callable
 
 from ..catalog.queries import PIN
 from ..catalog.quoting import compose, quote, to_text
@@ -128,7 +129,7 @@ def write_undo_script(frame: Frame, undo: Undo) -> str:
     return _join(frame, [*lines, "", "COMMIT;"])
 
 
-def comments(texts: Iterable[str], more: int = 0) -> List[str]:
+def comments(texts: Iterable[str], more: int = 0) -> list[str]:
     """Return texts as comments, with the number of texts that were left out."""
     lines = [f"-- {visible(text)}".rstrip() for text in texts]
     return [*lines, f"-- and {more} more"] if more > 0 else lines
@@ -195,7 +196,7 @@ def _connect(frame: Frame, database: str) -> Iterator[str]:
     yield rf"\encoding {frame.encoding}"
 
 
-def _begin(frame: Frame, database: Optional[str] = None) -> Iterator[str]:
+def _begin(frame: Frame, database: str | None = None) -> Iterator[str]:
     """Begin the transaction in ``database``, or in the connected one, after a check that this is the right place."""
     server = frame.state.server
     yield ""
@@ -225,10 +226,10 @@ def _check(what: str, actual: str, expected: str) -> str:
     return to_text(compose(query, sql.Literal(expected), sql.Literal(wrong)))
 
 
-def _body(frame: Frame, statements: Iterable[Statement]) -> List[str]:
+def _body(frame: Frame, statements: Iterable[Statement]) -> list[str]:
     """Write statements, each with the reasons for it unless they are those of the one before."""
-    lines: List[str] = []
-    before: Tuple[str, ...] = ()
+    lines: list[str] = []
+    before: tuple[str, ...] = ()
     for statement in statements:
         reasons = list_reasons(statement.changes)
         if reasons and reasons != before:
@@ -238,7 +239,7 @@ def _body(frame: Frame, statements: Iterable[Statement]) -> List[str]:
     return lines
 
 
-def _write(frame: Frame, statement: Statement) -> List[str]:
+def _write(frame: Frame, statement: Statement) -> list[str]:
     text = statement.text
     for password in select_sent_passwords(statement.changes):
         # psql asks for it and sends a hash, as the server's password_encryption says.
@@ -248,13 +249,13 @@ def _write(frame: Frame, statement: Statement) -> List[str]:
     return [text + ";"]
 
 
-def list_reasons(changes: Iterable[Change]) -> Tuple[str, ...]:
+def list_reasons(changes: Iterable[Change]) -> tuple[str, ...]:
     """Return why a plan has these changes: in words, and with the first paths in the manifest."""
-    paths: Dict[str, Dict[str, None]] = {}
+    paths: dict[str, dict[str, None]] = {}
     for change in changes:
         words, sources = change.explain()
         paths.setdefault(words, {}).update(dict.fromkeys(filter(None, sources)))
-    reasons: List[str] = []
+    reasons: list[str] = []
     for words, found in paths.items():
         # grants[10] comes after grants[9].
         ordered = sorted(found, key=lambda path: re.sub(r"\d+", lambda number: number[0].zfill(9), path))

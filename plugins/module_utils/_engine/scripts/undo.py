@@ -13,8 +13,8 @@ compare them with those that were found before it, and restore each in its grant
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import Iterable, List, Optional, Sequence, Tuple
 
 from ..catalog.quoting import compose
 from ..catalog.state import RoleRef, State
@@ -41,12 +41,12 @@ class Undo:
     restore.
     """
 
-    blocks: Tuple[Tuple[str, Tuple[Statement, ...]], ...] = ()
-    left: Tuple[str, ...] = ()
+    blocks: tuple[tuple[str, tuple[Statement, ...]], ...] = ()
+    left: tuple[str, ...] = ()
 
 
 def compose_undo(
-    plan: Plan, before: State, after: State, powers: Optional[Powers], *, session_role: Optional[str] = None
+    plan: Plan, before: State, after: State, powers: Powers | None, *, session_role: str | None = None
 ) -> Undo:
     """Return what undoes a plan.
 
@@ -54,7 +54,7 @@ def compose_undo(
     who can act as whom when the plan grants and revokes; None if it had no rights to check.
     """
 
-    def statements(changes: Iterable[Change]) -> List[Statement]:
+    def statements(changes: Iterable[Change]) -> list[Statement]:
         # Without an inventory they name each object, and leave alone what others have created since.
         return compose_statements(changes, {}, before.server.version, session_role=session_role)
 
@@ -100,16 +100,16 @@ def compose_undo(
     return Undo(tuple((title, tuple(found)) for title, found in blocks if found), tuple(lasting))
 
 
-def _drop(keyword: str, names: Sequence[str]) -> List[Statement]:
+def _drop(keyword: str, names: Sequence[str]) -> list[Statement]:
     parts = [names[start : start + BATCH] for start in range(0, len(names), BATCH)]
     return [Statement.of(compose(f"DROP {keyword} {{}}", part)) for part in parts]
 
 
-def _drop_schemas(plan: Plan, before: State, powers: Powers) -> List[Section]:
+def _drop_schemas(plan: Plan, before: State, powers: Powers) -> list[Section]:
     """Drop the schemas that the plan created. If one is no longer empty, this fails, and with it the whole undo."""
     current_user = before.server.current_user
 
-    def doer(change: CreateSchema) -> Optional[RoleRef]:
+    def doer(change: CreateSchema) -> RoleRef | None:
         return (
             None if change.owner is None or powers.has_privileges_of(current_user, change.owner.oid) else change.owner
         )
@@ -118,9 +118,9 @@ def _drop_schemas(plan: Plan, before: State, powers: Powers) -> List[Section]:
     return [Section(role, _drop("SCHEMA", [change.name for change in same])) for role, same in by_role.items()]
 
 
-def _restore_schema_owners(plan: Plan, after: State, powers: Powers) -> Tuple[List[Change], List[Problem]]:
+def _restore_schema_owners(plan: Plan, after: State, powers: Powers) -> tuple[list[Change], list[Problem]]:
     leaving = Leaving.of(plan.changes)
-    restored: List[Change] = []
+    restored: list[Change] = []
     for change in reversed(select(plan.changes, AlterSchemaOwner)):
         if change.before.oid not in leaving.roles:
             owner = after.ref(leaving.owner(change.owner.oid))

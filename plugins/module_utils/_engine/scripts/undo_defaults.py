@@ -8,8 +8,6 @@
 
 from __future__ import annotations
 
-from typing import List
-
 from ..catalog.acl import drop_roles, find_missing
 from ..catalog.state import State
 from ..changes.acl_changes import group_by_grantee
@@ -19,14 +17,14 @@ from ..changes.retirements import Leaving
 from ..common.grouping import select
 
 
-def defaults_back(plan: Plan, before: State) -> List[Change]:
+def defaults_back(plan: Plan, before: State) -> list[Change]:
     """Return the changes that make the default privileges what they were before the plan."""
     created = {change.name for change in select(plan.changes, CreateSchema)}
     dropped = Leaving.of(plan.changes).roles
     made = [change for change in plan.changes if isinstance(change, (GrantDefault, RevokeDefault))]
     #: Roles by OID, because the plan may have created them.
     roles = {role.oid: role for change in made for role in (change.owner, change.grantee)}
-    changes: List[Change] = []
+    changes: list[Change] = []
     for (owner, schema, kind), entries in change_layers(read_layers(before), made, before.server.version).items():
         if schema in created or owner in dropped:
             continue

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Set
 from dataclasses import replace
-from typing import AbstractSet, Dict, List, Tuple
 
 from ..catalog.memberships import Memberships, find_admins
 from ..catalog.state import MEMBERSHIP_OPTIONS, Membership, State
@@ -19,7 +19,7 @@ from ..changes.memberships import RowKey, find_default_grantor, remove_row, with
 from ..changes.model import AddMember, Change, DropRole, Plan, RemoveMember
 
 
-def restore_memberships(plan: Plan, before: State, after: State) -> Tuple[List[Change], List[Change], List[str]]:
+def restore_memberships(plan: Plan, before: State, after: State) -> tuple[list[Change], list[Change], list[str]]:
     """Return the changes that restore memberships, those that remove new ones at the end, and what does not come back.
 
     ``after`` has the roles as the plan leaves them, and the memberships as they were.
@@ -33,8 +33,8 @@ def restore_memberships(plan: Plan, before: State, after: State) -> Tuple[List[C
     old, notes = _restorable_rows(before, after, changed, dropped)
     # These came with roles that the plan created, and go with them.
     automatic = {row.key for row in after.memberships} - {row.key for row in before.memberships}
-    additions: List[AddMember] = []
-    removals: List[RemoveMember] = []
+    additions: list[AddMember] = []
+    removals: list[RemoveMember] = []
     for key in sorted({*old, *new} - automatic, key=lambda key: (key[0], key[1], key[2] or 0)):
         was, now = old.get(key), new.get(key)
         if was is None:
@@ -61,14 +61,14 @@ def restore_memberships(plan: Plan, before: State, after: State) -> Tuple[List[C
     # A grantor needs its own ADMIN OPTION first.
     additions.sort(key=lambda change: admins.get((change.group.oid, change.grantor.oid), 0) if change.grantor else 0)
     changes, cycles = prevent_cycles([*additions, *in_order(removals, changed)], changed)
-    last: List[Change] = [change for change in changes if isinstance(change, RemoveMember) and not change.early]
+    last: list[Change] = [change for change in changes if isinstance(change, RemoveMember) and not change.early]
     first = [change for change in changes if change not in last]
     return first, last, [*notes, *(problem.text for problem in cycles)]
 
 
 def _restorable_rows(
-    before: State, after: State, changed: State, dropped: AbstractSet[int]
-) -> Tuple[Dict[RowKey, Membership], List[str]]:
+    before: State, after: State, changed: State, dropped: Set[int]
+) -> tuple[dict[RowKey, Membership], list[str]]:
     """Return the old rows as the admin login can restore them, and a note for each that gets another grantor."""
     rows = [row for row in before.memberships if dropped.isdisjoint((row.group, row.member))]
     unchanged = set(changed.memberships)
@@ -76,8 +76,8 @@ def _restorable_rows(
     default = find_default_grantor(after)
     superuser = after.roles[after.server.current_user].superuser
     inherited = Memberships(after).find_inherited(after.server.current_user)
-    restorable: Dict[RowKey, Membership] = {}
-    notes: List[str] = []
+    restorable: dict[RowKey, Membership] = {}
+    notes: list[str] = []
     for row in rows:
         if row in unchanged or row.grantor == default:
             grantor = row.grantor

@@ -17,8 +17,9 @@ to b, and the plan revoked both. Then the undo is::
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, field
-from typing import AbstractSet, Any, Dict, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple, Union
+from typing import Any, NamedTuple
 
 from ..catalog import acl
 from ..catalog.acl import Acl, Entries, Entry, GrantOption, MutableEntries
@@ -41,19 +42,19 @@ class _Step(NamedTuple):
 
     stage: int
     level: int
-    column: Optional[str]
+    column: str | None
     grantor: int
     option_only: bool = False
 
 
 def privileges_back(
     plan: Plan, before: State, after: State, powers: Powers
-) -> Tuple[List[List[Change]], List[str], List[Problem]]:
+) -> tuple[list[list[Change]], list[str], list[Problem]]:
     """Return the changes in stages, what comes back otherwise than it was, and what this login cannot do."""
     resulting = ResultingAcls(plan.changes, after, powers)
     dropped = Leaving.of(plan.changes).roles
-    steps: Dict[Tuple[int, int, int], List[Union[Grant, Revoke]]] = defaultdict(list)
-    notes: Dict[Tuple[str, ...], List[str]] = defaultdict(list)
+    steps: dict[tuple[int, int, int], list[Grant | Revoke]] = defaultdict(list)
+    notes: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for alike in find_alike(before, order_as_statements(plan.changes)):
         owner, now = resulting.of(alike, alike.changes)
         if alike.group.owner not in dropped:
@@ -68,8 +69,8 @@ def privileges_back(
             steps[place, step.stage, step.level].append(change)
         for key, note in undo.notes:
             notes[key].append(note)
-    stages: List[List[Change]] = []
-    problems: List[Problem] = []
+    stages: list[list[Change]] = []
+    problems: list[Problem] = []
     for _key, found in sorted(steps.items()):
         changes, refused = authorize_privileges(merge_columns(found), after, powers, given=plan.changes)
         stages.append(changes)
@@ -88,21 +89,21 @@ class _Undo:
     alike: AlikeObjects
     owner: RoleRef
     now: ObjectEntries
-    dropped: AbstractSet[int]
+    dropped: Set[int]
     after: State
     powers: Powers
-    notes: List[Tuple[Tuple[str, ...], str]] = field(default_factory=list)
-    steps: Dict[_Step, MutableEntries] = field(default_factory=lambda: defaultdict(dict))
+    notes: list[tuple[tuple[str, ...], str]] = field(default_factory=list)
+    steps: dict[_Step, MutableEntries] = field(default_factory=lambda: defaultdict(dict))
 
-    def changes(self) -> List[Tuple[_Step, Union[Grant, Revoke]]]:
+    def changes(self) -> list[tuple[_Step, Grant | Revoke]]:
         """Return the changes with the steps that they belong to."""
         self._restore(None)
         for column in sorted(column for column in {*self.now, *self.alike.acls} if column is not None):
             self._restore(column)
-        found: List[Tuple[_Step, Union[Grant, Revoke]]] = []
+        found: list[tuple[_Step, Grant | Revoke]] = []
         current_user, owner = self.after.server.current_user, self.owner.oid
         for step, entries in self.steps.items():
-            flags: Dict[str, Any] = {}
+            flags: dict[str, Any] = {}
             # Whether the admin login acts as an owner that it inherits is found out later.
             if step.grantor != owner or (
                 self.powers.can_become(owner) and not self.powers.has_privileges_of(current_user, owner)
@@ -110,17 +111,17 @@ class _Undo:
                 flags["run_as"] = self.after.ref(step.grantor)
             target = self._target(step.column)
             if step.stage in (_GRANT, _GRANT_COLUMNS):
-                changes: Sequence[Union[Grant, Revoke]] = make_grants(target, entries, self.after, **flags)
+                changes: Sequence[Grant | Revoke] = make_grants(target, entries, self.after, **flags)
             else:
                 changes = make_revokes(target, entries, self.after, option_only=step.option_only, **flags)
             found += [(step, change) for change in changes]
         return found
 
-    def _target(self, column: Optional[str]) -> Target:
+    def _target(self, column: str | None) -> Target:
         objects, columns = tuple(sorted(self.alike.objects)), () if column is None else (column,)
         return Target(self.alike.group.kind, self.alike.schema, objects, self.owner, columns)
 
-    def _restore(self, column: Optional[str]) -> None:
+    def _restore(self, column: str | None) -> None:
         """Grant what is missing on the objects or on one of their columns, and then revoke what is surplus."""
         now, was = self.now.setdefault(column, {}), self._find_entries_before(column)
         by_table = set() if column is None else acl.find_grant_options(self.now[None])
@@ -135,14 +136,14 @@ class _Undo:
             for entries in self.now.values() if column is None else [now]:
                 acl.revoke(entries, entry, option_only=option_only)
 
-    def _find_entries_before(self, column: Optional[str]) -> Entries:
+    def _find_entries_before(self, column: str | None) -> Entries:
         found = self.alike.acls.get(column, Acl())
         entries = acl.change_owner(found.entries, self.alike.group.owner, self.owner.oid)
         return acl.remove_entries(entries, {entry for entry in entries if entry.grantee in self.dropped})
 
     def _grant_missing(
-        self, column: Optional[str], now: MutableEntries, was: Entries, by_table: AbstractSet[GrantOption]
-    ) -> Set[Entry]:
+        self, column: str | None, now: MutableEntries, was: Entries, by_table: Set[GrantOption]
+    ) -> set[Entry]:
         """Grant what is missing, the owner first. Return the owner's entries that replace those of other grantors."""
         stage = _GRANT if column is None else _GRANT_COLUMNS
         lacking = acl.find_missing(was, now)
@@ -167,7 +168,7 @@ class _Undo:
             self._note(column, entry)
         return set(replaced)
 
-    def _is_ready(self, entry: Entry, option: bool, now: Entries, options: AbstractSet[GrantOption]) -> bool:
+    def _is_ready(self, entry: Entry, option: bool, now: Entries, options: Set[GrantOption]) -> bool:
         """Return whether an entry can be granted already, and in its grantor's name."""
         grantor, powers = entry.grantor, self.powers
         if grantor == self.owner.oid:
@@ -197,7 +198,7 @@ class _Undo:
                 self.steps[_Step(_FREE_COLUMNS, -depths.get(entry.needs, 0), column, entry.grantor)][entry] = True
                 del entries[entry]
 
-    def _note(self, column: Optional[str], entry: Entry) -> None:
+    def _note(self, column: str | None, entry: Entry) -> None:
         grantee, grantor = self.after.ref(entry.grantee).name, self.after.ref(entry.grantor).name
         label, owner = name_of(self._target(column)), self.owner.name
         note = (

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import Dict, Iterable, Iterator, List, Optional, Tuple
+from collections.abc import Iterable, Iterator
 
 from ..catalog.quoting import compose
 from ..catalog.state import RoleRef
@@ -23,7 +23,7 @@ def compose_defaults(changes: Iterable[DefaultChange]) -> Iterator[Section]:
     """Compose grants and revokes of default privileges."""
     for (run_as, owner, _everywhere, words), alike in group_by(changes, _form_of).items():
         by_schema = group_by(alike, lambda change: change.schema)
-        together: Dict[Tuple[RoleRef, ...], List[Optional[str]]] = {}
+        together: dict[tuple[RoleRef, ...], list[str | None]] = {}
         for schema, same in by_schema.items():
             together.setdefault(sort_roles(change.grantee for change in same), []).append(schema)
         for grantees, schemas in together.items():
@@ -33,7 +33,7 @@ def compose_defaults(changes: Iterable[DefaultChange]) -> Iterator[Section]:
             yield Section(run_as, [Statement.of(statement, [c for schema in schemas for c in by_schema[schema]])])
 
 
-def _form_of(change: DefaultChange) -> Tuple[Optional[RoleRef], RoleRef, bool, str]:
+def _form_of(change: DefaultChange) -> tuple[RoleRef | None, RoleRef, bool, str]:
     """Return what changes must have in common to share a statement: the last part has the words of the statement."""
     what = f"{', '.join(sort_privileges(change.privileges, change.kind))} ON {KINDS[change.kind].plural}"
     if isinstance(change, GrantDefault):

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import hashlib
 import json
-from typing import Iterable, Iterator, List, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from ..catalog.state import Server
 from ..changes.model import Grant, PrivilegeChange, Revoke, SetPassword
@@ -48,7 +48,7 @@ def digest(
     return "sha256:" + hashlib.sha256(json.dumps(what, ensure_ascii=True).encode()).hexdigest()
 
 
-def list_to_approve(sql: Sequence[str], statements: Sequence[Statement]) -> List[str]:
+def list_to_approve(sql: Sequence[str], statements: Sequence[Statement]) -> list[str]:
     """Return the statements that need an approval. Those that only set passwords need none, because the manifest
     declares the login and the secret store has the password.
 
@@ -58,7 +58,7 @@ def list_to_approve(sql: Sequence[str], statements: Sequence[Statement]) -> List
     return [*earlier, *(statement.text for statement in statements if not _sets_passwords(statement))]
 
 
-def list_state_to_approve(state_changes: Iterable[StateChange]) -> List[str]:
+def list_state_to_approve(state_changes: Iterable[StateChange]) -> list[str]:
     """Return the state changes that need approval, in a canonical form and order."""
     keys = [change.approval_key for change in state_changes]
     return sorted({json.dumps(key) for key in keys if key is not None})

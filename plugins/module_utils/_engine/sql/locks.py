@@ -19,8 +19,9 @@ max_locks_per_transaction rounded up to a power of two), but the count does not 
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import NamedTuple
 
 from ..catalog.dependencies import OWNER, POLICY, Belongings
 from ..catalog.state import LockTable, State
@@ -65,9 +66,7 @@ class Locks(NamedTuple):
         return ", ".join(f"{count} for {what}" for count, what in parts if count)
 
 
-def count_locks(
-    statements: Sequence[Statement], changes: Iterable[Change], state: State
-) -> Mapping[Optional[str], Locks]:
+def count_locks(statements: Sequence[Statement], changes: Iterable[Change], state: State) -> Mapping[str | None, Locks]:
     """Count the locks that a plan takes in each database; None is the connected one."""
     counts = {}
     for database, here in group_by(changes, lambda change: change.database).items():
@@ -77,7 +76,7 @@ def count_locks(
     return counts
 
 
-def _named_objects(statements: Iterable[Statement], database: Optional[str]) -> Set[Tuple[str, int]]:
+def _named_objects(statements: Iterable[Statement], database: str | None) -> set[tuple[str, int]]:
     """Return the catalog and OID of each object that GRANT and REVOKE name. Parameters are not locked."""
     # Many changes are about the same objects, and many statements share a change.
     targets = {
@@ -93,7 +92,7 @@ def _named_objects(statements: Iterable[Statement], database: Optional[str]) -> 
 
 
 def _count(
-    changes: Sequence[Change], named: Set[Tuple[str, int]], belongings: Belongings, database: str, version: int
+    changes: Sequence[Change], named: set[tuple[str, int]], belongings: Belongings, database: str, version: int
 ) -> Locks:
     roles = {getattr(change, name) for change in changes if version >= change.locks_since for name in change.locks}
     others = sum(role is not None and role.oid != PUBLIC_OID for role in roles)
@@ -121,7 +120,7 @@ def _count(
 # ---- compared with the lock table ------------------------------------------------------------------------------------
 
 
-def find_lock_problems(counts: Mapping[Optional[str], Locks], table: LockTable) -> List[Problem]:
+def find_lock_problems(counts: Mapping[str | None, Locks], table: LockTable) -> list[Problem]:
     """Return a problem for each transaction that does not fit into the lock table."""
     return [
         Problem(
@@ -135,7 +134,7 @@ def find_lock_problems(counts: Mapping[Optional[str], Locks], table: LockTable) 
     ]
 
 
-def find_lock_warnings(counts: Mapping[Optional[str], Locks], table: LockTable) -> List[str]:
+def find_lock_warnings(counts: Mapping[str | None, Locks], table: LockTable) -> list[str]:
     """Return a warning for each transaction that takes more than half of the lock table."""
     return [
         f"{_describe(database, locks)}, and {_describe_table(table)}. If other sessions take many too, this run or "
@@ -147,7 +146,7 @@ def find_lock_warnings(counts: Mapping[Optional[str], Locks], table: LockTable) 
 
 
 @contextmanager
-def explained(counts: Mapping[Optional[str], Locks], database: Optional[str], table: LockTable) -> Iterator[None]:
+def explained(counts: Mapping[str | None, Locks], database: str | None, table: LockTable) -> Iterator[None]:
     """Add the plan's locks to the hint of a failure, if the server fails because its lock table is full."""
     try:
         yield
@@ -160,7 +159,7 @@ def explained(counts: Mapping[Optional[str], Locks], database: Optional[str], ta
         raise failure.with_hint(hint[0].upper() + hint[1:]) from None
 
 
-def _describe(database: Optional[str], locks: Locks) -> str:
+def _describe(database: str | None, locks: Locks) -> str:
     where = "" if database is None else f" in database {database}"
     return f"the plan takes about {locks.total} locks in one transaction{where} ({locks})"
 
@@ -172,14 +171,14 @@ def _describe_table(table: LockTable) -> str:
     )
 
 
-def _propose(counts: Mapping[Optional[str], Locks], table: LockTable) -> int:
+def _propose(counts: Mapping[str | None, Locks], table: LockTable) -> int:
     """Return a higher value for max_locks_per_transaction, with which the plan takes at most half of the table."""
     most = max((locks.total for locks in counts.values()), default=0)
     steps = -(-2 * most // (table.transactions * _STEP))
     return max(steps, table.each // _STEP + 1) * _STEP
 
 
-def _hint(counts: Mapping[Optional[str], Locks], table: LockTable) -> str:
+def _hint(counts: Mapping[str | None, Locks], table: LockTable) -> str:
     most = max(counts.values(), key=lambda locks: locks.total, default=Locks())
     parts = "apply the manifest in parts, a few schemas at a time"
     if most.moved + most.destroyed > most.named:

@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Any, Dict, Iterable, Iterator, List, Optional, Set, Tuple
+from collections.abc import Iterable, Iterator
+from typing import Any
 
 from ..catalog.quoting import compose
 from ..catalog.state import RoleRef
@@ -19,7 +20,7 @@ from .statement import Statement
 
 def add_members(changes: Iterable[AddMember]) -> Iterator[Statement]:
     """Yield one GRANT for all members that get the same from the same grantor."""
-    alike: Dict[Tuple[RoleRef, Tuple[Tuple[str, bool], ...], Optional[RoleRef]], List[AddMember]] = defaultdict(list)
+    alike: dict[tuple[RoleRef, tuple[tuple[str, bool], ...], RoleRef | None], list[AddMember]] = defaultdict(list)
     for change in changes:
         options = tuple((name, change.options[name]) for name in ("admin", "inherit", "set") if name in change.options)
         alike[change.group, options, change.grantor].append(change)
@@ -38,13 +39,13 @@ def remove_member(change: RemoveMember) -> Any:
     return compose(f"REVOKE {option}{{}} FROM {{}}", change.group, change.member) + _granted_by(change.grantor)
 
 
-def _granted_by(grantor: Optional[RoleRef]) -> Any:
+def _granted_by(grantor: RoleRef | None) -> Any:
     return compose(" GRANTED BY {}", grantor) if grantor else compose("")
 
 
 def sort_into_steps(
     additions: Iterable[AddMember], removals: Iterable[RemoveMember]
-) -> Tuple[List[AddMember], List[RemoveMember], List[AddMember], List[RemoveMember]]:
+) -> tuple[list[AddMember], list[RemoveMember], list[AddMember], list[RemoveMember]]:
     """Return additions, removals, additions and removals in the order in which they have to run.
 
     Removals usually come last. The early ones make room: without them an addition would close a cycle. Before these
@@ -53,9 +54,9 @@ def sort_into_steps(
     ordered = sorted(removals, key=lambda change: (change.late, -change.depth, change.group.name, change.member.name))
     early = [change for change in ordered if change.early]
     groups = {change.group.oid for change in early}
-    ahead: List[AddMember] = []
-    others: List[AddMember] = []
-    future_admins: Set[Tuple[int, int]] = set()
+    ahead: list[AddMember] = []
+    others: list[AddMember] = []
+    future_admins: set[tuple[int, int]] = set()
     for change in additions:
         waits = change.grantor is not None and (change.group.oid, change.grantor.oid) in future_admins
         if change.exists and change.group.oid in groups and not waits:

@@ -9,8 +9,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
-from typing import Callable, Iterable, Iterator, List, Optional, Sequence, Type, Union
+from typing import Callable
 
 from ..catalog.quoting import compose, make_database_comment, to_text
 from ..changes import model
@@ -35,13 +36,13 @@ def _remove_members(changes: ByKind, _inventory: Inventory) -> Iterator[Section]
     yield Section(None, _remove(late))
 
 
-def _remove(removals: Iterable[model.RemoveMember]) -> List[Statement]:
+def _remove(removals: Iterable[model.RemoveMember]) -> list[Statement]:
     return [Statement.of(remove_member(change), (change,)) for change in removals]
 
 
 #: In each database, all changes of one kind run before those of the next. A function stands for changes that share
 #: statements with others or depend on them.
-ORDER: Sequence[Union[Type[Change], Callable[[ByKind, Inventory], Iterable[Section]]]] = (
+ORDER: Sequence[type[Change] | Callable[[ByKind, Inventory], Iterable[Section]]] = (
     model.CreateRole,
     model.AlterRole,
     model.SetConfig,
@@ -62,15 +63,15 @@ ORDER: Sequence[Union[Type[Change], Callable[[ByKind, Inventory], Iterable[Secti
 
 
 def compose_statements(
-    changes: Iterable[Change], inventory: Inventory, version: int, *, session_role: Optional[str] = None
-) -> List[Statement]:
+    changes: Iterable[Change], inventory: Inventory, version: int, *, session_role: str | None = None
+) -> list[Statement]:
     """Return the statements of a plan. Those of other databases come first, because they are committed before the rest.
 
     ``inventory``: what ALL ... IN SCHEMA would reach; without it, statements name every object.
     """
     by_database = group_by(changes, lambda change: change.database)
     own = by_database.pop(None, [])
-    statements: List[Statement] = []
+    statements: list[Statement] = []
     for database, elsewhere in by_database.items():
         comment = to_text(make_database_comment(str(database)))
         for statement in _compose_database(elsewhere, {}, session_role):
@@ -79,21 +80,21 @@ def compose_statements(
     return statements + _compose_database(own, inventory if version >= LOCKS_NAMED_OBJECTS else {}, session_role)
 
 
-def _compose_database(changes: Iterable[Change], inventory: Inventory, session_role: Optional[str]) -> List[Statement]:
+def _compose_database(changes: Iterable[Change], inventory: Inventory, session_role: str | None) -> list[Statement]:
     by_kind: ByKind = defaultdict(list, group_by(changes, type))
-    statements: List[Statement] = []
+    statements: list[Statement] = []
     for step in ORDER:
         sections = _compose_each(step, by_kind[step]) if isinstance(step, type) else step(by_kind, inventory)
         statements += switch_roles(sections, session_role, by_kind[model.LendUsage])
     return statements
 
 
-def _compose_each(kind: Type[Change], changes: Sequence[Change]) -> List[Section]:
+def _compose_each(kind: type[Change], changes: Sequence[Change]) -> list[Section]:
     return sort_by_role(Section(made[0].run_as, [Statement.of(sql, made)]) for sql, made in kind.compose_all(changes))
 
 
 def switch_roles(
-    sections: Iterable[Section], session_role: Optional[str], lends: Sequence[model.LendUsage] = ()
+    sections: Iterable[Section], session_role: str | None, lends: Sequence[model.LendUsage] = ()
 ) -> Iterator[Statement]:
     """Return statements with the switches to the roles that run them, and back to that of the run."""
     for run_as, group in groupby(sections, key=lambda section: section.run_as):

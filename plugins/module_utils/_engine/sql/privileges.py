@@ -8,9 +8,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
-from typing import Any, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, NamedTuple
 
 from ..catalog.quoting import quote, quote_setting, to_text
 from ..catalog.state import Object, RoleRef, State
@@ -30,12 +31,12 @@ LOCKS_NAMED_OBJECTS = 18
 FEW_OF = 4
 
 #: How many objects each form of ALL ... IN SCHEMA would reach, by form (TABLES, ...) and schema.
-Inventory = Mapping[Tuple[str, str], int]
+Inventory = Mapping[tuple[str, str], int]
 
 
 def count_inventory(state: State) -> Inventory:
     """Count what each form of ALL ... IN SCHEMA reaches, members of extensions included."""
-    counts: Dict[Tuple[str, str], int] = {}
+    counts: dict[tuple[str, str], int] = {}
     for group in state.groups:
         form = KINDS[group.kind].all_in_schema
         if form and group.column is None and group.schema is not None:
@@ -49,22 +50,22 @@ class _Form(NamedTuple):
 
     revoke: bool
     keyword: str
-    columns: Tuple[str, ...]
+    columns: tuple[str, ...]
     option: bool
-    run_as: Optional[RoleRef]
+    run_as: RoleRef | None
     depth: int = 0
     cascade: bool = False
 
 
-_Changes = List[PrivilegeChange]
-_Privileges = Tuple[str, ...]
+_Changes = list[PrivilegeChange]
+_Privileges = tuple[str, ...]
 
 #: A section with its form and with what decides on its position among others of that form. The order in which the
 #: catalog is read must not: each GRANT changes it, and the digest would change with it.
-_Composed = Tuple[_Form, Tuple[Any, ...], Section]
+_Composed = tuple[_Form, tuple[Any, ...], Section]
 
 #: By form, privileges and grantee: the changes in each schema that ALL ... IN SCHEMA makes.
-_Whole = Dict[Tuple[_Form, _Privileges, RoleRef], Dict[str, _Changes]]
+_Whole = dict[tuple[_Form, _Privileges, RoleRef], dict[str, _Changes]]
 
 _RANKS = {kind.keyword: rank for rank, kind in reversed(list(enumerate(KINDS.values())))}
 
@@ -97,7 +98,7 @@ def compose_revokes(changes: ByKind, inventory: Inventory) -> Iterator[Section]:
 
 def _compose_changes(
     changes: Iterable[PrivilegeChange], inventory: Inventory, *, inside_first: bool = False
-) -> List[Section]:
+) -> list[Section]:
     """Compose grants and revokes, with ALL ... IN SCHEMA if they are about all that ``inventory`` counts.
 
     ``inside_first``: objects before schemas, dependents before their grantors, and columns before their relations.
@@ -114,7 +115,7 @@ def _compose_changes(
         for privileges, found in everywhere.items():
             whole.setdefault((form, privileges, grantee), {})[str(schema)] = found
 
-    def sort_key(composed: _Composed) -> Tuple[Any, ...]:
+    def sort_key(composed: _Composed) -> tuple[Any, ...]:
         form, position, _section = composed
         rank = _RANKS[form.keyword]
         first = (-rank, -form.depth, not form.columns) if inside_first else (rank,)
@@ -131,7 +132,7 @@ def _form_of(change: PrivilegeChange) -> _Form:
     return _Form(True, keyword, target.columns, change.option_only, change.run_as, change.depth, change.cascade)
 
 
-def _split(changes: _Changes, count: int) -> Tuple[Dict[_Privileges, _Changes], _Changes]:
+def _split(changes: _Changes, count: int) -> tuple[dict[_Privileges, _Changes], _Changes]:
     """Split the changes for one grantee and schema: those that reach all ``count`` objects, by privileges, and others.
 
     If a few objects get more than the rest, a statement of its own names them for that. Not if many do: they would be
@@ -168,14 +169,14 @@ def _compose_schemas(whole: _Whole) -> Iterator[_Composed]:
 def _compose_objects(changes: _Changes) -> Iterator[_Composed]:
     buckets = group_by(changes, lambda change: (_form_of(change), change.target.schema, change.target.objects))
     # Objects for which the same roles get the same privileges go together.
-    together: Dict[Any, List[Tuple[Object, Optional[str], Dict[_Privileges, _Changes]]]] = {}
+    together: dict[Any, list[tuple[Object, str | None, dict[_Privileges, _Changes]]]] = {}
     for (form, schema, objects), bucket in buckets.items():
         behind = group_by(bucket, lambda change: sort_privileges(change.privileges, change.target.kind))
         given = sorted((privileges, sort_roles(c.grantee for c in found)) for privileges, found in behind.items())
         together.setdefault((form, tuple(given)), []).extend((item, schema, behind) for item in objects)
     for (form, given), items in together.items():
         items.sort(key=lambda item: item[0].oid)  # two runs then lock objects in the same order
-        statements: List[Statement] = []
+        statements: list[Statement] = []
         for start in range(0, len(items), BATCH):
             part = items[start : start + BATCH]
             names = [_quote_object(form.keyword, schema, item) for item, schema, _behind in part]
@@ -209,7 +210,7 @@ def _list_objects(keyword: str, names: Sequence[str], most: int) -> str:
 
 
 @cache  # several statements name the same objects, and quoting takes most of the time
-def _quote_object(keyword: str, schema: Optional[str], item: Object) -> str:
+def _quote_object(keyword: str, schema: str | None, item: Object) -> str:
     if keyword == KINDS["parameter"].keyword:
         return to_text(quote_setting(item.name))
     if keyword == KINDS["large_object"].keyword:

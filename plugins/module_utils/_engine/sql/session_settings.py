@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from typing import List, Mapping, Optional
+from collections.abc import Mapping
 
 from ..catalog.queries import PIN
 from ..catalog.quoting import compose, to_text
@@ -49,7 +49,7 @@ TURN = (0x70676172, 0x7475726E)
 TRY_TURN = f"SELECT pg_try_advisory_xact_lock({TURN[0]}, {TURN[1]})"
 
 
-def pins(version: int, *, sql_ascii: bool = False) -> List[str]:
+def pins(version: int, *, sql_ascii: bool = False) -> list[str]:
     """Return the statements that set all this. ``sql_ascii``: the server's encoding is SQL_ASCII."""
     settings = dict(PINS)
     if sql_ascii:
@@ -63,12 +63,12 @@ def pins(version: int, *, sql_ascii: bool = False) -> List[str]:
     return first + [f"SET LOCAL {name} = {value}" for name, value in settings.items()]
 
 
-def set_role(session_role: Optional[str]) -> str:
+def set_role(session_role: str | None) -> str:
     """Return the statement that switches to a role, or to the login itself. RESET ROLE could switch to another one."""
     return to_text(compose("SET LOCAL ROLE {}", session_role or sql.SQL("NONE")))
 
 
-def waits(statement_timeout: int, lock_wait: int) -> List[str]:
+def waits(statement_timeout: int, lock_wait: int) -> list[str]:
     """Return the statements that limit how long others wait and run. ``statement_timeout``: seconds; 0 is no limit.
 
     ``lock_wait`` is in milliseconds. While a statement waits for a lock, it blocks applications that need the same one.
@@ -79,7 +79,7 @@ def waits(statement_timeout: int, lock_wait: int) -> List[str]:
     ]
 
 
-def turn(seconds: int) -> List[str]:
+def turn(seconds: int) -> list[str]:
     """Return the statements that wait until no other run works in the database."""
     return [
         f"SET LOCAL lock_timeout = '{seconds}s'",

@@ -8,14 +8,15 @@
 
 from __future__ import annotations
 
-from typing import Any, FrozenSet, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Tuple, Type
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from ..catalog.quoting import to_text
 from ..catalog.state import RoleRef
 from ..changes.model import Change
 
 #: The changes in one database, by their kind.
-ByKind = Mapping[Type[Change], List[Any]]
+ByKind = Mapping[type[Change], list[Any]]
 
 #: How many objects a statement names if it is only there to be read.
 SHOWN = 3
@@ -30,9 +31,9 @@ class Statement(NamedTuple):
 
     text: str
     changes: Sequence[Change] = ()
-    database: Optional[str] = None
+    database: str | None = None
     whole: bool = False
-    shortened: Optional[str] = None
+    shortened: str | None = None
 
     @property
     def brief(self) -> str:
@@ -50,16 +51,16 @@ class Section(NamedTuple):
     name.
     """
 
-    run_as: Optional[RoleRef]
+    run_as: RoleRef | None
     statements: Sequence[Statement]
-    schemas: FrozenSet[str] = frozenset()
+    schemas: frozenset[str] = frozenset()
 
 
-def sort_roles(roles: Iterable[RoleRef]) -> Tuple[RoleRef, ...]:
+def sort_roles(roles: Iterable[RoleRef]) -> tuple[RoleRef, ...]:
     """Return roles in the order in which statements name them."""
     return tuple(sorted(roles, key=lambda role: role.name))
 
 
-def sort_by_role(sections: Iterable[Section]) -> List[Section]:
+def sort_by_role(sections: Iterable[Section]) -> list[Section]:
     """Return sections in an order that switches to each role once. Those of the admin login come first."""
     return sorted(sections, key=lambda section: [section.run_as.oid] if section.run_as else [])

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
-from typing import Any, Set
+from typing import Any
 
 import pytest
 from ansible.errors import AnsibleConnectionFailure
@@ -18,7 +18,7 @@ def test_passwords_are_masked_after_a_connection_error(monkeypatch: pytest.Monke
     def fail(*_arguments: Any) -> Any:
         raise AnsibleConnectionFailure("gone")
 
-    registered: Set[str] = set()
+    registered: set[str] = set()
     monkeypatch.setattr(plugin.ModuleAction, "run", fail)
     monkeypatch.setattr(plugin, "register_secrets", registered.update)
     action = object.__new__(plugin.ActionModule)

@@ -6,8 +6,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Dict, List, Mapping, Optional
+from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.expand import manifest_to_policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import Policy
@@ -16,7 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manife
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.manifest_files import read_manifest_files
 
 
-def as_arguments(given: Mapping[str, Any]) -> Dict[str, Any]:
+def as_arguments(given: Mapping[str, Any]) -> dict[str, Any]:
     """Return the module's arguments. What is no option belongs to the manifest.
 
     The option ``manifest`` has paths, which are read as the action plugin does it. A role's ``password`` goes into the
@@ -38,7 +39,7 @@ def _move_passwords(given: Mapping[str, Any]) -> Mapping[str, Any]:
     if not any(isinstance(role, dict) and "password" in role for role in roles):
         return given
     passwords = dict(passwords)
-    moved: List[Any] = []
+    moved: list[Any] = []
     for role in roles:
         if isinstance(role, dict) and "password" in role and isinstance(role.get("name"), str):
             passwords[role["name"]] = role["password"]
@@ -47,6 +48,6 @@ def _move_passwords(given: Mapping[str, Any]) -> Mapping[str, Any]:
     return {**given, "roles": moved, "passwords": passwords}
 
 
-def read_policy(given: Mapping[str, Any], secrets: Optional[Secrets] = None, check: bool = False) -> Policy:
+def read_policy(given: Mapping[str, Any], secrets: Secrets | None = None, check: bool = False) -> Policy:
     """Return the policy that the module makes of these arguments, or raise ManifestInvalid."""
     return manifest_to_policy(as_arguments(given), secrets, check)

@@ -7,7 +7,8 @@
 from __future__ import annotations
 
 import itertools
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple, Type
+from collections.abc import Iterable, Sequence
+from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.acl import Acl, Entry, default_acl
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
@@ -55,28 +56,28 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.pr
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 
 #: Grantee, privilege (with a star where the grant option comes with it), and grantor, by their names.
-Held = Tuple[str, str, str]
+Held = tuple[str, str, str]
 
 
 class World:
     """A server in the making. A role comes into being when it is first named; ``postgres`` is the bootstrap one."""
 
     def __init__(
-        self, version: int = 17, *, admin_login: str = "postgres", login: Optional[str] = None, owner: str = "postgres"
+        self, version: int = 17, *, admin_login: str = "postgres", login: str | None = None, owner: str = "postgres"
     ) -> None:
         self.version = version
         self._numbers = itertools.count(100)
-        self._roles: Dict[str, Role] = {"postgres": Role(BOOTSTRAP_OID, "postgres", superuser=True, login=True)}
-        self._memberships: List[Membership] = []
-        self._schemas: Dict[str, Schema] = {}
-        self._databases: Dict[str, Database] = {}
-        self._groups: List[Group] = []
-        self._named: List[Group] = []
-        self._defaults: List[DefaultAcl] = []
+        self._roles: dict[str, Role] = {"postgres": Role(BOOTSTRAP_OID, "postgres", superuser=True, login=True)}
+        self._memberships: list[Membership] = []
+        self._schemas: dict[str, Schema] = {}
+        self._databases: dict[str, Database] = {}
+        self._groups: list[Group] = []
+        self._named: list[Group] = []
+        self._defaults: list[DefaultAcl] = []
         self.database("app", owner)
         self._executor, self._login = admin_login, login or admin_login
-        self._settings: Dict[str, Setting] = {}
-        self.clock: Optional[int] = None
+        self._settings: dict[str, Setting] = {}
+        self.clock: int | None = None
 
     # ---- what there is -----------------------------------------------------------------------------------------------
 
@@ -108,7 +109,7 @@ class World:
         options = (inherit, set) if self.version >= 16 else (None, None)
         self._memberships.append(Membership(self.oid(group), self.oid(member), self.oid(by), admin, *options))
 
-    def entries(self, *held: Held) -> Dict[Entry, bool]:
+    def entries(self, *held: Held) -> dict[Entry, bool]:
         return {Entry(self.oid(who), what.rstrip("*"), self.oid(by)): what.endswith("*") for who, what, by in held}
 
     def acl(self, kind: str, owner: str, *held: Held) -> Acl:
@@ -134,13 +135,13 @@ class World:
     def objects(
         self,
         kind: str,
-        schema: Optional[str],
+        schema: str | None,
         names: Sequence[str],
         owner: str,
         *held: Held,
-        arguments: Optional[str] = None,
+        arguments: str | None = None,
         extension: bool = False,
-    ) -> Tuple[Object, ...]:
+    ) -> tuple[Object, ...]:
         """Make objects that are alike; a schema that is not there yet belongs to their owner."""
         if schema is not None and schema not in self._schemas:
             self.schema(schema, owner)
@@ -165,7 +166,7 @@ class World:
         """Make a parameter that the server knows."""
         self._settings[name.lower()] = Setting(name, context, granted)
 
-    def default(self, owner: str, schema: Optional[str], kind: str, *held: Held) -> None:
+    def default(self, owner: str, schema: str | None, kind: str, *held: Held) -> None:
         """Make a row of default privileges: a schema's holds these entries only, a global one the owner's as well."""
         place = None if schema is None else self._schemas[schema].oid
         acl = self.bare(*held) if schema is not None else self.acl(kind, owner, *held)
@@ -199,19 +200,19 @@ class World:
 
     # ---- changes -----------------------------------------------------------------------------------------------------
 
-    def target(self, kind: str, schema: Optional[str], objects: Sequence[Object], owner: str, *columns: str) -> Target:
+    def target(self, kind: str, schema: str | None, objects: Sequence[Object], owner: str, *columns: str) -> Target:
         return Target(kind, schema, tuple(objects), self.ref(owner), columns)
 
     def grant(self, target: Target, grantee: str, *privileges: str, **flags: Any) -> Grant:
         return Grant(target, self.ref(grantee), frozenset(privileges), **flags)
 
-    def revoke(self, target: Target, grantee: str, *privileges: str, by: Optional[str] = None, **flags: Any) -> Revoke:
+    def revoke(self, target: Target, grantee: str, *privileges: str, by: str | None = None, **flags: Any) -> Revoke:
         grantor = target.owner if by is None else self.ref(by)
         return Revoke(target, self.ref(grantee), frozenset(privileges), grantor, **flags)
 
     # ---- what the engine makes of it ---------------------------------------------------------------------------------
 
-    def policy(self, raw: Dict[str, Any]) -> Policy:
+    def policy(self, raw: dict[str, Any]) -> Policy:
         """What a manifest wants here. Without the key ``schemas`` it manages all schemas that there are."""
         schemas = [{"name": name} for name in self._schemas if not is_system_schema(name)]
         return fill_schema_patterns(read_policy({"schemas": schemas, **raw}), self.state)
@@ -219,28 +220,28 @@ class World:
     def scope(self, policy: Policy) -> Scope:
         return scope_of(policy, "app")
 
-    def outcome(self, raw: Dict[str, Any], lookups: Optional[Lookups] = None, **options: Any) -> Decision:
+    def outcome(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Decision:
         """What a whole look at a manifest gives."""
         policy = self.policy(raw)
         # Naming a role in a manifest does not make it.
         return make_plan(policy, self.state, self.scope(policy), lookups or Lookups(), PolicyOptions(**options))
 
-    def plan(self, raw: Dict[str, Any], lookups: Optional[Lookups] = None, **options: Any) -> Plan:
+    def plan(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Plan:
         """The plan, where nothing stands in its way."""
         outcome = self.outcome(raw, lookups, **options)
         assert not outcome.problems, [problem.text for problem in outcome.problems]
         return outcome.plan
 
-    def sql(self, raw: Dict[str, Any], lookups: Optional[Lookups] = None, **options: Any) -> List[str]:
+    def sql(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> list[str]:
         """The plan's statements."""
         return self.written(self.plan(raw, lookups, **options))
 
     def losses(
         self,
-        raw: Dict[str, Any],
+        raw: dict[str, Any],
         *connected: str,
         elsewhere: Sequence[str] = (),
-        code: Optional[Dict[str, str]] = None,
+        code: dict[str, str] | None = None,
     ) -> Losses:
         """Who loses access by a manifest. ``connected``: to this database, ``elsewhere``: only to another one."""
         outcome = self.outcome(raw)
@@ -250,11 +251,11 @@ class World:
         access = PlannedAccess(self.state, outcome)
         return Losses(access, outcome.plan, self.policy(raw), sessions, owned)
 
-    def written(self, plan: Plan, **options: Any) -> List[str]:
+    def written(self, plan: Plan, **options: Any) -> list[str]:
         return statements(plan.changes, count_inventory(self.state), self.version, **options)
 
 
-def rule(role: str, privileges: str, kind: str, schema: Optional[str] = None, name: str = "", **keys: Any) -> Any:
+def rule(role: str, privileges: str, kind: str, schema: str | None = None, name: str = "", **keys: Any) -> Any:
     """A grant of the manifest; the privileges are words with spaces between them. ``*`` leaves out later objects."""
     if name == "*":
         keys = {"future": False, **keys}
@@ -263,7 +264,7 @@ def rule(role: str, privileges: str, kind: str, schema: Optional[str] = None, na
     return {"role": role, "privileges": privileges.split(), "object": place, **keys}
 
 
-def default(owner: str, schema: Optional[str], kind: str, role: str, privileges: str, **keys: Any) -> Any:
+def default(owner: str, schema: str | None, kind: str, role: str, privileges: str, **keys: Any) -> Any:
     """A default privilege of the manifest."""
     place = {} if schema is None else {"schema": schema}
     return {
@@ -273,17 +274,17 @@ def default(owner: str, schema: Optional[str], kind: str, role: str, privileges:
     }
 
 
-def declared(*names: str, **keys: Any) -> List[Dict[str, Any]]:
+def declared(*names: str, **keys: Any) -> list[dict[str, Any]]:
     """Roles of the manifest that are plain, or alike."""
     return [{"name": name, **keys} for name in names]
 
 
-def statements(changes: Iterable[Change], inventory: Any, version: int, **options: Any) -> List[str]:
+def statements(changes: Iterable[Change], inventory: Any, version: int, **options: Any) -> list[str]:
     """The texts of the changes' statements."""
     return [statement.text for statement in compose_statements(changes, inventory, version, **options)]
 
 
-def kinds_of_changes() -> List[Type[Change]]:
+def kinds_of_changes() -> list[type[Change]]:
     """Every kind of change, in the order of their definitions."""
     defined = [value for value in vars(model).values() if isinstance(value, type) and issubclass(value, Change)]
     return [kind for kind in defined if not kind.__subclasses__()]

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Dict, List
+from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.bound_rules import Lookups
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.guards import Losses
@@ -34,7 +34,7 @@ LONGEST = "w" * 63
 HOSTILE = (MARKUP, QUOTES, TURNING, HEBREW, EMOJI, LONGEST, "{{ 7 * 7 }}", "two\nlines", "</title></style>")
 
 
-def data_of(world: World, raw: Dict[str, Any], *, database: str = "", **options: Any) -> Dict[str, Any]:
+def data_of(world: World, raw: dict[str, Any], *, database: str = "", **options: Any) -> dict[str, Any]:
     """What the module writes about a server and a manifest, in check mode."""
     policy = world.policy(raw)
     chosen = PolicyOptions(**options)
@@ -63,11 +63,11 @@ def data_of(world: World, raw: Dict[str, Any], *, database: str = "", **options:
     return data
 
 
-def text_of(data: Dict[str, Any]) -> str:
+def text_of(data: dict[str, Any]) -> str:
     return json.dumps(data)
 
 
-def shop() -> Dict[str, Any]:
+def shop() -> dict[str, Any]:
     """A shop of a usual size: teams, logins, profiles, a legacy login that keeps what it has, an intern who loses it."""
     world = World()
     world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
@@ -94,7 +94,7 @@ def shop() -> Dict[str, Any]:
         "function", "sales", ["total"], "shop_owner", ("PUBLIC", "EXECUTE", "shop_owner"), arguments="integer"
     )
     every = {"type": "table", "name": "*"}
-    reader: List[Any] = [{"privileges": "SELECT", "object": every}]
+    reader: list[Any] = [{"privileges": "SELECT", "object": every}]
     editor = [*reader, {"privileges": ["INSERT", "UPDATE", "DELETE"], "object": every}]
     return data_of(
         world,
@@ -120,7 +120,7 @@ def shop() -> Dict[str, Any]:
     )
 
 
-def hostile() -> Dict[str, Any]:
+def hostile() -> dict[str, Any]:
     """Names that try to be more than names, wherever a name can stand."""
     world = World()
     for name in HOSTILE:
@@ -140,7 +140,7 @@ def hostile() -> Dict[str, Any]:
     )
 
 
-def chain() -> Dict[str, Any]:
+def chain() -> dict[str, Any]:
     """Groups in groups in groups, and names that differ at the end only, in scripts that run wide."""
     world = World()
     levels = [f"level_{number}" for number in range(8)]
@@ -156,7 +156,7 @@ def chain() -> Dict[str, Any]:
     return data_of(world, {"roles": declared("someone")}, database="chain")
 
 
-def large(roles: int = 300, schemas: int = 100, tables: int = 10) -> Dict[str, Any]:
+def large(roles: int = 300, schemas: int = 100, tables: int = 10) -> dict[str, Any]:
     """As large as a page has to bear: each schema with its profiles, many logins, and a legacy login with much to keep."""
     world = World()
     world.role("owner")
@@ -169,7 +169,7 @@ def large(roles: int = 300, schemas: int = 100, tables: int = 10) -> Dict[str, A
                 schema, f"table_{number}", "owner", ("legacy", "SELECT", "owner"), ("legacy", "UPDATE", "owner")
             )
     logins = [f"user_{number:03}" for number in range(roles - schemas)]
-    direct: List[Any] = [
+    direct: list[Any] = [
         rule(login, "SELECT INSERT UPDATE", "table", schema, "*") for login in logins[:10] for schema in names
     ]
     return data_of(

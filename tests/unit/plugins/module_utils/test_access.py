@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import Any, List, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.access import Access
@@ -18,7 +18,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summar
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 
 #: Whether it is lost, the roles, their privileges, the number of objects, and the column.
-Told = Tuple[bool, Tuple[str, ...], Tuple[str, ...], int, Any]
+Told = tuple[bool, tuple[str, ...], tuple[str, ...], int, Any]
 
 
 def build_shop(
@@ -40,7 +40,7 @@ def build_shop(
     return world
 
 
-def list_changes(before: World, after: World) -> List[Told]:
+def list_changes(before: World, after: World) -> list[Told]:
     """Compare the access to objects."""
     old = Access(before.state)
     new = Access(after.state, old.roles.names)
@@ -120,7 +120,7 @@ def build_office(**options: Any) -> World:
     return world
 
 
-def describe_changes(old: World, new: World) -> List[str]:
+def describe_changes(old: World, new: World) -> list[str]:
     before = Access(old.state)
     after = Access(new.state, before.roles.names)
     return [
@@ -166,7 +166,7 @@ def describe_changes(old: World, new: World) -> List[str]:
         ({}, []),
     ],
 )
-def test_changes_are_described_in_words(after: Any, lines: List[str]) -> None:
+def test_changes_are_described_in_words(after: Any, lines: list[str]) -> None:
     assert describe_changes(build_office(), build_office(**after)) == lines
     regained = describe_changes(build_office(**after), build_office())
     assert bool(regained) == bool(lines)

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import Callable, Dict, Set
+from typing import Callable
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.acl import (
@@ -43,7 +43,7 @@ def entries(text: str) -> MutableEntries:
 
 def members(**groups: str) -> Callable[[int, int], bool]:
     """Whose privileges each role has: ``a="b"`` makes a a member of b."""
-    inherited: Dict[int, Set[int]] = {ROLES[name]: {ROLES[other] for other in of} for name, of in groups.items()}
+    inherited: dict[int, set[int]] = {ROLES[name]: {ROLES[other] for other in of} for name, of in groups.items()}
     return lambda role, other: role == other or other in inherited.get(role, ())
 
 
@@ -100,7 +100,7 @@ def test_cascade_removes_what_nobody_can_grant_any_more(before: str, after: str)
 
 
 @pytest.mark.parametrize("groups", [{"a": "o"}, {"a": "d"}])
-def test_cascade_keeps_what_a_role_can_still_grant_as_a_member_of_another(groups: Dict[str, str]) -> None:
+def test_cascade_keeps_what_a_role_can_still_grant_as_a_member_of_another(groups: dict[str, str]) -> None:
     found = entries("a/o b/a d*/o")
     cascade(found, (A, "SELECT"), OWNER, members(**groups))
     assert found == entries("a/o b/a d*/o")

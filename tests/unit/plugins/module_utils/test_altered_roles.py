@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict
+from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
@@ -23,7 +23,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report
 A, B, C, D = (RoleRef(number, name) for number, name in enumerate("abcd", 1))
 
 
-def item(role: str, **told: Any) -> Dict[str, Any]:
+def item(role: str, **told: Any) -> dict[str, Any]:
     return {"role": role, "created": False, "dropped": False, "altered": [], "password": None, **told}
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import time
 from dataclasses import replace
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef
@@ -44,7 +44,7 @@ def server(version: int = 18, **attributes: Any) -> World:
     return world
 
 
-def messages(world: World, *changes: Any, **options: Any) -> List[str]:
+def messages(world: World, *changes: Any, **options: Any) -> list[str]:
     return [problem.message for problem in check_roles(changes, world.state, Powers(world.state), **options)]
 
 
@@ -115,11 +115,11 @@ def add(world: World, group: str, member: str, **options: Any) -> AddMember:
     return AddMember(world.ref(group), world.ref(member), options, "", grantor and world.ref(grantor))
 
 
-def remove(world: World, group: str, member: str, grantor: Optional[str], **flags: Any) -> RemoveMember:
+def remove(world: World, group: str, member: str, grantor: str | None, **flags: Any) -> RemoveMember:
     return RemoveMember(world.ref(group), world.ref(member), grantor and world.ref(grantor), **flags)
 
 
-def members(world: World, *changes: Any) -> Tuple[List[Any], List[str]]:
+def members(world: World, *changes: Any) -> tuple[list[Any], list[str]]:
     state = world.state
     ordered, problems, _powers = authorize_members(changes, state, Powers(state))
     return ordered, [problem.message for problem in problems]
@@ -180,7 +180,7 @@ def test_thousands_of_memberships_take_seconds() -> None:
         world.member("adm", f"g{number % 300}", admin=True, by="postgres")
         world.member(f"m{number}", f"g{number % 300}", by="adm")
     state = world.state
-    changes: List[Any] = [remove(world, f"g{n % 300}", f"m{n}", "adm", depth=2) for n in range(3000)]
+    changes: list[Any] = [remove(world, f"g{n % 300}", f"m{n}", "adm", depth=2) for n in range(3000)]
     changes += [add(world, f"g{n % 300}", f"x{n}") for n in range(3000)]
     state = world.state
     start = time.monotonic()
@@ -192,7 +192,7 @@ def test_thousands_of_memberships_take_seconds() -> None:
 
 # ---- what the plan makes ---------------------------------------------------------------------------------------------
 
-OWN: Dict[str, Any] = {
+OWN: dict[str, Any] = {
     "roles": declared("k", "r"),
     "schemas": [{"name": "s", "owner": "k"}],
     "default_privileges": [default("k", "s", "table", "r", "SELECT")],
@@ -222,7 +222,7 @@ def with_self_grant(world: World, *words: str) -> Any:
     ],
 )
 def test_createrole_self_grant_decides_what_a_creator_can_do(
-    words: Tuple[str, ...], refused: Any, in_its_name: int
+    words: tuple[str, ...], refused: Any, in_its_name: int
 ) -> None:
     outcome = with_self_grant(server(18, createrole=True), *words)
     assert {problem.object for problem in outcome.problems} == refused

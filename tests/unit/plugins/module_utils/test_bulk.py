@@ -7,8 +7,9 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, Callable, List, Sequence, Tuple
+from typing import Any, Callable
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Object, RoleRef
@@ -35,9 +36,9 @@ OWNER = RoleRef(3, "owner")
 ROLES = [RoleRef(100 + number, f"role_{number:02}") for number in range(40)]
 
 
-def revokes(number: int) -> Tuple[Revoke, ...]:
+def revokes(number: int) -> tuple[Revoke, ...]:
     """Each of another table, with several of other roles on each: no two tables have the same ACL."""
-    found: List[Revoke] = []
+    found: list[Revoke] = []
     for at in range(number // 4):
         target = Target("table", "s", (Object(1000 + at, f"a_table_{at:05}"),), OWNER)
         for step in range(4):
@@ -46,7 +47,7 @@ def revokes(number: int) -> Tuple[Revoke, ...]:
     return tuple(found)
 
 
-def grants(number: int) -> Tuple[Grant, ...]:
+def grants(number: int) -> tuple[Grant, ...]:
     return tuple(Grant(change.target, change.grantee, change.privileges) for change in revokes(number))
 
 
@@ -91,7 +92,7 @@ def result_with(number: int, **what: Any) -> Callable[[], object]:
     return lambda: result(run)
 
 
-def held(number: int) -> List[Withheld]:
+def held(number: int) -> list[Withheld]:
     return [Withheld(change, "mode") for change in revokes(number)]
 
 

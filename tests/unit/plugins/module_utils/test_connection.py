@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, Dict
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import (
@@ -95,12 +95,12 @@ def test_a_secret_in_connect_params_is_refused_without_being_repeated(name: str)
         ({}, {"PGSERVICE": "x"}),
     ],
 )
-def test_anything_may_name_the_database(options: Dict[str, Any], environment: Dict[str, str]) -> None:
+def test_anything_may_name_the_database(options: dict[str, Any], environment: dict[str, str]) -> None:
     connection_parameters(options, environment)
 
 
 @pytest.mark.parametrize("environment", [{}, {"PGDATABASE": ""}, {"PGUSER": "app"}])
-def test_a_database_that_nothing_names_is_never_guessed(environment: Dict[str, str]) -> None:
+def test_a_database_that_nothing_names_is_never_guessed(environment: dict[str, str]) -> None:
     with pytest.raises(Failure) as caught:
         connection_parameters({"login_user": "app"}, environment)
     assert [problem.path for problem in caught.value.problems] == ["login_db"]
@@ -254,7 +254,7 @@ def test_a_connection_is_private_where_no_network_sees_it(mode: str, host: str, 
         ({"connect_params": {"a b": "x"}}, "connect_params.'a b'", "libpq has no such parameter"),
     ],
 )
-def test_options_that_libpq_cannot_take_are_refused(options: Dict[str, Any], path: str, message: str) -> None:
+def test_options_that_libpq_cannot_take_are_refused(options: dict[str, Any], path: str, message: str) -> None:
     pytest.importorskip("psycopg")
     with pytest.raises(Failure) as caught:
         connection_parameters({"login_db": "app", **options}, {})

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import csv
 import io
-from typing import Any, Dict, List, Optional
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.answers import DECLARED, KEPT
@@ -41,7 +41,7 @@ TABLE = "no,who,can,on,use,decision,reviewer,id\r\n7,app,SELECT,table s.t,not se
         ("perhaps", None),
     ],
 )
-def test_decisions(cell: str, expected: Optional[str]) -> None:
+def test_decisions(cell: str, expected: str | None) -> None:
     found, wrong = read_decisions(TABLE.format(cell).encode(), "2026-12-24")
     assert [decision.until or decision.word for decision in found] == ([expected] if expected else [])
     assert bool(wrong) == (expected is None)
@@ -76,7 +76,7 @@ def test_what_is_no_table(content: bytes) -> None:
     assert not found and wrong
 
 
-def make_item(number: int, usage: str = "", **changes: Any) -> Dict[str, Any]:
+def make_item(number: int, usage: str = "", **changes: Any) -> dict[str, Any]:
     return {
         "number": number,
         "role": "app",
@@ -94,7 +94,7 @@ def make_item(number: int, usage: str = "", **changes: Any) -> Dict[str, Any]:
 
 
 def review(
-    items: List[Dict[str, Any]], current: List[Dict[str, Any]], *words: str, ends: Optional[Dict[str, str]] = None
+    items: list[dict[str, Any]], current: list[dict[str, Any]], *words: str, ends: dict[str, str] | None = None
 ) -> Decided:
     """Let a reviewer decide on lines, and return what follows from that now."""
     rows = list(csv.DictReader(io.StringIO(write_table(items).lstrip("\ufeff"))))
@@ -107,7 +107,7 @@ def review(
     return decide(decisions, items, current, ends or {}, ignores="ignored".__eq__)
 
 
-def place(type_: str, name: str) -> Dict[str, Any]:
+def place(type_: str, name: str) -> dict[str, Any]:
     return {"type": type_, **({} if type_ == "schema" else {"schema": "s"}), "name": [name]}
 
 
@@ -121,7 +121,7 @@ def place(type_: str, name: str) -> Dict[str, Any]:
         ({"role": "other"}, True),
     ],
 )
-def test_a_decision_takes_nothing_that_stays(other: Dict[str, Any], *, clear: bool) -> None:
+def test_a_decision_takes_nothing_that_stays(other: dict[str, Any], *, clear: bool) -> None:
     items = [make_item(1), make_item(2, **other)]
     for word in ("keep", ""):
         assert [text[:6] for text in review(items, items, "revoke", word).unclear] == ([] if clear else ["no. 1:"])

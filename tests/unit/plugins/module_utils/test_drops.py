@@ -6,8 +6,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, List, Optional, Sequence, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.dependencies import (
@@ -42,7 +43,7 @@ def dependency(
     catalog: str,
     *objects: int,
     role: str = "old",
-    database: Optional[str] = "app",
+    database: str | None = "app",
     column: int = 0,
 ) -> Dependency:
     addresses = tuple((oid, column) for oid in objects)
@@ -51,7 +52,7 @@ def dependency(
 
 
 def acl_group(
-    world: World, catalog: str, owner: str, oid: int, *entries: Tuple[str, str, str], column: Optional[str] = None
+    world: World, catalog: str, owner: str, oid: int, *entries: tuple[str, str, str], column: str | None = None
 ) -> AclGroup:
     number = 0 if column is None else 3
     return AclGroup(catalog, world.oid(owner), world.bare(*entries), ((oid, number, column),))
@@ -61,10 +62,8 @@ def with_belongings(state: State, **belongings: Any) -> State:
     return replace(state, belongings=Belongings(**belongings))
 
 
-def drops(
-    world: World, *names: str, heir: Optional[str] = None, drop_owned: bool = False, **flags: Any
-) -> List[Change]:
-    changes: List[Change] = []
+def drops(world: World, *names: str, heir: str | None = None, drop_owned: bool = False, **flags: Any) -> list[Change]:
+    changes: list[Change] = []
     for name in names:
         role = world.ref(name)
         if heir is not None:
@@ -75,7 +74,7 @@ def drops(
     return changes
 
 
-def texts(problems: Sequence[Problem]) -> List[str]:
+def texts(problems: Sequence[Problem]) -> list[str]:
     return [problem.message for problem in problems]
 
 
@@ -238,7 +237,7 @@ def test_roles_that_would_lose_privileges_are_named() -> None:
 
 @pytest.mark.parametrize("kind", ["table", "sequence"])
 @pytest.mark.parametrize("schema", ["s", None])
-def test_default_privileges_that_the_plan_revokes_block_no_drop(kind: str, schema: Optional[str]) -> None:
+def test_default_privileges_that_the_plan_revokes_block_no_drop(kind: str, schema: str | None) -> None:
     world = World()
     world.role("old")
     entries = (("old", "SELECT", "own"), ("x", "SELECT", "own"))
@@ -375,7 +374,7 @@ LOST = " Without reassign_owned_to, drop_owned: true would destroy what it owns:
         ([("r", "pg_policy"), ("o", "pg_database")], "Retire the role with reassign_owned_to."),
     ],
 )
-def test_hint_names_only_needed_options(ties: List[Tuple[str, str]], hint: str) -> None:
+def test_hint_names_only_needed_options(ties: list[tuple[str, str]], hint: str) -> None:
     world = World()
     world.role("old")
     dependencies = tuple(
@@ -389,7 +388,7 @@ def test_hint_names_only_needed_options(ties: List[Tuple[str, str]], hint: str) 
 # ---- who may ---------------------------------------------------------------------------------------------------------
 
 
-def missing_rights(world: World, changes: List[Change], state: Optional[State] = None) -> List[str]:
+def missing_rights(world: World, changes: list[Change], state: State | None = None) -> list[str]:
     state = state or world.state
     return texts(drop_authority(changes, state, Powers(state)))
 
@@ -440,7 +439,7 @@ def test_new_heir_needs_createrole_self_grant() -> None:
     world = admin()
     state = world.state
     heir = RoleRef(-1, "fresh")
-    changes: List[Change] = [ReassignOwned(world.ref("old"), heir, "retirements[0]"), *drops(world, "old")]
+    changes: list[Change] = [ReassignOwned(world.ref("old"), heir, "retirements[0]"), *drops(world, "old")]
     after = state.with_roles([Role(-1, "fresh")])
     problems = drop_authority(changes, after, Powers(after, first=state))
     assert "privileges of fresh" in problems[0].message
@@ -461,7 +460,7 @@ def test_grants_of_the_plan_count_for_the_heir() -> None:
     assert ["CREATE on schema s" in missing[0], "wrapper w" in missing[1], len(missing)] == [True, True, 2]
     place = world.objects("schema", None, ["s"], "own")
     wrapper = world.objects("foreign_data_wrapper", None, ["w"], "own")
-    grants: List[Change] = [
+    grants: list[Change] = [
         world.grant(world.target("schema", None, place, "own"), "heir", "CREATE"),
         world.grant(world.target("foreign_data_wrapper", None, wrapper, "own"), "heir", "USAGE"),
     ]

@@ -7,9 +7,10 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from dataclasses import replace
 from types import SimpleNamespace
-from typing import Any, Dict, List, Sequence
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.acl import Acl, Entry
@@ -61,7 +62,7 @@ pytest.importorskip("psycopg")
 BOSS, OLD, HEIR, FRIEND = RoleRef(10, "postgres"), RoleRef(20, "old"), RoleRef(30, "heir"), RoleRef(40, "friend")
 TEAM, NEW = RoleRef(50, "team"), RoleRef(-1, "new")
 ROLES = {ref.oid: Role(ref.oid, ref.name, superuser=ref is BOSS) for ref in (BOSS, OLD, HEIR, FRIEND, TEAM)}
-RETIRED: List[Change] = [
+RETIRED: list[Change] = [
     ReassignOwned(OLD, HEIR, "retirements[0]"),
     DropOwned(OLD, "retirements[0]"),
     DropRole(OLD, "retirements[0]"),
@@ -73,7 +74,7 @@ DEFAULTS = Dependency(OLD.oid, OWNER, "pg_default_acl", "b", 1, ((103, 0),), ("d
 
 def state(name: str = "app", **parts: Any) -> State:
     server = Server(17, "17.0", name, 1, "", False, BOSS.oid, BOSS.oid)
-    whole: Dict[str, Any] = {"roles": ROLES, "memberships": (), "schemas": {}, "databases": {}, **parts}
+    whole: dict[str, Any] = {"roles": ROLES, "memberships": (), "schemas": {}, "databases": {}, **parts}
     return State(server, **whole)
 
 
@@ -82,7 +83,7 @@ def elsewhere(*dependencies: Dependency, **parts: Any) -> State:
     return state(elsewhere={"b": state("b", belongings=Belongings(dependencies=dependencies))}, **parts)
 
 
-def there(changes: Sequence[Change]) -> List[str]:
+def there(changes: Sequence[Change]) -> list[str]:
     return [text for text in statements(changes, {}, 17) if "in database" in text]
 
 
@@ -106,7 +107,7 @@ def test_a_role_is_emptied_as_in_the_connected_database() -> None:
 
 
 def test_nothing_is_reassigned_where_nothing_is_owned() -> None:
-    def sorts(*dependencies: Dependency) -> List[type]:
+    def sorts(*dependencies: Dependency) -> list[type]:
         found = changes_to_empty("b", state("b", belongings=Belongings(dependencies=dependencies)), RETIRED)
         return [type(change) for change in found]
 
@@ -267,7 +268,7 @@ def test_a_fault_after_a_part_is_done_does_not_say_that_nothing_was() -> None:
 
 def test_a_place_wins_over_everything(monkeypatch: pytest.MonkeyPatch) -> None:
     psycopg = pytest.importorskip("psycopg")
-    asked: List[Dict[str, Any]] = []
+    asked: list[dict[str, Any]] = []
 
     def refuse(**parameters: Any) -> None:
         asked.append(parameters)

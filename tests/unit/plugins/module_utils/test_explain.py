@@ -6,7 +6,8 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from collections.abc import Sequence
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.bound_rules import Lookups
@@ -18,9 +19,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.pl
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, declared, rule
 
 
-def explained(
-    world: World, names: Sequence[str], lookups: Optional[Lookups] = None, **raw: Any
-) -> Tuple[Explained, ...]:
+def explained(world: World, names: Sequence[str], lookups: Lookups | None = None, **raw: Any) -> tuple[Explained, ...]:
     """What is said of these roles, where a manifest of these sections is applied."""
     policy = world.policy(raw)
     lookups = lookups or Lookups()
@@ -30,7 +29,7 @@ def explained(
     return found
 
 
-def of(found: Sequence[Explained], kind: str, privilege: str, role: Optional[str] = None) -> Explained:
+def of(found: Sequence[Explained], kind: str, privilege: str, role: str | None = None) -> Explained:
     """The only answer about a kind and a privilege."""
     wanted = [
         item
@@ -55,7 +54,7 @@ def chain(version: int, **inherits: bool) -> World:
 @pytest.mark.parametrize("version", [15, 16])
 @pytest.mark.parametrize(("inherits", "set_role"), [({}, None), ({"app": False}, "team"), ({"team": False}, "readers")])
 def test_the_path_and_the_role_that_has_to_be_set(
-    version: int, inherits: Dict[str, bool], set_role: Optional[str]
+    version: int, inherits: dict[str, bool], set_role: str | None
 ) -> None:
     found = of(explained(chain(version, **inherits), ["app"]), "table", "SELECT")
     assert found.answer.via == ("team", "readers")
@@ -150,7 +149,7 @@ def test_nobody_but_a_superuser_writes_the_systems_tables() -> None:
 
 
 @pytest.mark.parametrize("names, path", [(["app", "ap"], "explain[1]"), (["public", "x"], "explain[1]")])
-def test_a_role_that_is_not_there_is_a_problem(names: List[str], path: str) -> None:
+def test_a_role_that_is_not_there_is_a_problem(names: list[str], path: str) -> None:
     world = World()
     world.role("app")
     policy = world.policy({})

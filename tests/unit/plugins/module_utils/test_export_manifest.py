@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.export_queries import Extras
@@ -18,7 +18,7 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.eng
 SECRET = "SCRAM-SHA-256$4096:c2FsdA==$a:b"
 
 
-def exported(world: World) -> Dict[str, Any]:
+def exported(world: World) -> dict[str, Any]:
     return flat_manifest(world.state, Extras(), Choice(), lambda _text: False, Records()).manifest
 
 

@@ -7,13 +7,13 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Dict, List
+from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import LARGEST
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.run import fitting
 
 
-def result(rules: int, items: int) -> Dict[str, Any]:
+def result(rules: int, items: int) -> dict[str, Any]:
     return {
         "changed": True,
         "manifest": {"grants": ["x" * 90] * rules},
@@ -24,14 +24,14 @@ def result(rules: int, items: int) -> Dict[str, Any]:
 
 
 def test_what_fits_is_whole() -> None:
-    warnings: List[str] = []
+    warnings: list[str] = []
     given = result(100, 100)
     assert fitting(given, "/etc/access.yml", False, warnings.append) == given
     assert warnings == []
 
 
 def test_a_large_manifest_is_in_the_file_alone() -> None:
-    warnings: List[str] = []
+    warnings: list[str] = []
     given = result(10_000, 3)
     left = fitting(given, "/etc/access.yml", False, warnings.append)
     assert (left["manifest"], left["yaml"], left["truncated"]) == ({}, "", True)
@@ -50,7 +50,7 @@ def test_long_lists_are_shortened_and_counted() -> None:
 
 
 def test_without_a_file_nothing_is_left_out() -> None:
-    warnings: List[str] = []
+    warnings: list[str] = []
     given = result(10_000, 20_000)
     assert fitting(given, None, False, warnings.append) == given
     assert "use dest" in warnings[0]

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Optional
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import PUBLIC_REF, RoleRef
@@ -41,7 +41,7 @@ SELECT = frozenset(("SELECT",))
 class Case:
     """A server with one table s.t of owner o, a manifest, and options."""
 
-    def __init__(self, raw: Optional[Dict[str, Any]] = None, **options: Any) -> None:
+    def __init__(self, raw: dict[str, Any] | None = None, **options: Any) -> None:
         self.world = World()
         self.table = self.world.table("s", "t", "o")
         self.policy: Policy = read_policy(raw or {"roles": declared("m")})
@@ -66,7 +66,7 @@ class Case:
     def move(self) -> AlterSchemaOwner:
         return AlterSchemaOwner(self.world.schema("s", "o").oid, "s", self.world.ref("m"), self.world.ref("o"), "")
 
-    def reason(self, change: Change) -> Optional[str]:
+    def reason(self, change: Change) -> str | None:
         kept, withheld = apply_filters([change], Context(self.policy, self.world.state, self.options))
         assert len(kept) + len(withheld) == 1
         return withheld[0].reason if withheld else None
@@ -94,7 +94,7 @@ def test_an_entry_whose_grantee_is_gone_is_only_reported() -> None:
 @pytest.mark.parametrize(
     ("grantee", "reason"), [("pg_monitor", "predefined"), ("rds_superuser", "provider"), ("pgx", None)]
 )
-def test_reserved_roles_keep_what_no_rule_names(grantee: str, reason: Optional[str]) -> None:
+def test_reserved_roles_keep_what_no_rule_names(grantee: str, reason: str | None) -> None:
     case = Case()
     assert case.reason(case.revoke(grantee)) == reason
     assert case.reason(case.revoke(grantee, explicit=True)) is None
@@ -116,7 +116,7 @@ def test_a_declared_provider_role_is_what_the_manifest_says() -> None:
         ("stranger", "m", None),
     ],
 )
-def test_memberships_of_reserved_roles_are_never_removed(member: str, group: str, reason: Optional[str]) -> None:
+def test_memberships_of_reserved_roles_are_never_removed(member: str, group: str, reason: str | None) -> None:
     world_case = Case()
     world_case.world = World(admin_login="robot")
     assert world_case.reason(world_case.remove(member, group)) == reason
@@ -175,7 +175,7 @@ def test_the_run_does_not_disarm_itself() -> None:
 def test_what_an_ignored_role_would_lose_is_not_even_reported() -> None:
     """Who granted something does not count. No pattern matches a role that the manifest names."""
     case = Case({"roles": declared("m"), "ignore_roles": "*"})
-    ignored: List[Change] = [
+    ignored: list[Change] = [
         case.revoke("tmp_1"),
         case.remove("tmp_1", "m"),
         case.remove("m", "tmp_1"),
@@ -205,7 +205,7 @@ def test_what_nobody_would_touch_anyway_is_withheld_for_that_reason() -> None:
 # ---- the modes -------------------------------------------------------------------------------------------------------
 
 
-def changes_by_name(case: Case) -> Dict[str, Change]:
+def changes_by_name(case: Case) -> dict[str, Change]:
     world, group, member = case.world, case.world.ref("m"), case.world.ref("x")
     target = world.target("table", "s", [case.table], "o")
     return {
@@ -241,7 +241,7 @@ RAISING = {"create role", "create schema", "grant", "grant default", "add member
         ({"mode": "additive", "adopt_schema_owners": True}, None),
     ],
 )
-def test_each_mode_holds_back_what_the_table_says(options: Dict[str, Any], held: Optional[set[str]]) -> None:
+def test_each_mode_holds_back_what_the_table_says(options: dict[str, Any], held: set[str] | None) -> None:
     case = Case(**options)
     found = changes_by_name(case)
     expected = set(found) - RAISING if held is None else held
@@ -263,7 +263,7 @@ def test_default_privileges_wait_for_the_owner_that_the_mode_holds_back() -> Non
 
 # ---- the override ----------------------------------------------------------------------------------------------------
 
-LEGACY: Dict[str, Any] = {
+LEGACY: dict[str, Any] = {
     "roles": [{"name": "legacy", "privilege_reconciliation": "additive"}, {"name": "other"}],
     "grants": [rule("other", "SELECT", "table", "s", "t")],
 }
@@ -296,13 +296,13 @@ def test_the_override_only_loosens_and_counts_nothing_that_the_mode_did(
 
 def test_the_override_keeps_only_undeclared_revokes_whose_grantee_carries_it() -> None:
     case = Case(LEGACY)
-    held: List[Change] = [
+    held: list[Change] = [
         case.revoke("legacy"),
         case.revoke("legacy", option_only=True),
         case.revoke("legacy", by="other"),
         case.revoke_default("legacy"),
     ]
-    through: List[Change] = [
+    through: list[Change] = [
         case.revoke("other"),
         case.revoke("other", by="legacy"),
         case.revoke("legacy", explicit=True),

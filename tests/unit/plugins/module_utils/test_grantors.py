@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.acl import Entry
@@ -31,7 +31,7 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.eng
 T = 'TABLE "s"."t"'
 
 
-def server(*held: Held, admin_login: str = "postgres", login: Optional[str] = None) -> World:
+def server(*held: Held, admin_login: str = "postgres", login: str | None = None) -> World:
     """A server with a table s.t of owner o in a schema that everybody may use, and roles a to d."""
     world = World(admin_login=admin_login, login=login)
     for name in ("a", "b", "c", "d", "o"):
@@ -41,7 +41,7 @@ def server(*held: Held, admin_login: str = "postgres", login: Optional[str] = No
     return world
 
 
-def manifest(*grants: Any, roles: Tuple[str, ...] = ("a", "b", "c", "d", "o"), **more: Any) -> Dict[str, Any]:
+def manifest(*grants: Any, roles: tuple[str, ...] = ("a", "b", "c", "d", "o"), **more: Any) -> dict[str, Any]:
     usage = rule("PUBLIC", "USAGE", "schema", name="s")
     return {"roles": declared(*roles), "grants": [*grants, usage], **more}
 
@@ -365,7 +365,7 @@ def test_the_roles_that_reach_all_data_use_every_schema(group: str) -> None:
 # ---- in whose name statements run ------------------------------------------------------------------------------------
 
 
-def authorized(world: World, grantee: str = "b", *, revoke: bool = False) -> Tuple[List[Any], List[Any]]:
+def authorized(world: World, grantee: str = "b", *, revoke: bool = False) -> tuple[list[Any], list[Any]]:
     table = world.state.groups[0].members.objects()[0]
     target = world.target("table", "s", [table], "o")
     change = world.revoke(target, grantee, "SELECT") if revoke else world.grant(target, grantee, "SELECT")
@@ -451,7 +451,7 @@ def test_an_admin_login_without_usage_on_the_schema_is_a_problem() -> None:
     ("names", "columns", "label"),
     [(["t"], (), "table s.t"), (["t", "u", "v"], (), "table s.t and 2 more"), (["t"], ("a", "b"), "table s.t (a, b)")],
 )
-def test_a_label_is_short(names: List[str], columns: Tuple[str, ...], label: str) -> None:
+def test_a_label_is_short(names: list[str], columns: tuple[str, ...], label: str) -> None:
     world = server()
     objects = [Object(number, name) for number, name in enumerate(names)]
     assert name_of(world.target("table", "s", objects, "o", *columns)) == label

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, List
+from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import RevokeDefault
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.limits import find_exceeded_limits
@@ -37,12 +37,12 @@ def build(*readers: str) -> World:
     return world
 
 
-def manifest(grants: List[Any], *names: str) -> Dict[str, Any]:
+def manifest(grants: list[Any], *names: str) -> dict[str, Any]:
     usage = rule("PUBLIC", "USAGE", "schema", name="s")
     return {"roles": declared("app", *names, login=True), "grants": [*grants, usage]}
 
 
-def guards(world: World, raw: Dict[str, Any], *connected: str, **more: Any) -> List[str]:
+def guards(world: World, raw: dict[str, Any], *connected: str, **more: Any) -> list[str]:
     problems = world.losses(raw, *connected, **more).find_guards()
     assert {problem.code for problem in problems} <= {"guard"} and all(problem.hint for problem in problems)
     return [problem.message for problem in problems]

@@ -7,8 +7,9 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Dict, Iterator, List, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
@@ -23,14 +24,14 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.dec
 PAGE = Path(__file__).resolve().parents[4] / "docs" / "move.md"
 
 #: The section in which people write the options of a module, and an item of it.
-SECTIONS: Dict[str, Tuple[str, Dict[str, Any]]] = {
+SECTIONS: dict[str, tuple[str, dict[str, Any]]] = {
     "postgresql_user": ("roles", {"name": "app"}),
     "postgresql_membership": ("memberships", {"role": "app", "members": []}),
     "postgresql_privs": ("grants", {"role": "app", "privileges": ["USAGE"], "object": {"type": "schema", "name": "s"}}),
 }
 
 
-def documented() -> Iterator[Tuple[str, str]]:
+def documented() -> Iterator[tuple[str, str]]:
     """Each option of another module that the page has an answer to."""
     for part in PAGE.read_text(encoding="utf-8").split("\n### ")[1:]:
         module = part.split("`")[1]
@@ -41,7 +42,7 @@ def documented() -> Iterator[Tuple[str, str]]:
                 yield from ((module, name) for name in names[: 1 if ":" in row else None])
 
 
-def hints(raw: Dict[str, Any]) -> List[str]:
+def hints(raw: dict[str, Any]) -> list[str]:
     options = {name: raw[name] for name in raw if name not in spec.SECTIONS}
     sections = {"roles": [{"name": "app"}], **{name: raw[name] for name in raw if name not in options}}
     report = read_manifest({"manifest": sections}, Secrets()).report

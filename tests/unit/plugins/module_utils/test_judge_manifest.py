@@ -6,8 +6,6 @@
 
 from __future__ import annotations
 
-from typing import List
-
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.judge_manifest import judge_manifest
@@ -22,7 +20,7 @@ grants:
 """
 
 
-def judge(*lines: str) -> List[str]:
+def judge(*lines: str) -> list[str]:
     """Return the ways around the guarantees that stand in the last line, without the guarantee."""
     found = judge_manifest({"a.yml": MANIFEST, "b.yml": "\n".join(lines)})
     assert all(text.startswith(f"b.yml: guarantees[0] (line {len(lines)}): assertion failed: ") for text in found)

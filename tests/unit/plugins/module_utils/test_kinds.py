@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple, Tuple
+from typing import NamedTuple
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef
@@ -43,7 +43,7 @@ class Example(NamedTuple):
     sql: str
     reason: str
     undo: str
-    diff: Tuple[str, ...] = ()
+    diff: tuple[str, ...] = ()
 
 
 EXAMPLES = (

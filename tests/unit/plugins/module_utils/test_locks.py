@@ -6,8 +6,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Mapping, Optional
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.dependencies import (
@@ -58,7 +59,7 @@ A, B, O = RoleRef(1, "a"), RoleRef(2, "b"), RoleRef(3, "o")  # noqa: E741
 TABLE = LockTable(10, 20)
 
 
-def target(kind: str = "table", number: int = 1, first: int = 100, schema: Optional[str] = "s", **more: Any) -> Target:
+def target(kind: str = "table", number: int = 1, first: int = 100, schema: str | None = "s", **more: Any) -> Target:
     return Target(kind, schema, tuple(Object(first + n, f"x{first + n}") for n in range(number)), O, **more)
 
 
@@ -66,7 +67,7 @@ def grant(on: Target, grantee: RoleRef = A, *privileges: str, **more: Any) -> Gr
     return Grant(on, grantee, frozenset(privileges or ("SELECT",)), **more)
 
 
-def taken(*changes: Change, version: int = 18, inventory: Any = (), **found: Any) -> Mapping[Optional[str], Locks]:
+def taken(*changes: Change, version: int = 18, inventory: Any = (), **found: Any) -> Mapping[str | None, Locks]:
     state = World(version).state
     state = replace(state, **found)
     return count_locks(compose_statements(changes, dict(inventory), version), changes, state)
@@ -222,7 +223,7 @@ def test_the_hint_is_about_what_there_is_most_of() -> None:
 def test_the_servers_own_refusal_is_explained() -> None:
     own = 'You might need to increase "max_locks_per_transaction".'
 
-    def refused(code: str, hint: str, locks: Mapping[Optional[str], Locks]) -> Failure:
+    def refused(code: str, hint: str, locks: Mapping[str | None, Locks]) -> Failure:
         with pytest.raises(Failure) as caught, explained(locks, None, TABLE):
             raise Failure(
                 code, "no", problems=[Problem(message="no", hint=hint, code=code)], hint=hint, sqlstate="53200"

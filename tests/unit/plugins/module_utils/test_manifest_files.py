@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import textwrap
 from pathlib import Path
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 import pytest
 
@@ -38,7 +38,7 @@ def read(folder: Path, *texts: str) -> Declarations:
     return read_files(paths)
 
 
-def problems(folder: Path, *texts: str) -> Tuple[Problem, ...]:
+def problems(folder: Path, *texts: str) -> tuple[Problem, ...]:
     with pytest.raises(ManifestInvalid) as caught:
         read(folder, *texts)
     return caught.value.problems
@@ -50,7 +50,7 @@ def only(folder: Path, *texts: str) -> Problem:
     return found[0]
 
 
-def file_problems(path: Path) -> List[Problem]:
+def file_problems(path: Path) -> list[Problem]:
     with pytest.raises(ManifestInvalid) as caught:
         read_files([str(path)])
     return list(caught.value.problems)
@@ -79,7 +79,7 @@ def test_a_file_holds_the_sections(tmp_path: Path) -> None:
 
 
 # Each: the file, where the message points, what it says.
-RULES: List[Tuple[str, str, str]] = [
+RULES: list[tuple[str, str, str]] = [
     ("roles: [{name: 010}]", "roles[0].name", "must be text, not the number 010: quote it"),
     ("roles: [{name: 12:30}]", "roles[0].name", "must be text, not the number 12:30: quote it"),
     ("roles: [{name: 1.10}]", "roles[0].name", "must be text, not the number 1.10"),
@@ -221,7 +221,7 @@ def test_deep_nesting_is_a_problem_and_not_a_crash(tmp_path: Path, monkeypatch: 
 # ---- which files ---------------------------------------------------------------------------------------------------
 
 
-def failed(raw: Dict[str, Any]) -> List[Tuple[str, str]]:
+def failed(raw: dict[str, Any]) -> list[tuple[str, str]]:
     with pytest.raises(ManifestInvalid) as caught:
         read_policy(raw)
     return [(str(problem.path), problem.message) for problem in caught.value.problems]
@@ -292,7 +292,7 @@ def test_patterns_of_all_files_count(tmp_path: Path) -> None:
 
 RULE = "{role: app, privileges: [%s], object: {type: table, schema: s, name: t}}"
 
-TWICE: List[Tuple[str, str, str, str]] = [
+TWICE: list[tuple[str, str, str, str]] = [
     (
         "roles: [{name: x}]",
         "roles: [{name: y}, {name: x}]",
@@ -332,7 +332,7 @@ TWICE: List[Tuple[str, str, str, str]] = [
 ]
 
 
-def between(folder: Path, one: str, other: str) -> List[Problem]:
+def between(folder: Path, one: str, other: str) -> list[Problem]:
     """What two files have against each other."""
     paths = [write(folder, one, "a.yml"), write(folder, other, "b.yml")]
     try:

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import privileges
@@ -30,24 +30,24 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.dec
 LONG = "a" * 64
 
 
-def problems(raw: Dict[str, Any]) -> Tuple[Problem, ...]:
+def problems(raw: dict[str, Any]) -> tuple[Problem, ...]:
     with pytest.raises(ManifestInvalid) as caught:
         read(raw)
     return caught.value.problems
 
 
-def places(raw: Dict[str, Any]) -> List[str]:
+def places(raw: dict[str, Any]) -> list[str]:
     return [str(problem.path) for problem in problems(raw)]
 
 
-def only(raw: Dict[str, Any]) -> Problem:
+def only(raw: dict[str, Any]) -> Problem:
     found = problems(raw)
     assert len(found) == 1, [problem.text for problem in found]
     return found[0]
 
 
-def grant(**changes: Any) -> Dict[str, Any]:
-    rule: Dict[str, Any] = {
+def grant(**changes: Any) -> dict[str, Any]:
+    rule: dict[str, Any] = {
         "role": "app",
         "privileges": ["SELECT"],
         "object": {"type": "table", "schema": "s", "name": "t"},
@@ -56,25 +56,25 @@ def grant(**changes: Any) -> Dict[str, Any]:
     return {"grants": [rule]}
 
 
-def target(**keys: Any) -> Dict[str, Any]:
+def target(**keys: Any) -> dict[str, Any]:
     covered = privileges.COVERS.get(keys.get("type", ""))
     return grant(object=keys, privileges=[next(iter(privileges.KINDS[covered[0]].privileges)) if covered else "SELECT"])
 
 
-def role(**keys: Any) -> Dict[str, Any]:
+def role(**keys: Any) -> dict[str, Any]:
     return {"roles": [{"name": "app", **keys}]}
 
 
-def default(entry: Dict[str, Any], **changes: Any) -> Dict[str, Any]:
+def default(entry: dict[str, Any], **changes: Any) -> dict[str, Any]:
     rule = {"role": "app", "privileges": ["SELECT"], "on_type": "table", **changes}
     return {"default_privileges": [{**entry, "grant": [rule]}]}
 
 
-def profile(**keys: Any) -> Dict[str, Any]:
+def profile(**keys: Any) -> dict[str, Any]:
     return {"profiles": {"editor": keys}}
 
 
-def profile_grant(**keys: Any) -> Dict[str, Any]:
+def profile_grant(**keys: Any) -> dict[str, Any]:
     return profile(grants=[{"privileges": ["USAGE"], "object": {"type": "schema"}, **keys}])
 
 
@@ -82,7 +82,7 @@ def profile_grant(**keys: Any) -> Dict[str, Any]:
 OUTSIDE = ("language", "foreign_data_wrapper", "foreign_server", "tablespace", "parameter", "large_object")
 
 # Each: what is given, where the message points, what it says.
-RULES: List[Tuple[Dict[str, Any], str, str]] = [
+RULES: list[tuple[dict[str, Any], str, str]] = [
     # names are text
     (role(name=123), "roles[0].name", "must be text, not the number 123: quote it, or use | string in a template"),
     (role(name=True), "roles[0].name", "must be text, not the boolean true: quote it, or use | string in a template"),
@@ -483,7 +483,7 @@ RULES: List[Tuple[Dict[str, Any], str, str]] = [
 
 
 @pytest.mark.parametrize("raw, path, message", RULES, ids=[f"{rule[1]}-{n}" for n, rule in enumerate(RULES)])
-def test_a_mistake_is_one_problem_at_its_place(raw: Dict[str, Any], path: str, message: str) -> None:
+def test_a_mistake_is_one_problem_at_its_place(raw: dict[str, Any], path: str, message: str) -> None:
     problem = only(raw)
     assert problem.path == path
     assert message in problem.message
@@ -507,7 +507,7 @@ def test_a_mistake_is_one_problem_at_its_place(raw: Dict[str, Any], path: str, m
         {},
     ],
 )
-def test_null_means_omitted_and_other_options_are_not_judged(raw: Dict[str, Any]) -> None:
+def test_null_means_omitted_and_other_options_are_not_judged(raw: dict[str, Any]) -> None:
     read(raw)
 
 
@@ -565,7 +565,7 @@ def one_role(**keys: Any) -> DesiredRole:
     return found
 
 
-def one_rule(raw: Dict[str, Any]) -> Rule:
+def one_rule(raw: dict[str, Any]) -> Rule:
     (found,) = read(raw).rules
     return found
 
@@ -574,11 +574,11 @@ def one_grant(**changes: Any) -> Rule:
     return one_rule(grant(**changes))
 
 
-def target_of(rule: Rule) -> Tuple[Any, ...]:
+def target_of(rule: Rule) -> tuple[Any, ...]:
     return rule.kind, rule.schema, rule.name
 
 
-def one_default(raw: Dict[str, Any]) -> DefaultRule:
+def one_default(raw: dict[str, Any]) -> DefaultRule:
     (found,) = read(raw).default_rules
     return found
 
@@ -817,7 +817,7 @@ def test_a_member_says_its_groups() -> None:
         ([{"name": "y", "role": "z"}], "[0].role", ["unknown key"]),
     ],
 )
-def test_members_and_groups_that_are_wrong(key: str, items: Any, path: str, words: List[str]) -> None:
+def test_members_and_groups_that_are_wrong(key: str, items: Any, path: str, words: list[str]) -> None:
     raw = role(member_of=items) if "member_of" in key else {"memberships": [{"role": "app", "members": items}]}
     problem = only(raw)
     assert (problem.path, problem.role) == (f"{key}{path}", "app")
@@ -828,7 +828,7 @@ def test_members_and_groups_that_are_wrong(key: str, items: Any, path: str, word
 # ---- the spec itself -----------------------------------------------------------------------------------------------
 
 
-def walk(options: Dict[str, Any], path: str = "") -> List[Tuple[str, Dict[str, Any]]]:
+def walk(options: dict[str, Any], path: str = "") -> list[tuple[str, dict[str, Any]]]:
     found = []
     for name, option in options.items():
         found.append((f"{path}{name}", option))

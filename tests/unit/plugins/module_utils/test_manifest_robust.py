@@ -9,8 +9,9 @@ from __future__ import annotations
 import copy
 import json
 import random
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Iterator, List, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
@@ -61,7 +62,7 @@ WHOLE = {
     "ignore_roles": ["tmp_*"],
 }
 
-ODD: List[Any] = [
+ODD: list[Any] = [
     *(None, True, False, 0, -1, 2**70, 1.5, float("nan"), "", "x", "*", "\0", "\ud800", "é" * 40, "(", "{profile}"),
     *([], [None], [[]], ["x", "x"], {}, {"": None}, {"name": "x"}, {"true": {}}, {"type": "type"}, [{"role": "old"}]),
 ]
@@ -84,7 +85,7 @@ KEYS = [
 ]
 
 
-def places(value: Any, path: Tuple[Any, ...] = ()) -> Iterator[Tuple[Any, ...]]:
+def places(value: Any, path: tuple[Any, ...] = ()) -> Iterator[tuple[Any, ...]]:
     if path:
         yield path
     if isinstance(value, dict):

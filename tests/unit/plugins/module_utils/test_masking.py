@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Dict, Optional, Set
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import (
@@ -23,7 +23,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manife
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import as_arguments
 
 
-def found(raw: Dict[str, Any], environment: Optional[Dict[str, str]] = None) -> Set[str]:
+def found(raw: dict[str, Any], environment: dict[str, str] | None = None) -> set[str]:
     return set(of_arguments(as_arguments(raw), environment or {}))
 
 
@@ -162,7 +162,7 @@ def test_a_text_with_a_list_or_dict_in_it_means_that(text: Any, meant: Any) -> N
         ({"fingerprnt_key": "hush", "fingerprintkey": "hush2"}, "hush2"),
     ],
 )
-def test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at(raw: Dict[str, Any], secret: str) -> None:
+def test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at(raw: dict[str, Any], secret: str) -> None:
     assert secret in found(raw)
 
 

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.memberships import (
@@ -28,21 +28,21 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arg
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, declared
 
 
-def wants(*members: Any, roles: Tuple[str, ...] = ("m",), **stanza: Any) -> Dict[str, Any]:
+def wants(*members: Any, roles: tuple[str, ...] = ("m",), **stanza: Any) -> dict[str, Any]:
     """A manifest in which group g has these members."""
     items = [{"name": member} if isinstance(member, str) else member for member in members]
     others = sorted({item["name"] for item in items} - {"g", *roles})
     return {"roles": declared("g", *roles, *others), "memberships": [{"role": "g", "members": items, **stanza}]}
 
 
-def changes(world: World, raw: Dict[str, Any]) -> List[Any]:
+def changes(world: World, raw: dict[str, Any]) -> list[Any]:
     policy = read_policy(raw)
     for name in policy.roles:
         world.ref(name)
     return compare_memberships(policy, world.state)
 
 
-def granted(world: World, raw: Dict[str, Any]) -> List[AddMember]:
+def granted(world: World, raw: dict[str, Any]) -> list[AddMember]:
     """The grants, with their grantors."""
     found = choose_grantors(changes(world, raw), world.state)
     return [change for change in found if isinstance(change, AddMember)]
@@ -53,7 +53,7 @@ def taken(world: World, member: str, group: str = "g", by: str = "postgres", **k
 
 
 @pytest.mark.parametrize(("version", "options"), [(15, {}), (16, {"admin": False, "inherit": True, "set": True})])
-def test_a_new_membership_names_every_option_of_the_server(version: int, options: Dict[str, bool]) -> None:
+def test_a_new_membership_names_every_option_of_the_server(version: int, options: dict[str, bool]) -> None:
     world = World(version)
     (change,) = changes(world, wants("m"))
     assert isinstance(change, AddMember)
@@ -173,7 +173,7 @@ def test_a_declared_group_has_only_the_members_that_are_listed(external: bool) -
     world = World()
     world.member("m", "g")
     world.member("other", "g")
-    raw: Dict[str, Any] = {
+    raw: dict[str, Any] = {
         "roles": declared("g", external=external),
         "memberships": [{"role": "g", "members": "m", "exclusive": True}],
     }
@@ -306,7 +306,7 @@ def test_a_declared_admin_gets_the_options_that_a_creator_lacks() -> None:
         ({"name": "m", "inherit": True}, True, False),
     ],
 )
-def test_before_16_options_must_agree_with_the_role(member: Dict[str, Any], inherit: bool, wrong: bool) -> None:
+def test_before_16_options_must_agree_with_the_role(member: dict[str, Any], inherit: bool, wrong: bool) -> None:
     world, newer = World(15), World(16)
     for server in (world, newer):
         server.role("m", inherit=inherit)
@@ -336,7 +336,7 @@ def test_a_chain_of_grantors_is_revoked_from_its_end() -> None:
     world.member("b", "g", by="a", admin=True)
     world.member("c", "g", by="b")
     gone = [taken(world, "a"), taken(world, "b", by="a"), taken(world, "c", by="b")]
-    found: List[Any] = choose_grantors(gone, world.state)
+    found: list[Any] = choose_grantors(gone, world.state)
     assert {c.member.name: c.depth for c in found} == {"a": 0, "b": 1, "c": 2}
 
 
@@ -391,7 +391,7 @@ def test_no_option_is_revoked_from_a_row_that_goes_altogether() -> None:
     world.member("boss", "g", admin=True)
     world.member("m", "g", by="boss")
     lowering = taken(world, "m", by="boss", option="set")
-    found: List[Any] = choose_grantors([taken(world, "boss"), lowering], world.state)
+    found: list[Any] = choose_grantors([taken(world, "boss"), lowering], world.state)
     assert lowering not in found
     (again,) = [change for change in found if isinstance(change, AddMember)]
     assert again.options["set"] is False
@@ -438,7 +438,7 @@ def test_an_option_that_ends_with_its_row_is_reported() -> None:
 # ---- admin logins that are no superusers --------------------------------------------------------------------------------
 
 
-def admins(*names: str) -> List[Dict[str, Any]]:
+def admins(*names: str) -> list[dict[str, Any]]:
     """Members of a manifest that have ADMIN."""
     return [{"name": name, "admin": True} for name in names]
 
@@ -507,7 +507,7 @@ def test_admin_option_is_not_granted_back_to_ones_grantor() -> None:
 def test_the_creator_of_a_role_has_admin_option_on_it() -> None:
     world = World(admin_login="cr")
     world.role("cr", createrole=True, login=True)
-    raw: Dict[str, Any] = {
+    raw: dict[str, Any] = {
         "roles": [*declared("k", "m"), *declared("cr", external=True)],
         "memberships": [{"role": "k", "members": [*admins("cr"), "m"]}],
     }

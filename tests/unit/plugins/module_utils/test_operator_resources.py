@@ -9,8 +9,9 @@ from __future__ import annotations
 import base64
 import random
 import textwrap
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Dict, List, Mapping, Tuple
+from typing import Any
 
 import pytest
 
@@ -29,7 +30,7 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arg
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.declared import read_files
 
 API = "postgresql.aboutbits.it/v1"
-Resource = Dict[str, Any]
+Resource = dict[str, Any]
 
 
 def resource(kind: str, spec: Mapping[str, Any], name: str = "x", **metadata: Any) -> Resource:
@@ -82,7 +83,7 @@ def policy(folder: Path, *contents: Any, secrets: Any = None, **options: Any) ->
     return read_policy({"manifest": paths, **options}, secrets)
 
 
-def problems(folder: Path, *contents: Any, **options: Any) -> Tuple[Problem, ...]:
+def problems(folder: Path, *contents: Any, **options: Any) -> tuple[Problem, ...]:
     with pytest.raises(ManifestInvalid) as caught:
         policy(folder, *contents, **options)
     return caught.value.problems
@@ -108,7 +109,7 @@ def test_a_role_with_nothing_but_a_name_has_no_login_no_comment_and_no_membershi
     assert (set(whole.member_of), set(whole.stanzas), whole.exclusive, whole.edges) == ({"app"}, {"app"}, {"app"}, {})
 
 
-FLAGS: List[Tuple[str, Any, str, Any]] = [
+FLAGS: list[tuple[str, Any, str, Any]] = [
     ("superuser", True, "superuser", True),
     ("createdb", True, "createdb", True),
     ("createrole", False, "createrole", False),
@@ -189,14 +190,14 @@ def test_memberships_are_exactly_what_both_lists_say(tmp_path: Path) -> None:
 # ---- Grant, DefaultPrivilege, Schema -------------------------------------------------------------------------------
 
 
-def rules(found: Policy) -> List[Tuple[Any, ...]]:
+def rules(found: Policy) -> list[tuple[Any, ...]]:
     return sorted(
         (rule.role, rule.kinds, rule.schema or "", rule.name, tuple(sorted(rule.privileges))) for rule in found.rules
     )
 
 
 TABLES = ("table", "view", "materialized_view")
-GRANTS: List[Tuple[Dict[str, Any], List[Tuple[Any, ...]]]] = [
+GRANTS: list[tuple[dict[str, Any], list[tuple[Any, ...]]]] = [
     (
         {"objects": ["a", "B c"], "privileges": ["select", "INSERT"]},
         [
@@ -233,7 +234,7 @@ GRANTS: List[Tuple[Dict[str, Any], List[Tuple[Any, ...]]]] = [
 
 
 @pytest.mark.parametrize(("spec", "meaning"), GRANTS)
-def test_every_object_type_of_a_grant(tmp_path: Path, spec: Dict[str, Any], meaning: List[Tuple[Any, ...]]) -> None:
+def test_every_object_type_of_a_grant(tmp_path: Path, spec: dict[str, Any], meaning: list[tuple[Any, ...]]) -> None:
     assert rules(policy(tmp_path, [APP, grant(**spec)])) == meaning
 
 
@@ -423,7 +424,7 @@ def test_secrets_are_masked_and_never_told(tmp_path: Path) -> None:
 # ---- what is refused -------------------------------------------------------------------------------------------------
 
 #: Each: what stands beside a Role called app, the place, and what is said.
-REFUSED: List[Tuple[Any, str, str]] = [
+REFUSED: list[tuple[Any, str, str]] = [
     (role("b", "b", flags={"connectonLimit": 1}), "(Role b): spec.flags.connectonLimit", "mean 'connectionLimit'?"),
     (role("b", "b", flag={}), "(Role b): spec.flag", "did you mean 'flags'?"),
     (role("b", "b", flags=[]), "(Role b): spec.flags", "must be a dict, not a list"),

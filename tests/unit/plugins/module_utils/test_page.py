@@ -16,7 +16,7 @@ import subprocess
 import sys
 from collections import Counter
 from html.parser import HTMLParser
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any
 from xml.etree import ElementTree
 
 import pytest
@@ -43,19 +43,19 @@ class Document(HTMLParser):
 
     def __init__(self, text: str) -> None:
         super().__init__(convert_charrefs=True)
-        self.elements: List[Tuple[str, Dict[str, Optional[str]]]] = []
-        self.open: List[str] = []
-        self.texts: List[Tuple[str, str]] = []
+        self.elements: list[tuple[str, dict[str, str | None]]] = []
+        self.open: list[str] = []
+        self.texts: list[tuple[str, str]] = []
         self.feed(text)
         self.close()
 
-    def handle_starttag(self, tag: str, attrs: List[Tuple[str, Optional[str]]]) -> None:
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         assert len(attrs) == len(dict(attrs)), (tag, attrs)
         self.elements.append((tag, dict(attrs)))
         if tag not in VOID:
             self.open.append(tag)
 
-    def handle_startendtag(self, tag: str, attrs: List[Tuple[str, Optional[str]]]) -> None:
+    def handle_startendtag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         self.elements.append((tag, dict(attrs)))
 
     def handle_endtag(self, tag: str) -> None:
@@ -75,24 +75,24 @@ class Document(HTMLParser):
         )
 
 
-def made(*samples: Dict[str, Any]) -> str:
+def made(*samples: dict[str, Any]) -> str:
     return page([reports.text_of(sample) for sample in samples])
 
 
 @pytest.fixture(scope="module")
-def shop() -> Dict[str, Any]:
+def shop() -> dict[str, Any]:
     return reports.shop()
 
 
 @pytest.fixture(scope="module")
-def hostile() -> Dict[str, Any]:
+def hostile() -> dict[str, Any]:
     return reports.hostile()
 
 
 # ---- markup ----------------------------------------------------------------------------------------------------------
 
 
-def test_no_name_becomes_markup(hostile: Dict[str, Any]) -> None:
+def test_no_name_becomes_markup(hostile: dict[str, Any]) -> None:
     document = Document(made(hostile))
     assert document.open == []
     assert document.told("script") == SCRIPT and document.told("style") == STYLE
@@ -108,7 +108,7 @@ def test_no_name_becomes_markup(hostile: Dict[str, Any]) -> None:
         assert visible(name) in document.told("bdi"), name
 
 
-def test_every_link_stays_in_the_page_and_leads_somewhere(shop: Dict[str, Any], hostile: Dict[str, Any]) -> None:
+def test_every_link_stays_in_the_page_and_leads_somewhere(shop: dict[str, Any], hostile: dict[str, Any]) -> None:
     document = Document(made(shop, hostile))
     ids = [attributes["id"] for _tag, attributes in document.elements if "id" in attributes]
     assert len(ids) == len(set(ids))
@@ -121,7 +121,7 @@ def test_every_link_stays_in_the_page_and_leads_somewhere(shop: Dict[str, Any], 
     assert labels and set(labels) <= set(ids)
 
 
-def test_the_policy_allows_this_style_and_this_script_only(shop: Dict[str, Any]) -> None:
+def test_the_policy_allows_this_style_and_this_script_only(shop: dict[str, Any]) -> None:
     document = Document(made(shop))
     policy = next(
         attributes["content"] or ""
@@ -185,7 +185,7 @@ print(hashlib.sha256(text.encode()).hexdigest())
 
 
 def test_the_same_data_make_the_same_bytes_whatever_the_order_of_sets(
-    shop: Dict[str, Any], hostile: Dict[str, Any]
+    shop: dict[str, Any], hostile: dict[str, Any]
 ) -> None:
     program = PROGRAM.format(package="ansible_collections.pg_access.reconcile")
     paths = os.pathsep.join(path for path in sys.path if path)
@@ -205,7 +205,7 @@ def test_the_same_data_make_the_same_bytes_whatever_the_order_of_sets(
 # ---- what it says ----------------------------------------------------------------------------------------------------
 
 
-def test_it_says_through_which_groups_and_by_which_rule(shop: Dict[str, Any]) -> None:
+def test_it_says_through_which_groups_and_by_which_rule(shop: dict[str, Any]) -> None:
     access = Access(shop)
     links = {role["name"]: f"r{number}" for number, role in enumerate(access.roles)}
     text = Document(sections.roles(access, links)).text
@@ -220,7 +220,7 @@ def test_it_says_through_which_groups_and_by_which_rule(shop: Dict[str, Any]) ->
     assert "undeclared, and managed by" in text and "the membership ends: memberships[5]" in text
 
 
-def test_the_plan_and_the_backlog_are_there(shop: Dict[str, Any]) -> None:
+def test_the_plan_and_the_backlog_are_there(shop: dict[str, Any]) -> None:
     document = Document(made(shop))
     statements = document.told("code")
     for text, _behind in shop["statements"]:
@@ -229,13 +229,13 @@ def test_the_plan_and_the_backlog_are_there(shop: Dict[str, Any]) -> None:
     assert f"{len(shop['statements'])} statements" in document.text and "losses of access" in document.text
 
 
-def read_changes(text: str) -> List[str]:
+def read_changes(text: str) -> list[str]:
     """Return the lines about who loses and gains access."""
     part = text[text.index('class="changes"') :].partition("</ul>")[0]
     return [Document(row).text for row in re.findall(r"<li data-name=.*?</li>", part)]
 
 
-def test_who_loses_access_comes_first(shop: Dict[str, Any]) -> None:
+def test_who_loses_access_comes_first(shop: dict[str, Any]) -> None:
     text = made(shop)
     lines = read_changes(text)
     lost = [line for line in lines if line.startswith(("!", "-"))]
@@ -263,7 +263,7 @@ def test_a_plan_that_changes_nothing_says_so() -> None:
     assert "The plan changes no access." in text and "<ins" not in text and "<del" not in text
 
 
-def test_the_matrix_marks_what_comes_and_what_goes(shop: Dict[str, Any]) -> None:
+def test_the_matrix_marks_what_comes_and_what_goes(shop: dict[str, Any]) -> None:
     text = made(shop)
     table = text[text.index('aria-label="Access matrix"') :].partition("</table>")[0]
     rows = dict(re.findall(r'<tr data-name="([^"]*)">(.*?)</tr>', table))
@@ -281,7 +281,7 @@ def test_the_matrix_marks_what_comes_and_what_goes(shop: Dict[str, Any]) -> None
     assert heads == ["app", "zoo", "information_schema", "pg_catalog"]
 
 
-def test_the_matrix_has_whole_parts_and_what_needs_set_role(shop: Dict[str, Any]) -> None:
+def test_the_matrix_has_whole_parts_and_what_needs_set_role(shop: dict[str, Any]) -> None:
     cells = Access(shop).cells()
     assert cells["anna"]["sales"]["table"] == dict.fromkeys(("SELECT", "INSERT", "UPDATE", "DELETE"), "all")
     assert cells["ben"]["inventory"]["table"] == {
@@ -315,7 +315,7 @@ def test_the_matrix_has_whole_parts_and_what_needs_set_role(shop: Dict[str, Any]
         ("lost", "gained", None),
     ],
 )
-def test_a_way_and_what_is_at_its_end_come_and_go(way: str, held: str, plan: Optional[str]) -> None:
+def test_a_way_and_what_is_at_its_end_come_and_go(way: str, held: str, plan: str | None) -> None:
     assert model.both(way, held) == plan
 
 
@@ -330,7 +330,7 @@ def test_nobody_inherits_what_a_superuser_may() -> None:
     assert [row for way in access.ways["app"] for row in access.through(way)] == []
 
 
-def test_several_databases_are_in_one_page(shop: Dict[str, Any], hostile: Dict[str, Any]) -> None:
+def test_several_databases_are_in_one_page(shop: dict[str, Any], hostile: dict[str, Any]) -> None:
     document = Document(made(shop, hostile))
     ids = {attributes.get("id") for _tag, attributes in document.elements}
     assert {"d0", "d1", "d0-r0", "d1-r0"} <= ids
@@ -338,7 +338,7 @@ def test_several_databases_are_in_one_page(shop: Dict[str, Any], hostile: Dict[s
 
 
 @pytest.mark.parametrize("texts", [[], ["no JSON"], ["{}"], ['{"format": 99}'], ["[]"], ['{"format": 1}'], [""]])
-def test_what_is_no_report_is_refused(texts: List[str]) -> None:
+def test_what_is_no_report_is_refused(texts: list[str]) -> None:
     with pytest.raises(Unreadable):
         page(texts)
 
@@ -346,7 +346,7 @@ def test_what_is_no_report_is_refused(texts: List[str]) -> None:
 # ---- the picture -----------------------------------------------------------------------------------------------------
 
 
-def boxes(svg: str) -> List[Tuple[float, float, float, float]]:
+def boxes(svg: str) -> list[tuple[float, float, float, float]]:
     root = ElementTree.fromstring(svg)  # noqa: S314 - well-formed, or an error
     width, height = float(root.get("width", 0)), float(root.get("height", 0))
     found = []
@@ -366,7 +366,7 @@ def apart(svg: str) -> int:
     return len(found)
 
 
-def chart(edges: List[Tuple[str, str]]) -> Access:
+def chart(edges: list[tuple[str, str]]) -> Access:
     """A database with nothing but these memberships, member first."""
     world = World()
     for member, group in edges:
@@ -375,7 +375,7 @@ def chart(edges: List[Tuple[str, str]]) -> Access:
     return Access(reports.data_of(world, {"roles": declared("someone")}))
 
 
-def test_boxes_are_apart_and_groups_are_left_of_their_members(shop: Dict[str, Any], hostile: Dict[str, Any]) -> None:
+def test_boxes_are_apart_and_groups_are_left_of_their_members(shop: dict[str, Any], hostile: dict[str, Any]) -> None:
     drawn = picture(Access(shop), "x", {})
     assert apart(drawn.svg) == len(drawn.nodes) == 13
     assert apart(picture(Access(hostile), "x", {}).svg) == 3
@@ -412,11 +412,11 @@ def test_what_no_place_is_left_for_is_counted() -> None:
     assert f"and {151 - MOST_NODES} roles more that this picture has no room for" in made_of(edges)
 
 
-def made_of(edges: List[Tuple[str, str]]) -> str:
+def made_of(edges: list[tuple[str, str]]) -> str:
     return page([json.dumps(chart(edges).data)])
 
 
-def told_memberships(text: str) -> List[Tuple[str, str, str]]:
+def told_memberships(text: str) -> list[tuple[str, str, str]]:
     """Member, group and options in the table of memberships."""
     table = text[text.index('aria-label="Memberships"') :].partition("</table>")[0]
     rows = re.findall(r"<tr[^>]*><td>(.*?)</td><td>(.*?)</td><td>(.*?)</td>", table)
@@ -481,7 +481,7 @@ def test_who_may_only_hand_a_group_on_is_no_plain_member_of_it() -> None:
 
 
 @pytest.mark.parametrize("direct", [{}, {"inherit": False, "set": False}])
-def test_a_membership_is_told_where_another_way_to_the_group_stays(direct: Dict[str, bool]) -> None:
+def test_a_membership_is_told_where_another_way_to_the_group_stays(direct: dict[str, bool]) -> None:
     """An explanation is about what a role has, which is the same before and after; a line is about a membership."""
     world = World(16)
     for name in ("g", "between"):

@@ -7,8 +7,9 @@
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Dict, List, Mapping, Optional, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
@@ -60,15 +61,13 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.tes
 KEY, OTHER_KEY = b"k" * 16, b"o" * 16
 KEYED = PasswordOptions(key=KEY)
 HUSH = "hush-hush"
-APP: Dict[str, Any] = {"name": "app", "password": HUSH}
+APP: dict[str, Any] = {"name": "app", "password": HUSH}
 
 
 class Case:
     """A server with the role app, which has LOGIN unless said otherwise, and a manifest about it."""
 
-    def __init__(
-        self, entry: Optional[Mapping[str, Any]] = None, *, world: Optional[World] = None, **role: Any
-    ) -> None:
+    def __init__(self, entry: Mapping[str, Any] | None = None, *, world: World | None = None, **role: Any) -> None:
         self.world = world or World()
         self.app = self.world.role("app", **{"login": True, **role})
         self.policy: Policy = read_policy({"roles": [APP if entry is None else entry]}, Secrets())
@@ -87,16 +86,16 @@ class Case:
         self.records(self.print_of(secret, key))
         return self
 
-    def records(self, fingerprint: Optional[bytes]) -> Case:
+    def records(self, fingerprint: bytes | None) -> Case:
         self.facts = replace(self.facts, fingerprints={"app": fingerprint})
         return self
 
-    def stores(self, verifier: Optional[str], encryption: str = "scram-sha-256") -> Case:
+    def stores(self, verifier: str | None, encryption: str = "scram-sha-256") -> Case:
         """The admin login may read pg_authid, and there this is what is stored."""
         self.facts = replace(self.facts, verifiers={self.app.oid: verifier}, encryption=encryption)
         return self
 
-    def changes(self, options: PasswordOptions = KEYED) -> List[Change]:
+    def changes(self, options: PasswordOptions = KEYED) -> list[Change]:
         return find_password_changes(self.policy, self.state, options, [])
 
     def sent(self, options: PasswordOptions = KEYED) -> bool:
@@ -104,7 +103,7 @@ class Case:
         assert changes in ([], [SetPassword(self.app, "passwords.app")])
         return bool(changes)
 
-    def plan(self, options: PasswordOptions = KEYED, **policy: Any) -> Tuple[List[Change], Dict[str, str]]:
+    def plan(self, options: PasswordOptions = KEYED, **policy: Any) -> tuple[list[Change], dict[str, str]]:
         """What would be done about passwords, and what is withheld, with the reason."""
         scope = self.world.scope(self.policy)
         outcome = make_plan(self.policy, self.state, scope, Lookups(), PolicyOptions(**policy), passwords=options)
@@ -232,7 +231,7 @@ VERIFIER = scram(HUSH)
     ],
 )
 def test_on_drift_what_the_server_stores_decides(
-    entry: Dict[str, Any], stored: Optional[str], server: str, sent: bool
+    entry: dict[str, Any], stored: str | None, server: str, sent: bool
 ) -> None:
     case = Case({**APP, **entry}).stores(stored, server)
     assert case.sent(options("on_drift")) is sent
@@ -265,7 +264,7 @@ def test_on_drift_without_md5_the_fingerprint_decides(monkeypatch: pytest.Monkey
 BARE = {"name": "app"}
 
 
-def taken_out(case: Case, **more: Any) -> List[SetPassword]:
+def taken_out(case: Case, **more: Any) -> list[SetPassword]:
     return [change for change in case.changes(replace(KEYED, **more)) if isinstance(change, SetPassword)]
 
 
@@ -274,7 +273,7 @@ def taken_out(case: Case, **more: Any) -> List[SetPassword]:
 @pytest.mark.parametrize("fingerprint", [b"x" * 32, None])
 @pytest.mark.parametrize("update", ["on_change", "on_drift", "on_create", "always"])
 def test_a_password_of_ours_is_taken_away_also_where_somebody_set_nologin_before(
-    login: bool, entry: Any, fingerprint: Optional[bytes], update: str
+    login: bool, entry: Any, fingerprint: bytes | None, update: str
 ) -> None:
     case = Case(entry, login=login).records(fingerprint)
     for key in (KEY, None):
@@ -295,7 +294,7 @@ def test_a_password_of_ours_is_taken_away_also_where_somebody_set_nologin_before
     ],
 )
 def test_a_password_that_is_not_ours_is_only_reported(
-    login: bool, stored: Optional[str], readable: bool, reported: bool
+    login: bool, stored: str | None, readable: bool, reported: bool
 ) -> None:
     case = Case(BARE, login=login)
     if readable:
@@ -413,7 +412,7 @@ def test_without_passwords_no_key_is_missed() -> None:
         ({"password_encryption": "server", "password": VERIFIER}, False, False),
     ],
 )
-def test_clear_text_goes_over_no_open_network(entry: Dict[str, Any], cleartext: bool, refused: bool) -> None:
+def test_clear_text_goes_over_no_open_network(entry: dict[str, Any], cleartext: bool, refused: bool) -> None:
     case = Case({**APP, **entry})
     found = password_problems(case.changes(), case.policy, case.state, replace(KEYED, cleartext=cleartext))
     assert [item.role for item in found] == ["app"] * refused
@@ -558,7 +557,7 @@ def test_before_the_commit_what_was_just_sent_is_not_sent_again(options: Passwor
 @pytest.mark.parametrize("update", ["on_change", "on_drift", "on_create", "always"])
 @pytest.mark.parametrize("key", [KEY, None])
 @pytest.mark.parametrize("readable", [True, False])
-def test_a_run_that_did_its_work_finds_nothing_to_do(update: str, key: Optional[bytes], readable: bool) -> None:
+def test_a_run_that_did_its_work_finds_nothing_to_do(update: str, key: bytes | None, readable: bool) -> None:
     used = options(update, key=key)
     case = Case()
     if readable and update == "on_drift":

@@ -9,7 +9,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import hmac
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
@@ -38,24 +38,24 @@ def scram(password: str, iterations: int = 4096) -> str:
     return f"SCRAM-SHA-256${iterations}:{parts[0]}${parts[1]}:{parts[2]}"
 
 
-def policy(raw: Dict[str, Any]) -> Policy:
+def policy(raw: dict[str, Any]) -> Policy:
     return read_policy(raw, Secrets())
 
 
-def one(entry: Dict[str, Any], **options: Any) -> Tuple[Optional[Password], Any]:
+def one(entry: dict[str, Any], **options: Any) -> tuple[Password | None, Any]:
     """The password and the login of a role called app."""
     role = policy({"roles": [{"name": "app", **entry}], **options}).roles["app"]
     return role.password, role.attributes.get("login")
 
 
-def problems(raw: Dict[str, Any]) -> List[Problem]:
+def problems(raw: dict[str, Any]) -> list[Problem]:
     with pytest.raises(ManifestInvalid) as caught:
         policy(raw)
     assert HUSH not in str(caught.value) + repr(caught.value.problems)
     return list(caught.value.problems)
 
 
-def problem(raw: Dict[str, Any]) -> Problem:
+def problem(raw: dict[str, Any]) -> Problem:
     (found,) = problems(raw)
     return found
 
@@ -150,7 +150,7 @@ def test_what_no_server_or_not_every_server_would_take_as_meant_is_refused(text:
         ({"roles": [{"name": "app", "external": True}]}, "is external"),
     ],
 )
-def test_the_option_may_name_only_managed_roles(raw: Dict[str, Any], words: str) -> None:
+def test_the_option_may_name_only_managed_roles(raw: dict[str, Any], words: str) -> None:
     found = problem({**raw, "passwords": {"app": HUSH}})
     assert words in found.message
     assert (found.path, found.role) == ("passwords.app", "app")
@@ -170,7 +170,7 @@ def test_all_problems_of_passwords_are_told_at_once() -> None:
 # ---- the option ------------------------------------------------------------------------------------------------------
 
 
-def option(raw: Any) -> Tuple[Dict[str, Password], List[str]]:
+def option(raw: Any) -> tuple[dict[str, Password], list[str]]:
     report = Report()
     found = read_option(report, raw)
     texts = [item.text for item in report.problems]

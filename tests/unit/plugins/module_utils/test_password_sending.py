@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import hashlib
 import re
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Any, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import queries
@@ -57,7 +58,7 @@ class Cursor:
     """Remembers what it was told to execute, or refuses it."""
 
     def __init__(self, connection: Connection) -> None:
-        self.statusmessage: Optional[str] = None
+        self.statusmessage: str | None = None
         self._connection = connection
 
     def execute(self, statement: bytes, _parameters: Any = None) -> None:
@@ -72,13 +73,13 @@ class Cursor:
 class Connection:
     """What this part of the module asks of a connection."""
 
-    def __init__(self, refused: Optional[str] = None) -> None:
+    def __init__(self, refused: str | None = None) -> None:
         self.closed = False
         self.refused = refused
-        self.sent: List[str] = []
+        self.sent: list[str] = []
         self.keys = 0
         self.has_plpgsql = True
-        self.encrypted: List[Tuple[bytes, bytes, bytes]] = []
+        self.encrypted: list[tuple[bytes, bytes, bytes]] = []
         self.pgconn = self
 
     def cursor(self) -> Cursor:
@@ -94,10 +95,10 @@ class Connection:
         self.encrypted.append((password, role, algorithm))
         return b"SCRAM-of-" + password
 
-    def fetch(self, queries: Sequence[Tuple[str, Any]]) -> List[List[Tuple[Any, ...]]]:
+    def fetch(self, queries: Sequence[tuple[str, Any]]) -> list[list[tuple[Any, ...]]]:
         return [self._answer(query) for query, _parameters in queries]
 
-    def _answer(self, query: str) -> List[Tuple[Any, ...]]:
+    def _answer(self, query: str) -> list[tuple[Any, ...]]:
         if "gen_random_uuid" in query:
             self.keys += 1
             return [(SEAL, None)]
@@ -139,7 +140,7 @@ class Case:
         others = (CommentRole(self.world.ref("other"), "x", None, ""),)
         return Plan((*others, *(SetPassword(self.world.ref(name), "", **flags) for name in names)))
 
-    def hidden(self, plan: Plan) -> Dict[str, str]:
+    def hidden(self, plan: Plan) -> dict[str, str]:
         return dict(hide_passwords(self.connection, plan, self.policy, self.state))  # type: ignore[arg-type]
 
     def remember(self, *names: str) -> None:
@@ -153,7 +154,7 @@ class Case:
         return compute_fingerprint(declared(self.policy)[name], ref, self.state, KEY)
 
 
-def entry(name: str = "app", password: str = HUSH, **more: Any) -> Dict[str, Any]:
+def entry(name: str = "app", password: str = HUSH, **more: Any) -> dict[str, Any]:
     return {"name": name, "password": password, **more}
 
 
@@ -178,7 +179,7 @@ def unsealed(block: str) -> str:
         (entry(password="md5" + "0" * 32), "md5" + "0" * 32, False),
     ],
 )
-def test_clear_text_is_sent_only_where_the_server_is_to_hash(given: Dict[str, Any], sent: str, encrypted: bool) -> None:
+def test_clear_text_is_sent_only_where_the_server_is_to_hash(given: dict[str, Any], sent: str, encrypted: bool) -> None:
     case = Case(given)
     found = case.hidden(case.set("app"))
     assert list(found) == [shown("app")]
@@ -236,7 +237,7 @@ def test_where_nothing_can_be_sealed_the_statement_goes_as_it_is_with_a_verifier
 # ---- what is remembered ----------------------------------------------------------------------------------------------
 
 
-def rows_of(block: str) -> List[Tuple[int, str]]:
+def rows_of(block: str) -> list[tuple[int, str]]:
     return [(int(oid), digits) for oid, digits in re.findall(r"\((\d+), '([0-9a-f]{64})'\)", block)]
 
 
@@ -300,7 +301,7 @@ def test_no_md5_of_anything_is_needed(monkeypatch: pytest.MonkeyPatch) -> None:
     ],
 )
 def test_warning_about_a_log_that_shows_verifiers(
-    facts: Dict[str, Any], names: Tuple[str, ...], words: Optional[str]
+    facts: dict[str, Any], names: tuple[str, ...], words: str | None
 ) -> None:
     case = Case(entry(), entry("b"), **facts)
     found = _warn_about_passwords(case.set(*names), case.state, RunOptions())

@@ -9,7 +9,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import hmac
-from typing import Any, List
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import verifiers as passwords
@@ -336,7 +336,7 @@ def _fingerprint(**changed: Any) -> bytes:
 
 def test_a_fingerprint_is_what_it_always_was() -> None:
     """Records are kept for years: a change of the format is a new version, which sends every password again."""
-    parts: List[bytes] = [b"1", b"7000000000000000000", b"16384", b"app", b"scram-sha-256", b"s3cret"]
+    parts: list[bytes] = [b"1", b"7000000000000000000", b"16384", b"app", b"scram-sha-256", b"s3cret"]
     message = b"".join(bytes([0, 0, 0, len(part)]) + part for part in parts)
     assert _fingerprint() == hmac.new(b"k" * 32, message, hashlib.sha256).digest()
     assert _fingerprint().hex() == "c15dfdecbce57c23e70ca6b1ced804318e6b1fbab0f97672c07fc612978a56f1"

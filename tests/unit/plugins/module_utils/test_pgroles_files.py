@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import textwrap
 from pathlib import Path
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 import pytest
 
@@ -42,7 +42,7 @@ def marked(folder: Path, text: str) -> Declarations:
     return read(folder, MARK + textwrap.dedent(text))
 
 
-def found(folder: Path, *texts: str, check: bool = False, **options: Any) -> Dict[str, str]:
+def found(folder: Path, *texts: str, check: bool = False, **options: Any) -> dict[str, str]:
     """The problems of some files by their paths."""
     paths = [write(folder, text, f"{name}.yml") for name, text in zip("abc", texts)]
     with pytest.raises(ManifestInvalid) as caught:
@@ -50,8 +50,8 @@ def found(folder: Path, *texts: str, check: bool = False, **options: Any) -> Dic
     return by_path(caught.value)
 
 
-def by_path(invalid: ManifestInvalid) -> Dict[str, str]:
-    together: Dict[str, str] = {}
+def by_path(invalid: ManifestInvalid) -> dict[str, str]:
+    together: dict[str, str] = {}
     for problem in invalid.problems:
         before = together.get(str(problem.path))
         together[str(problem.path)] = problem.message if before is None else f"{before}\n{problem.message}"
@@ -313,7 +313,7 @@ def test_a_password_in_the_wrong_place_is_a_secret_and_in_no_message(tmp_path: P
 # ---- what does not carry over ----------------------------------------------------------------------------------------
 
 #: Each: what a marked manifest has beside its roles a and o, where the message points, what it says.
-REFUSED: List[Tuple[str, str, str]] = [
+REFUSED: list[tuple[str, str, str]] = [
     ("suspend: true", "suspend", "unknown key 'suspend'; known here: role_pattern, default_owner"),
     ("scope: {roles: [a]}", "scope", "unknown key 'scope'"),
     ("grant: []", "grant", "unknown key 'grant'; did you mean 'grants'?"),
@@ -482,13 +482,13 @@ APP = """
     """
 
 
-def bundled(folder: Path, platform: str = PLATFORM, app: str = APP, root: str = ROOT) -> List[str]:
+def bundled(folder: Path, platform: str = PLATFORM, app: str = APP, root: str = ROOT) -> list[str]:
     write(folder, platform, "policies/platform.yml")
     write(folder, app, "policies/app.yml")
     return [write(folder, root, "bundle.yml")]
 
 
-def bundle_problems(folder: Path, *more: str, **texts: str) -> Dict[str, str]:
+def bundle_problems(folder: Path, *more: str, **texts: str) -> dict[str, str]:
     with pytest.raises(ManifestInvalid) as caught:
         read_policy({"manifest": [*bundled(folder, **texts), *more]})
     return by_path(caught.value)
@@ -531,7 +531,7 @@ def test_a_pattern_of_a_file_holds_for_its_own_schemas(tmp_path: Path) -> None:
 
 
 #: Each: what stands in the place of what in the second file, where the message points, what it says.
-OUTSIDE: List[Tuple[str, str, str, str]] = [
+OUTSIDE: list[tuple[str, str, str, str]] = [
     ("roles: [app]", "roles: []", "roles[0].name", "scope.roles has no 'app'"),
     ("[bindings]", "[]", "schemas[0]", "it has not the facet bindings of 'inventory'"),
     ("profiles: [editor]}", "profiles: [editor], owner: app}", "schemas[0].owner", "it has not the facet owner"),
@@ -661,7 +661,7 @@ def test_keys_of_a_policy_may_be_in_camel_case(tmp_path: Path) -> None:
 
 
 #: Each: a line of the spec, options of the module, whether they refuse it.
-RUNS: List[Tuple[str, Dict[str, Any], bool]] = [
+RUNS: list[tuple[str, dict[str, Any], bool]] = [
     ("reconciliation_mode: adopt", {}, True),
     ("reconciliation_mode: adopt", {"reconciliation_mode": "adopt"}, False),
     ("reconciliation_mode: authoritative", {}, False),
@@ -692,7 +692,7 @@ RUNS: List[Tuple[str, Dict[str, Any], bool]] = [
 
 
 @pytest.mark.parametrize(("line", "options", "refused"), RUNS)
-def test_how_a_policy_wants_to_be_run(tmp_path: Path, line: str, options: Dict[str, Any], refused: bool) -> None:
+def test_how_a_policy_wants_to_be_run(tmp_path: Path, line: str, options: dict[str, Any], refused: bool) -> None:
     text = resource(f"roles: [{{name: a}}]\n{line}")
     if refused:
         assert list(found(tmp_path, text, **options)) == [f"a.yml: spec.{line.partition(':')[0]}"]

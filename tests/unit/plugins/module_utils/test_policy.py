@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import time
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import COVERS
@@ -35,11 +35,11 @@ SELECT_ON_TABLES = {"privileges": "SELECT", "object": {"type": "table", "name": 
 READER = {"grants": [USAGE_ON_SCHEMA, SELECT_ON_TABLES]}
 
 
-def roles(*names: str) -> List[Dict[str, Any]]:
+def roles(*names: str) -> list[dict[str, Any]]:
     return [{"name": name} for name in names]
 
 
-def rule(role: str = "app", privileges: Tuple[str, ...] = ("SELECT",), **keys: Any) -> Dict[str, Any]:
+def rule(role: str = "app", privileges: tuple[str, ...] = ("SELECT",), **keys: Any) -> dict[str, Any]:
     return {
         "role": role,
         "privileges": list(privileges),
@@ -48,13 +48,13 @@ def rule(role: str = "app", privileges: Tuple[str, ...] = ("SELECT",), **keys: A
     }
 
 
-def problems(raw: Dict[str, Any]) -> Tuple[Problem, ...]:
+def problems(raw: dict[str, Any]) -> tuple[Problem, ...]:
     with pytest.raises(ManifestInvalid) as caught:
         read_policy(raw)
     return caught.value.problems
 
 
-def only(raw: Dict[str, Any]) -> Problem:
+def only(raw: dict[str, Any]) -> Problem:
     found = problems(raw)
     assert len(found) == 1, [problem.text for problem in found]
     return found[0]
@@ -204,7 +204,7 @@ def test_named_roles_have_the_first_place_that_names_them() -> None:
         ({"default_privileges": [default("app", None, "type", "ap", "ALL")]}, "default_privileges[0].grant[0].role"),
     ],
 )
-def test_a_role_that_is_only_named_has_to_exist(raw: Dict[str, Any], path: str) -> None:
+def test_a_role_that_is_only_named_has_to_exist(raw: dict[str, Any], path: str) -> None:
     world = World()
     world.role("app")
     world.role("app2")
@@ -306,7 +306,7 @@ def test_two_spellings_are_one_set_of_memberships() -> None:
 # ---- memberships -----------------------------------------------------------------------------------------------------
 
 
-def member(group: str, name: str, **options: Any) -> Dict[str, Any]:
+def member(group: str, name: str, **options: Any) -> dict[str, Any]:
     return {"role": group, "members": [{"name": name, **options}]}
 
 
@@ -347,7 +347,7 @@ def test_two_ways_to_a_group_are_no_cycle() -> None:
         (member("a", "pg_database_owner"), "cannot be a member"),
     ],
 )
-def test_pg_database_owner_takes_and_gives_no_membership(stanza: Dict[str, Any], message: str) -> None:
+def test_pg_database_owner_takes_and_gives_no_membership(stanza: dict[str, Any], message: str) -> None:
     problem = only({"roles": roles("a"), "memberships": [stanza]})
     assert problem.path == "memberships[0].members[0]"
     assert message in problem.message
@@ -356,7 +356,7 @@ def test_pg_database_owner_takes_and_gives_no_membership(stanza: Dict[str, Any],
 @pytest.mark.parametrize(
     "one, other", [({"inherit": True}, {"inherit": False}), ({"admin": True}, {}), ({}, {"set": True})]
 )
-def test_one_membership_with_different_options(one: Dict[str, Any], other: Dict[str, Any]) -> None:
+def test_one_membership_with_different_options(one: dict[str, Any], other: dict[str, Any]) -> None:
     raw = {"roles": roles("g", "m"), "memberships": [member("g", "m", **one), member("g", "m", **other)]}
     problem = only(raw)
     assert (problem.path, problem.role) == ("memberships[1].members[0]", "m")
@@ -396,7 +396,7 @@ STAR = {"object": {"type": "table", "schema": "s", "name": "*"}}
         ),
     ],
 )
-def test_a_line_that_gives_nothing_is_a_warning(given: Dict[str, Any], taken: Dict[str, Any], idle: bool) -> None:
+def test_a_line_that_gives_nothing_is_a_warning(given: dict[str, Any], taken: dict[str, Any], idle: bool) -> None:
     warnings = read_policy({"grants": [taken, given]}).warnings
     assert warnings == (("grants[1] gives nothing, because grants[0] takes it",) if idle else ())
 
@@ -448,7 +448,7 @@ def test_default_privileges_need_an_owner(owner: Any) -> None:
 # ---- size ------------------------------------------------------------------------------------------------------------
 
 
-def big(rules: int) -> Dict[str, Any]:
+def big(rules: int) -> dict[str, Any]:
     return {
         "roles": roles(*(f"role_{number}" for number in range(500))),
         "grants": [
@@ -462,7 +462,7 @@ def big(rules: int) -> Dict[str, Any]:
     }
 
 
-def seconds(raw: Dict[str, Any]) -> float:
+def seconds(raw: dict[str, Any]) -> float:
     start = time.process_time()
     read_policy(raw)
     return time.process_time() - start

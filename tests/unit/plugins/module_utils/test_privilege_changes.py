@@ -6,7 +6,8 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Optional, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.bound_rules import (
@@ -35,7 +36,7 @@ def server(*names: str, version: int = 17) -> World:
     return world
 
 
-def manifest(*grants: Any, **keys: Any) -> Dict[str, Any]:
+def manifest(*grants: Any, **keys: Any) -> dict[str, Any]:
     return {"roles": declared("a", "b", "o"), "grants": list(grants), **keys}
 
 
@@ -263,7 +264,7 @@ def test_default_privileges_on_large_objects_need_18() -> None:
 # ---- rules and what exists -------------------------------------------------------------------------------------------
 
 
-def only_problem(world: World, *grants: Any, lookups: Optional[Lookups] = None) -> Problem:
+def only_problem(world: World, *grants: Any, lookups: Lookups | None = None) -> Problem:
     _rules, problems = bind(read_policy(manifest(*grants)), world.state, lookups or Lookups())
     assert len(problems) == 1, [problem.text for problem in problems]
     return problems[0]
@@ -300,7 +301,7 @@ def only_problem(world: World, *grants: Any, lookups: Optional[Lookups] = None) 
         ),
     ],
 )
-def test_a_rule_on_what_is_not_there_says_what_is(grant: Any, message: str, hint: Optional[str]) -> None:
+def test_a_rule_on_what_is_not_there_says_what_is(grant: Any, message: str, hint: str | None) -> None:
     world = server()
     world.schema("sale")
     world.table("public", "order", "o")
@@ -371,7 +372,7 @@ def test_an_untrusted_language_takes_no_grants() -> None:
         (rule("a", "ALL", "table", "public", "t"), 14, []),
     ],
 )
-def test_what_the_server_is_too_old_for_is_a_problem(grant: Any, version: int, codes: List[str]) -> None:
+def test_what_the_server_is_too_old_for_is_a_problem(grant: Any, version: int, codes: list[str]) -> None:
     world = server(version=version)
     world.table("public", "t", "o")
     world.objects("parameter", None, ["work_mem"], "postgres")
@@ -390,5 +391,5 @@ def test_what_the_server_is_too_old_for_is_a_problem(grant: Any, version: int, c
         ('"a"."b"', None),
     ],
 )
-def test_only_an_unqualified_name_is_looked_up_in_the_routines_schema(text: str, there: Optional[str]) -> None:
+def test_only_an_unqualified_name_is_looked_up_in_the_routines_schema(text: str, there: str | None) -> None:
     assert qualify_type(text, 'my "s"') == there

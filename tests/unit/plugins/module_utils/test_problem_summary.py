@@ -6,8 +6,6 @@
 
 from __future__ import annotations
 
-from typing import List, Optional
-
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem, join_names
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.summary import merged, summary
@@ -49,7 +47,7 @@ def test_statements_that_solve_most_problems_come_first() -> None:
         (['GRANT "a; or ""b" TO "x"', 'GRANT "c" TO "x"'], ['GRANT "a; or ""b", "c" TO "x"']),
     ],
 )  # fmt: skip
-def test_statements_that_fit_together_become_one(statements: List[str], result: List[str]) -> None:
+def test_statements_that_fit_together_become_one(statements: list[str], result: list[str]) -> None:
     assert merged(statements) == result
 
 
@@ -89,5 +87,5 @@ def test_the_same_mistake_in_many_places_is_one_line() -> None:
         ("", None, ""),
     ],
 )
-def test_long_lists_name_the_first_and_count_the_rest(names: str, count: Optional[int], text: str) -> None:
+def test_long_lists_name_the_first_and_count_the_rest(names: str, count: int | None, text: str) -> None:
     assert join_names(names, count, most=2) == text

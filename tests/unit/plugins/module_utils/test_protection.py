@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any, Dict, List
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Object
@@ -37,7 +37,7 @@ def alter(world: World, name: str, *omitted: str, external: bool = False, **attr
     return AlterRole(world.ref(name), attributes, before, frozenset(omitted), "roles[0]", external=external)
 
 
-def refused(world: World, *changes: AlterRole, external: Any = ()) -> Dict[str, str]:
+def refused(world: World, *changes: AlterRole, external: Any = ()) -> dict[str, str]:
     """Each role that the plan would disarm, with the last words of the message."""
     world.clock = NOW
     withheld = [Withheld(change, "external") for change in external]
@@ -72,7 +72,7 @@ def server() -> World:
         ("lo", {"login": True}, None),
     ],
 )
-def test_login_and_session_role_keep_what_they_need(role: str, attributes: Dict[str, Any], words: Any) -> None:
+def test_login_and_session_role_keep_what_they_need(role: str, attributes: dict[str, Any], words: Any) -> None:
     world = server()
     assert refused(world, alter(world, role, **attributes)) == ({role: words} if words else {})
 
@@ -118,7 +118,7 @@ LAST = "lose SUPERUSER and lose LOGIN"
         ({"login": True}, LAST),
     ],
 )
-def test_one_superuser_must_be_left_that_can_log_in(other: Dict[str, Any], words: Any) -> None:
+def test_one_superuser_must_be_left_that_can_log_in(other: dict[str, Any], words: Any) -> None:
     world = server()
     world._roles["postgres"] = replace(world._roles["postgres"], login=False)
     world.role("other", **other)
@@ -139,7 +139,7 @@ def test_where_no_superuser_can_log_in_none_is_the_last() -> None:
 # ---- locked out
 
 
-def messages(world: World, *changes: Any) -> List[str]:
+def messages(world: World, *changes: Any) -> list[str]:
     state = world.state
     access = PlannedAccess(state, Decision(Plan(changes), (), state, None, Policy()))
     return [problem.message for problem in find_lockout(access)]

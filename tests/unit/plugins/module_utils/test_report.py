@@ -7,8 +7,9 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, List, Optional, Sequence, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Object, RoleRef
@@ -63,7 +64,7 @@ def table(*names: str, columns: Sequence[str] = (), first: int = 100) -> Target:
     return Target("table", "s", tuple(Object(first + n, name) for n, name in enumerate(names)), O, tuple(columns))
 
 
-def sides(*changes: Change, suppressed: Sequence[Any] = ()) -> Tuple[List[str], List[str]]:
+def sides(*changes: Change, suppressed: Sequence[Any] = ()) -> tuple[list[str], list[str]]:
     """The lines before and after."""
     (shown,) = write_diff(Plan(changes, suppressed=tuple(suppressed)), "app")
     assert (shown["before_header"], shown["after_header"]) == ("app (current)", "app (planned)")
@@ -233,7 +234,7 @@ def test_a_global_default_privilege_has_no_schema() -> None:
     ],
 )
 def test_a_handful_of_objects_is_named_and_more_are_counted(
-    kind: str, schema: str, labels: List[str], text: str
+    kind: str, schema: str, labels: list[str], text: str
 ) -> None:
     assert describe_objects(kind, schema, labels) == text
 
@@ -325,7 +326,7 @@ def test_brief_items_name_three_objects_and_count_exactly() -> None:
     ],
 )
 def test_what_is_withheld_says_what_whose_where_and_why(
-    change: Change, name: str, role: str, place: Optional[str]
+    change: Change, name: str, role: str, place: str | None
 ) -> None:
     (item,) = list_withheld([Withheld(change, "mode")], brief=False).first()
     assert (item["change"], item["role"], item["object"]["name"], item["reason"]) == (name, role, place, "mode")

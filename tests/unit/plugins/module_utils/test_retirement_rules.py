@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
@@ -17,7 +17,7 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arg
 ROLES = [{"name": "a"}, {"name": "app_owner"}]
 
 
-def refused(raw: Dict[str, Any]) -> List[Tuple[str, str]]:
+def refused(raw: dict[str, Any]) -> list[tuple[str, str]]:
     with pytest.raises(ManifestInvalid) as caught:
         read_policy(raw)
     assert caught.value.code == "manifest_invalid"
@@ -46,7 +46,7 @@ def test_what_a_retirement_says() -> None:
     assert "old" not in policy.named_roles
 
 
-WRONG: List[Tuple[Dict[str, Any], str, str]] = [
+WRONG: list[tuple[dict[str, Any], str, str]] = [
     ({"retirements": [{"role": "a"}]}, "retirements[0].role", "declared in roles[0]"),
     ({"retirements": [{"role": "old"}, {"role": "old"}]}, "retirements[1]", "declared twice: in retirements[0]"),
     ({"retirements": [{"role": "old", "reassign_owned_to": "old"}]}, "retirements[0].reassign_owned_to", "itself"),
@@ -82,7 +82,7 @@ WRONG: List[Tuple[Dict[str, Any], str, str]] = [
 
 
 @pytest.mark.parametrize(("raw", "path", "words"), WRONG, ids=[f"{n}-{path}" for n, (_r, path, _w) in enumerate(WRONG)])
-def test_a_retirement_that_cannot_be_is_one_problem_at_its_place(raw: Dict[str, Any], path: str, words: str) -> None:
+def test_a_retirement_that_cannot_be_is_one_problem_at_its_place(raw: dict[str, Any], path: str, words: str) -> None:
     found = refused({"roles": ROLES, **raw})
     assert [place for place, _message in found] == [path], found
     assert words in found[0][1]

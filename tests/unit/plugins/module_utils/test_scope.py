@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Optional
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.databases import find_wrong_databases
@@ -51,7 +51,7 @@ def test_files_of_other_tools_manage_what_they_name() -> None:
 
 
 @pytest.mark.parametrize(("name", "message"), [("app", None), ("other", "this is for the database"), ("x", "this is")])
-def test_a_file_for_one_database_is_refused_in_another(name: str, message: Optional[str]) -> None:
+def test_a_file_for_one_database_is_refused_in_another(name: str, message: str | None) -> None:
     world = World()
     world.database("other")
     policy = Policy(databases=(ExpectedDatabase(name, "spec.database", connected=True),))

@@ -7,8 +7,9 @@
 from __future__ import annotations
 
 import pathlib
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, Dict, List, Sequence
+from typing import Any
 
 import pytest
 import yaml
@@ -44,12 +45,12 @@ def frame(world: World, **changed: Any) -> Frame:
     return Frame(world.state, PolicyOptions(), "sha256:0", **changed)
 
 
-def of_plan(world: World, manifest: Dict[str, Any], refused: Sequence[Problem] = (), **changed: Any) -> str:
+def of_plan(world: World, manifest: dict[str, Any], refused: Sequence[Problem] = (), **changed: Any) -> str:
     composed = compose_statements(world.plan(manifest).changes, {}, world.version)
     return write_plan_script(frame(world, **changed), composed, refused)
 
 
-def body(text: str) -> List[str]:
+def body(text: str) -> list[str]:
     """What follows the beginning that every script has."""
     return text.partition("SET LOCAL lock_timeout = 3000;\nSET LOCAL statement_timeout = 0;\n")[2].splitlines()
 
@@ -117,7 +118,7 @@ def test_many_rules_are_a_few_and_a_count() -> None:
         ({"sources": ("grants[1]",)}, "grants[1]"),
     ],
 )
-def test_a_grant_that_no_rule_asks_for_says_why(flags: Dict[str, Any], reason: str) -> None:
+def test_a_grant_that_no_rule_asks_for_says_why(flags: dict[str, Any], reason: str) -> None:
     world = World()
     target = world.target("table", "s", [world.table("s", "t", "o")], "o")
     assert list_reasons([Grant(target, world.ref("a"), frozenset({"SELECT"}), **flags)]) == (reason,)
@@ -133,7 +134,7 @@ def test_a_grant_that_no_rule_asks_for_says_why(flags: Dict[str, Any], reason: s
         ({}, "not declared"),
     ],
 )  # fmt: skip
-def test_a_revoke_says_what_it_is_for(flags: Dict[str, Any], reason: str) -> None:
+def test_a_revoke_says_what_it_is_for(flags: dict[str, Any], reason: str) -> None:
     world = World()
     target = world.target("table", "s", [world.table("s", "t", "o")], "o")
     assert list_reasons([Revoke(target, world.ref("a"), frozenset({"SELECT"}), world.ref("o"), **flags)]) == (reason,)

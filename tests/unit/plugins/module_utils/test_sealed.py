@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import hashlib
 import re
-from typing import Set
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.sealed import KEY_SETTING, PRELUDE, seal
@@ -45,7 +44,7 @@ def test_a_sealed_statement_shows_nothing_of_itself() -> None:
 
 
 def test_no_two_blocks_of_a_transaction_share_a_pad() -> None:
-    blocks: Set[str] = {str(re.search(r"\\x([0-9a-f]+)", seal(KEY, number, "x" * 64, "NULL"))) for number in range(3)}
+    blocks: set[str] = {str(re.search(r"\\x([0-9a-f]+)", seal(KEY, number, "x" * 64, "NULL"))) for number in range(3)}
     assert len(blocks) == 3
     sealed = [bytes.fromhex(re.findall(r"\\x([0-9a-f]+)", seal(KEY, n, "x" * 64, "NULL"))[0]) for n in (0, 1)]
     assert sealed[0][:32] != sealed[0][32:]

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import datetime
-from typing import Any, Dict, List, Optional
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef
@@ -24,11 +24,11 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.dec
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 
 
-def role(config: Any, **keys: Any) -> Dict[str, Any]:
+def role(config: Any, **keys: Any) -> dict[str, Any]:
     return {"roles": [{"name": "r", "config": config, **keys}]}
 
 
-def world(config: Optional[Dict[str, str]] = None, **keys: Any) -> World:
+def world(config: dict[str, str] | None = None, **keys: Any) -> World:
     """A server that knows some parameters, with a role r where it has settings."""
     made = World(**keys)
     for name in ("work_mem", "jit", "TimeZone", "search_path", "createrole_self_grant", "transaction_read_only"):
@@ -234,7 +234,7 @@ def test_additive_sets_only_new_roles() -> None:
         ({"app.gone": "1"}, 18, None),
     ],
 )
-def test_what_the_server_does_not_reset_is_withheld(stored: Any, version: int, reason: Optional[str]) -> None:
+def test_what_the_server_does_not_reset_is_withheld(stored: Any, version: int, reason: str | None) -> None:
     plan = world(stored, version=version).plan(role({}))
     assert [held.reason for held in plan.withheld] == ([reason] if reason else [])
     assert len(plan.changes) == (0 if reason else 1)
@@ -265,7 +265,7 @@ def test_the_bootstrap_superuser_is_somebody_elses() -> None:
 # ---- what stands in the way ------------------------------------------------------------------------------------------
 
 
-def texts(made: World, raw: Dict[str, Any], code: str) -> List[str]:
+def texts(made: World, raw: dict[str, Any], code: str) -> list[str]:
     problems = made.outcome(raw).problems
     assert {problem.code for problem in problems} <= {code}
     return [f"{problem.path}: {problem.message}" for problem in problems]
@@ -347,7 +347,7 @@ def test_settings_count_as_roles_altered() -> None:
 @pytest.mark.parametrize(
     ("days", "words"), [(-1, "is in the past"), (13, "is less than 14 days away"), (15, None), (None, None)]
 )
-def test_an_expiry_that_is_over_or_near(days: Optional[int], words: Optional[str]) -> None:
+def test_an_expiry_that_is_over_or_near(days: int | None, words: str | None) -> None:
     made = World()
     moment = datetime.datetime(2027, 1, 1, tzinfo=datetime.timezone.utc)
     made.clock = int(moment.timestamp()) * 1_000_000

@@ -6,8 +6,6 @@
 
 from __future__ import annotations
 
-from typing import Optional, Tuple
-
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.signatures import (
     parse_arguments,
@@ -51,7 +49,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
         ("t.c%type", ("t.c%type",)),
     ],
 )
-def test_only_the_input_types_are_left(text: str, types: Tuple[str, ...]) -> None:
+def test_only_the_input_types_are_left(text: str, types: tuple[str, ...]) -> None:
     assert parse_arguments(text) == types
 
 
@@ -78,7 +76,7 @@ def test_an_out_mode_is_a_type_where_it_stands_alone() -> None:
         ("f(,)", None),
     ],
 )
-def test_a_signature_is_a_name_and_types(text: str, first: Optional[Tuple[str, Tuple[str, ...]]]) -> None:
+def test_a_signature_is_a_name_and_types(text: str, first: tuple[str, tuple[str, ...]] | None) -> None:
     readings = list(split_signature(text))
     assert (first in readings) if first else readings == []
 

@@ -6,8 +6,6 @@
 
 from __future__ import annotations
 
-from typing import Dict, Set
-
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.statements import (
     find_added,
@@ -62,7 +60,7 @@ def test_an_escaped_name_can_be_any() -> None:
         ("SELECT * FROM f($1)", set()),
     ],
 )
-def test_tables_that_a_statement_names(text: str, expected: Set[object]) -> None:
+def test_tables_that_a_statement_names(text: str, expected: set[object]) -> None:
     assert set(find_references(text)) == expected
 
 
@@ -89,7 +87,7 @@ def test_tables_that_a_statement_names(text: str, expected: Set[object]) -> None
         ),
     ],
 )
-def test_what_a_merged_text_can_stand_for(text: str, expected: Dict[str, int]) -> None:
+def test_what_a_merged_text_can_stand_for(text: str, expected: dict[str, int]) -> None:
     assert find_hidden(text) == expected
 
 

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any, List, Optional
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
@@ -53,7 +53,7 @@ def table(*names: str, schema: str = "s", first: int = 100, columns: Any = ()) -
     return Target("table", schema, objects, O, tuple(columns))
 
 
-def written(*changes: Change, version: int = 17, **options: Any) -> List[str]:
+def written(*changes: Change, version: int = 17, **options: Any) -> list[str]:
     inventory = options.pop("inventory", {})
     return statements(changes, inventory, version, **options)
 
@@ -72,7 +72,7 @@ def revoke(target: Target, grantee: RoleRef = A, *privileges: str, grantor: Role
 def test_statements_come_in_the_documented_order_whatever_the_order_of_the_changes() -> None:
     new = RoleRef(-1, "n")
     schema = Target("schema", None, (Object(50, "s"),), O)
-    ordered: List[Change] = [
+    ordered: list[Change] = [
         CreateRole(new, {"login": True}, ""),
         AlterRole(A, {"login": True}, {"login": False}, frozenset(), ""),
         CommentRole(A, "x", None, ""),
@@ -311,7 +311,7 @@ def test_public_is_the_word_and_a_role_of_that_name_is_quoted() -> None:
     ],
 )
 def test_each_kind_is_named_as_grant_takes_it(
-    kind: str, schema: Optional[str], item: Object, privilege: str, expected: str
+    kind: str, schema: str | None, item: Object, privilege: str, expected: str
 ) -> None:
     assert written(grant(Target(kind, schema, (item,), O), A, privilege)) == [f'GRANT {privilege} ON {expected} TO "a"']
 

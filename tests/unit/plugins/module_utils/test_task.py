@@ -11,7 +11,7 @@ import os
 from contextlib import nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
-from typing import Any, Callable, Dict, List, Optional
+from typing import Any, Callable
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Identity
@@ -29,7 +29,7 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.eng
 
 HUSH = "hush-hush"
 KEY = "key-" + "k" * 16
-APP: Dict[str, Any] = {
+APP: dict[str, Any] = {
     "login_db": "app",
     "roles": [{"name": "app", "login": True}],
     "passwords": {"app": HUSH},
@@ -43,9 +43,9 @@ class Server:
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.state = World().state
         self.run = RunResult(Plan(), (), self.state.server, self.state)
-        self.failure: Optional[BaseException] = None
+        self.failure: BaseException | None = None
         self.private = True
-        self.options: List[RunOptions] = []
+        self.options: list[RunOptions] = []
         self.info = SimpleNamespace(dbname="app", host="db", hostaddr="", port=5432)
         monkeypatch.setattr(entry, "require_psycopg", lambda: None)
         monkeypatch.setattr(entry, "connect", lambda _options, _mask: self)
@@ -74,11 +74,11 @@ def _server(monkeypatch: pytest.MonkeyPatch) -> Server:
     return Server(monkeypatch)
 
 
-def run_task(arguments: Dict[str, Any], **mode: bool) -> Dict[str, Any]:
+def run_task(arguments: dict[str, Any], **mode: bool) -> dict[str, Any]:
     return Task(as_arguments(arguments), entry.OPTIONS, **mode).run(entry.reconcile_access)
 
 
-def list_paths(result: Dict[str, Any]) -> List[Optional[str]]:
+def list_paths(result: dict[str, Any]) -> list[str | None]:
     assert result["error_code"] == "manifest_invalid", result
     return [problem["path"] for problem in result["problems"]]
 
@@ -120,7 +120,7 @@ def test_defaults(server: Server) -> None:
         ({"plan": {"app": {"digest": 7}}}, "approved", ()),
     ],
 )
-def test_options_reach_the_run(server: Server, given: Dict[str, Any], field: str, value: Any) -> None:
+def test_options_reach_the_run(server: Server, given: dict[str, Any], field: str, value: Any) -> None:
     """Surveys and extra variables are text, and AWX makes numbers of some."""
     result = run_task({"login_db": "app", **given})
     assert not result.get("failed"), result
@@ -147,7 +147,7 @@ def test_options_reach_the_run(server: Server, given: Dict[str, Any], field: str
         ({"connect_params": "host"}, "must be a dict"),
     ],
 )
-def test_wrong_options(server: Server, given: Dict[str, Any], message: str) -> None:
+def test_wrong_options(server: Server, given: dict[str, Any], message: str) -> None:
     result = run_task({"login_db": "app", **given})
     assert list_paths(result) == [*given]
     assert message in result["msg"], result["msg"]

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
@@ -26,24 +26,24 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.eng
 pytest.importorskip("psycopg")
 
 
-def way_back(world: World, manifest: Dict[str, Any], *more: Any, **options: Any) -> Undo:
+def way_back(world: World, manifest: dict[str, Any], *more: Any, **options: Any) -> Undo:
     outcome = world.outcome(manifest, **options)
     assert not outcome.problems, [problem.text for problem in outcome.problems]
     plan = replace(outcome.plan, changes=(*outcome.plan.changes, *more))
     return compose_undo(plan, world.state, outcome.after, outcome.powers)
 
 
-def written(undo: Undo) -> List[str]:
+def written(undo: Undo) -> list[str]:
     return [statement.text for _title, found in undo.blocks for statement in found]
 
 
-def back(world: World, manifest: Dict[str, Any], **options: Any) -> List[str]:
+def back(world: World, manifest: dict[str, Any], **options: Any) -> list[str]:
     undo = way_back(world, manifest, **options)
     assert not undo.left
     return written(undo)
 
 
-def managed(*grants: Any, **more: Any) -> Dict[str, Any]:
+def managed(*grants: Any, **more: Any) -> dict[str, Any]:
     return {"schemas": [{"name": "s"}], "grants": list(grants), **more}
 
 
@@ -206,7 +206,7 @@ def test_the_global_layer_is_what_it_was_built_in_parts_too() -> None:
         (17, ['GRANT "g" TO "m" WITH ADMIN TRUE, INHERIT FALSE, SET TRUE GRANTED BY "x"']),
     ],
 )
-def test_a_membership_comes_back_from_its_grantor(version: int, statements: List[str]) -> None:
+def test_a_membership_comes_back_from_its_grantor(version: int, statements: list[str]) -> None:
     world = World(version)
     world.member("x", "g", admin=True)
     world.member("m", "g", by="x", admin=True, inherit=False)
@@ -282,7 +282,7 @@ def test_nothing_to_do_leaves_nothing_to_undo() -> None:
 @pytest.mark.parametrize("count", [1, 1200])
 def test_many_objects_are_one_step(count: int) -> None:
     world = World()
-    names: Tuple[str, ...] = tuple(f"t{number}" for number in range(count))
+    names: tuple[str, ...] = tuple(f"t{number}" for number in range(count))
     world.objects("table", "s", names, "o", ("old", "SELECT", "o"))
     statements = back(world, managed(rule("a", "INSERT", "table", "s", "*"), roles=declared("a")))
     batches = -(-count // 500)

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.lines import Entry
@@ -62,5 +62,5 @@ TEXTS = ["", " ", "on", "1", "0x1", "1:2", "- a", "a: b", "#", "'", '"', "\\", "
 def test_every_text_survives(text: str) -> None:
     for loader in (yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
         assert yaml.load(quoted(text), loader) == text
-        value: Dict[str, Any] = {"roles": [{"name": text, "config": {text: text}}], "ignore_roles": [text]}
+        value: dict[str, Any] = {"roles": [{"name": text, "config": {text: text}}], "ignore_roles": [text]}
         assert yaml.load(to_yaml(value), loader) == value

@@ -4,12 +4,12 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, List
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.awx import find_problems
 
-GIVEN: Dict[str, Any] = {
+GIVEN: dict[str, Any] = {
     "organization": "Default",
     "name": "Access",
     "credential": "Access",
@@ -25,7 +25,7 @@ GIVEN: Dict[str, Any] = {
     "apply": {},
     "workflow": {},
 }
-TYPE: Dict[str, Any] = {
+TYPE: dict[str, Any] = {
     "inputs": {
         "fields": [{"id": "host"}, {"id": "username"}, {"id": "password", "secret": True}, {"id": "ca", "multiline": True}],
         "required": ["host", "username"],
@@ -41,16 +41,16 @@ class Encrypted:
         return "s3cret\nPGHOST=x"
 
 
-def problems(**values: Any) -> List[str]:
+def problems(**values: Any) -> list[str]:
     return find_problems({**GIVEN, **values}, TYPE, [])
 
 
-def survey(variable: str) -> Dict[str, Any]:
+def survey(variable: str) -> dict[str, Any]:
     return {"name": "", "description": "", "spec": [{"variable": variable}]}
 
 
 #: Variables with a mistake, and how its message begins.
-MISTAKES: List[Any] = [
+MISTAKES: list[Any] = [
     ({"organization": ""}, "organization is empty"),
     ({"name": ""}, "name is empty"),
     ({"credential": None}, "credential is empty"),
@@ -97,13 +97,13 @@ MISTAKES: List[Any] = [
 
 
 @pytest.mark.parametrize("values, message", MISTAKES)
-def test_a_mistake_gets_one_message(values: Dict[str, Any], message: str) -> None:
+def test_a_mistake_gets_one_message(values: dict[str, Any], message: str) -> None:
     (found,) = problems(**values)
     assert found.startswith(f"awx_job_template_{message}")
     assert "\n" not in found and "s3cret" not in found
 
 
-ACCEPTED: List[Dict[str, Any]] = [
+ACCEPTED: list[dict[str, Any]] = [
     {},
     {"credential_inputs": {**LOGIN, "password": "{{ x }} $1 '\"\\", "ca": "-----BEGIN\nEND-----\n"}},
     {"databases": ["shop", "db-1", "a b"]},
@@ -117,7 +117,7 @@ ACCEPTED: List[Dict[str, Any]] = [
 
 
 @pytest.mark.parametrize("values", ACCEPTED)
-def test_other_values_are_left_to_awx(values: Dict[str, Any]) -> None:
+def test_other_values_are_left_to_awx(values: dict[str, Any]) -> None:
     assert problems(**values) == []
 
 

@@ -9,7 +9,6 @@
 from __future__ import annotations
 
 import os
-from typing import Dict, Optional, Set, Tuple
 
 from ...common.read_file import is_inside
 from ..declarations import Declarations
@@ -68,9 +67,9 @@ def add_bundle(files: Files, file: str, root: Document) -> None:
         declared.mark_incomplete()
     shared: Fields = fields["shared"] or Fields(root.path)
     PgrolesBuilder(declared, shared).add_sections(shared)
-    claimed: Dict[Tuple[str, str], str] = {}
+    claimed: dict[tuple[str, str], str] = {}
     for item in fields.items("sources"):
-        name: Optional[str] = item.value["file"]
+        name: str | None = item.value["file"]
         if name is None:
             declared.mark_incomplete()
             continue
@@ -86,7 +85,7 @@ def add_bundle(files: Files, file: str, root: Document) -> None:
                 _add_part(files, document, shared, claimed)
 
 
-def _add_part(files: Files, document: Document, shared: Fields, claimed: Dict[Tuple[str, str], str]) -> None:
+def _add_part(files: Files, document: Document, shared: Fields, claimed: dict[tuple[str, str], str]) -> None:
     report = files.declared.report
     if format_of(document.content) in (BUNDLE, RESOURCES):
         report.add(document.path, "is no part of a pgroles bundle")
@@ -109,11 +108,11 @@ class _PartBuilder(PgrolesBuilder):
     """
 
     def __init__(
-        self, declared: Declarations, shared: Fields, scope: Fields, claimed: Dict[Tuple[str, str], str]
+        self, declared: Declarations, shared: Fields, scope: Fields, claimed: dict[tuple[str, str], str]
     ) -> None:
         super().__init__(declared, shared)
         self._roles = set(scope.texts("roles"))
-        self._facets: Set[Tuple[str, str]] = set()
+        self._facets: set[tuple[str, str]] = set()
         for item in scope.items("schemas"):
             name = item.value["name"]
             for facet in item.value.texts("facets"):
@@ -123,7 +122,7 @@ class _PartBuilder(PgrolesBuilder):
                     what = f"the {facet} facet of the schema {show(name)}"
                     self._report.add(item.path, f"{what} is claimed twice: in {first} and in {item.path}")
 
-    def owns(self, schema: Optional[str]) -> bool:
+    def owns(self, schema: str | None) -> bool:
         """Return whether this file manages the schema's owner."""
         return (schema, _OWNER) in self._facets
 
@@ -133,7 +132,7 @@ class _PartBuilder(PgrolesBuilder):
             message = f"lies outside of the file's scope: scope.roles has no {show(name)}"
             self._report.add(fields.path_of(key), message, role=name)
 
-    def _check_schema(self, name: Optional[str], facet: str, path: str) -> None:
+    def _check_schema(self, name: str | None, facet: str, path: str) -> None:
         if name is not None and (name, facet) not in self._facets:
             self._report.add(path, f"lies outside of the file's scope: it has not the facet {facet} of {show(name)}")
 
@@ -157,7 +156,7 @@ class _PartBuilder(PgrolesBuilder):
 
     def add_grant(self, fields: Fields) -> None:
         """Add a rule about a schema that the file may bind profiles to."""
-        target: Optional[Fields] = fields["object"]
+        target: Fields | None = fields["object"]
         if target is not None and target["type"] != "database":
             schema = target["name"] if target["type"] == "schema" else target["schema"]
             self._check_schema(schema, _BINDINGS, fields.path)
@@ -165,7 +164,7 @@ class _PartBuilder(PgrolesBuilder):
 
     def add_default_privilege(self, fields: Fields) -> None:
         """Add default privileges in a schema that the file may bind profiles to, or of an owner in its scope."""
-        scope: Optional[Fields] = fields["scope"]
+        scope: Fields | None = fields["scope"]
         schema = fields["schema"] or (None if scope is None else scope["schema"])
         self._check_schema(schema, _BINDINGS, fields.path)
         if schema is None and fields["owner"] not in (None, *self._roles):

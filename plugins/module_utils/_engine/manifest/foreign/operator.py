@@ -12,9 +12,9 @@ is that of the resource as it was written: ``access.yml: document 3 (Role app): 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
-from typing import Any, Dict, FrozenSet, Iterable, Iterator, Optional, Tuple
+from typing import Any
 
 from ...common import privileges
 from ..builder import Builder
@@ -48,7 +48,7 @@ class OperatorBuilder(Builder):
     def __init__(self, declared: Declarations) -> None:
         super().__init__(declared)
         #: By kind, namespace and name.
-        self._resources: Dict[Tuple[str, str, str], str] = {}
+        self._resources: dict[tuple[str, str, str], str] = {}
         self._add = {
             "Role": self.add_role,
             "Schema": self.add_schema,
@@ -79,7 +79,7 @@ class OperatorBuilder(Builder):
         # What could not be read may be a role that others name.
         self._declared.unreadable.add("roles")
 
-    def _read_spec(self, content: Mapping[Any, Any], kind: str, path: str) -> Optional[Fields]:
+    def _read_spec(self, content: Mapping[Any, Any], kind: str, path: str) -> Fields | None:
         spec = content.get("spec")
         name = spec.get("name" if kind == "Role" else "role") if isinstance(spec, Mapping) else None
         role = name if isinstance(name, str) else None
@@ -114,7 +114,7 @@ class OperatorBuilder(Builder):
 
     def _add_whereabouts(self, fields: Fields, metadata: Mapping[Any, Any]) -> None:
         """Add which cluster and which database the resource is for."""
-        cluster: Optional[Fields] = fields["clusterRef"]
+        cluster: Fields | None = fields["clusterRef"]
         if cluster is not None and cluster["name"] is not None:
             own = metadata.get("namespace")
             namespace = cluster["namespace"] or (own if isinstance(own, str) else None)
@@ -126,7 +126,7 @@ class OperatorBuilder(Builder):
 
     def add_role(self, fields: Fields) -> None:
         """Add a Role. Its lists of groups and members are complete, also if they are omitted."""
-        name: Optional[str] = fields["name"]
+        name: str | None = fields["name"]
         if name is None:
             self._declared.unreadable.add("roles")
             return
@@ -168,7 +168,7 @@ class OperatorBuilder(Builder):
     def add_grant(self, fields: Fields) -> None:
         """Add a Grant: a rule for each object."""
         role = self.name_role(fields, "role")
-        kind: Optional[str] = fields["objectType"]
+        kind: str | None = fields["objectType"]
         names = self._read_names(fields, kind)
         schema = self._read_schema(fields, kind, without="database")
         if kind is None:
@@ -201,16 +201,16 @@ class OperatorBuilder(Builder):
     def add_default_privilege(self, fields: Fields) -> None:
         """Add a DefaultPrivilege."""
         role, owner = self.name_role(fields, "role"), self.name_role(fields, "owner")
-        kind: Optional[str] = fields["objectType"]
+        kind: str | None = fields["objectType"]
         names = self._read_names(fields, kind)
         schema = self._read_schema(fields, kind, without="schema")
         if role and owner and kind and names and (schema is not None or kind == "schema"):
             self.add_default_rules([DefaultRule(owner, schema, kind, role, names, fields.path, alone=True)])
 
-    def _read_schema(self, fields: Fields, kind: Optional[str], without: str) -> Optional[str]:
+    def _read_schema(self, fields: Fields, kind: str | None, without: str) -> str | None:
         """The schema of a Grant or a DefaultPrivilege, which every kind of object has but one."""
         # Older versions of the operator want an empty one where there is none.
-        name: Optional[str] = fields["schema"] or None
+        name: str | None = fields["schema"] or None
         if kind is None or "schema" in fields.broken or (kind == without and name is None):
             return None
         if kind == without:
@@ -225,7 +225,7 @@ class OperatorBuilder(Builder):
         self._report.add(fields.path_of("schema"), message, role=fields["role"])
         return None
 
-    def _read_names(self, fields: Fields, kind: Optional[str]) -> FrozenSet[str]:
+    def _read_names(self, fields: Fields, kind: str | None) -> frozenset[str]:
         """The privileges that the operator has for the kind. It has no ALL, and no TEMP."""
         names = {item.value.upper(): item for item in fields.items("privileges")}
         if kind is None:

@@ -11,7 +11,7 @@ Only what the operator itself takes: what it refuses has no meaning that could b
 
 from __future__ import annotations
 
-from typing import Mapping
+from collections.abc import Mapping
 
 from ..spec import ROLE_OPTIONS, Option, Options
 

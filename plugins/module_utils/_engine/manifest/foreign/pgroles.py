@@ -11,9 +11,9 @@ docs/move.md has the differences.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from typing import Any, Iterator, Optional
+from typing import Any
 
 from ...common.privileges import KINDS, PUBLIC
 from ..builder import Builder
@@ -202,7 +202,7 @@ class PgrolesBuilder(Builder):
             fields.values["role_pattern"] = self._shared["role_pattern"] or _ROLE_PATTERN
         super().add_schema(fields)
 
-    def owns(self, schema: Optional[str]) -> bool:
+    def owns(self, schema: str | None) -> bool:
         """Return whether the file manages a schema's owner."""
         return schema is not None
 
@@ -216,7 +216,7 @@ class PgrolesBuilder(Builder):
             fields.values.setdefault("privilege_reconciliation", "additive")
         if not fields["external"]:
             fields.values.setdefault("config", {})
-        source: Optional[Fields] = fields["password"]
+        source: Fields | None = fields["password"]
         if source is not None:
             self._check_password(fields, source)
         super().add_role(fields)
@@ -237,7 +237,7 @@ class PgrolesBuilder(Builder):
 
     def add_grant(self, fields: Fields) -> None:
         """Add a rule. One on a database makes the file one for that database: pgroles refuses any other."""
-        target: Optional[Fields] = fields["object"]
+        target: Fields | None = fields["object"]
         if target is not None and target["type"] == "database" and isinstance(target["name"], str):
             database = ExpectedDatabase(target["name"], target.path_of("name"), connected=True)
             self._declared.databases.append(database)
@@ -248,7 +248,7 @@ class PgrolesBuilder(Builder):
         """Add default privileges. Their scope has to be said, in one of two ways."""
         if fields.omitted("owner") and self._shared["default_owner"] is None:
             self._refuse_without_owner(fields)
-        scope: Optional[Fields] = fields.values.pop("scope", None)
+        scope: Fields | None = fields.values.pop("scope", None)
         if scope is None:
             if fields.omitted("schema") and "scope" not in fields.broken:
                 message = "must have schema, or scope: {type: global} for every schema of the owner"

@@ -11,8 +11,8 @@ A file sets none of the module's options. Where it says how a run has to be, the
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any, Iterator, Tuple
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from ..document import Document
 from ..file_set import Files
@@ -60,7 +60,7 @@ def add_policy(files: Files, document: Document) -> None:
     PgrolesBuilder(files.declared, spec).add_sections(spec)
 
 
-def _find_conflicts(spec: Fields, raw: Mapping[str, Any], check: bool) -> Iterator[Tuple[str, str]]:
+def _find_conflicts(spec: Fields, raw: Mapping[str, Any], check: bool) -> Iterator[tuple[str, str]]:
     """The keys that want another run than this one, with what to say."""
     mode, wanted = raw.get("reconciliation_mode") or "authoritative", spec["reconciliation_mode"]
     if wanted not in (None, mode):

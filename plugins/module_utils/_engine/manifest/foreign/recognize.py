@@ -14,8 +14,8 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping
-from typing import Any, Iterator, List
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from ...common.read_file import is_inside
 from .pgroles import MANIFEST
@@ -62,7 +62,7 @@ def format_of(content: Any) -> str:
     return PGROLES if _has_marks(content) else NATIVE
 
 
-def parts_of(content: Mapping[Any, Any], path: str) -> List[str]:
+def parts_of(content: Mapping[Any, Any], path: str) -> list[str]:
     """The paths of the files that a bundle's root names. One outside of its folder is no part of it."""
     folder = os.path.dirname(path)
     names = (item.get("file") for item in _dicts(content, "sources"))

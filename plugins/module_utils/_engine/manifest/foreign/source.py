@@ -8,8 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Iterator, List, Tuple
+from collections.abc import Iterator, Mapping
 
 from ..document import Document
 from ..file_set import Files
@@ -26,7 +25,7 @@ from .secrets import find_in_resource
 _POLICY = ("pgroles.io", "PostgresPolicy")
 
 
-def add_foreign(files: Files, file: str, documents: List[Document], kind: str) -> None:
+def add_foreign(files: Files, file: str, documents: list[Document], kind: str) -> None:
     """Add what a file declares that is not native. ``kind``: its format."""
     report, root = files.declared.report, documents[0]
     if kind == BUNDLE:
@@ -47,7 +46,7 @@ def add_foreign(files: Files, file: str, documents: List[Document], kind: str) -
                 report.add(root.path, "declares nothing: of a manifest's sections there is none in it")
 
 
-def _add_resources(files: Files, path: str, documents: List[Document]) -> None:
+def _add_resources(files: Files, path: str, documents: list[Document]) -> None:
     """Add what Kubernetes resources declare. ``path`` is that of the file."""
     report = files.declared.report
     for document in documents:
@@ -68,7 +67,7 @@ def _add_resources(files: Files, path: str, documents: List[Document]) -> None:
         add_operator_resources(files, operators)
 
 
-def _read_kind(document: Document) -> Tuple[str, str]:
+def _read_kind(document: Document) -> tuple[str, str]:
     """The API group without the version, empty for Kubernetes' own, and the kind."""
     version, kind = document.content.get("apiVersion"), document.content.get("kind")
     group = version.rpartition("/")[0] if isinstance(version, str) else ""

@@ -8,15 +8,13 @@
 
 from __future__ import annotations
 
-from typing import Optional
-
 from ..declarations import Cluster, Declarations
 from ..text_checks import show
 
 
 def check_whereabouts(declared: Declarations) -> None:
     """Report each place that is for another cluster or another database than the first one."""
-    first: Optional[Cluster] = None
+    first: Cluster | None = None
     for cluster in declared.clusters:
         first = first or cluster
         if cluster.name == first.name and None in (cluster.namespace, first.namespace):

@@ -13,7 +13,7 @@
 #
 # Files are those in plugins/module_utils/_engine, then those in plugins.
 
-manifest/policy.py:
+model/policy.py:
   - fault: Roles that say nothing of inherit become NOINHERIT and lose what their groups may
     in: ATTRIBUTE_DEFAULTS
     replace: '"inherit": True'
@@ -27,7 +27,7 @@ manifest/passwords.py:
     with: and False
     tests: tests/unit/plugins/module_utils/test_password_policy.py::test_a_password_does_not_enable_a_disabled_login
 
-manifest/text_checks.py:
+common/text_checks.py:
   - fault: A schema that is called like a placeholder gets a role with the wrong name
     in: fill_pattern
     replace: 'return re.sub(r"\{(?:schema|profile)\}", lambda match: words[match.group()], pattern)'
@@ -55,7 +55,7 @@ manifest/secrets.py:
     with: if key in _ROLE_KEYS and
     tests: tests/unit/plugins/module_utils/test_masking.py::test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at
 
-manifest/settings.py:
+model/settings.py:
   - fault: Each run sets the same search_path again
     in: _elements
     replace: fold(plain.rstrip()) if folded else plain.rstrip()
@@ -69,7 +69,7 @@ manifest/foreign/pgroles.py:
     with: fields.values.get("privilege_reconciliation", "additive")
     tests: tests/unit/plugins/module_utils/test_pgroles_files.py::test_undeclared_grants_are_preserved_by_the_override
 
-catalog/memberships.py:
+model/memberships.py:
   - fault: On PostgreSQL 16 a run takes a role for one that it can act as, and fails halfway
     in: Memberships.find_direct_groups
     replace: if counts is None
@@ -93,35 +93,35 @@ catalog/objects.py:
     with: "('b', 'c', 'e', 'r')"
     tests: tests/server/test_object_types.py::test_declared_privilege_is_granted_and_others_are_revoked
 
-catalog/role_sets.py:
+access/role_sets.py:
   - fault: A member that needs SET ROLE counts as one that has the access
     in: Roles._add_ways
     replace: HAS if group in inherited else AFTER_SET_ROLE
     with: HAS
     tests: tests/unit/plugins/module_utils/test_access.py::test_access_that_now_takes_set_role_is_said_as_such
 
-catalog/access_change.py:
+access/differences.py:
   - fault: Access that remains by another way counts as lost
     in: Found.add
     replace: gone = has & ~other_able
     with: gone = has
     tests: tests/unit/plugins/module_utils/test_access.py::test_what_remains_by_another_way_is_not_lost
 
-catalog/compare_access.py:
+access/compare_access.py:
   - fault: A missing prerequisite hides a gain that the role can use
     in: _find_sides
     replace: _prefer_changed(direct, _prefer_changed(working, _prefer_changed(indirect, direct)))
     with: _prefer_changed(working, _prefer_changed(indirect, direct))
     tests: tests/server/test_indirect_access.py::test_missing_prerequisite_does_not_hide_a_gain
 
-catalog/view_access.py:
+access/view_access.py:
   - fault: A view counts as readable although its owner has lost the table
     in: ViewAccess._check_source
     replace: self._lookup.find_failing(able, owner)
     with: self._lookup.find_failing(-1, owner)
     tests: tests/server/test_guards.py::test_view_stops_working_with_its_owner
 
-catalog/acl.py:
+model/acl.py:
   - fault: A grant option is lost when a schema changes its owner
     in: grant
     replace: option or entries.get(entry, False)
@@ -187,7 +187,7 @@ common/failure.py:
     with: hint=self.hint,
     tests: tests/unit/plugins/module_utils/test_task.py::test_secrets_in_messages_of_the_server_are_masked
 
-changes/filters.py:
+planner/diff/filters.py:
   - fault: Privileges that a managed service needs are revoked from its roles
     in: _find_origin
     replace: '"provider" if is_provider(role.name) else None'
@@ -209,35 +209,35 @@ changes/filters.py:
     with: and
     tests: tests/unit/plugins/module_utils/test_filters.py::test_the_override_keeps_only_undeclared_revokes_whose_grantee_carries_it
 
-changes/model.py:
+model/changes.py:
   - fault: Additive mode removes memberships
     in: RemoveMember
     replace: only_adds = False
     with: only_adds = True
     tests: tests/unit/plugins/module_utils/test_filters.py::test_each_mode_holds_back_what_the_table_says
 
-changes/bound_rules.py:
+planner/diff/privileges/bound_entries.py:
   - fault: A line with state absent no longer wins over those that give
     in: combine
     replace: part -= wanted.absent
     with: part -= set()
     tests: tests/server/test_language.py::test_absent_wins_over_all_lines
 
-changes/later.py:
+planner/diff/privileges/future_objects.py:
   - fault: Tables that members of the owner create are closed to readers
     in: Creators
     replace: found = find_inheriting(self._state, owners)
     with: found = owners
     tests: tests/server/test_language.py::test_a_star_also_means_later_objects_of_everybody_who_creates_there
 
-changes/differences.py:
+planner/diff/privileges/differences.py:
   - fault: Of a privilege that two roles have granted, one grant stays
     in: _find_surplus
     replace: in grantors.items()
     with: in [*grantors.items()][:1]
     tests: tests/unit/plugins/module_utils/test_privilege_changes.py::test_a_surplus_privilege_is_revoked_whoever_granted_it
 
-changes/memberships.py:
+planner/diff/roles/memberships.py:
   - fault: member_of leaves other memberships of the role as they are
     in: _remove
     replace: claimed = by_group or member.name in policy.member_of
@@ -249,35 +249,35 @@ changes/memberships.py:
     with: before_16 = state.server.version <= 16
     tests: tests/unit/plugins/module_utils/test_memberships.py::test_a_new_membership_names_every_option_of_the_server
 
-changes/membership_grantors.py:
+planner/diff/roles/membership_grantors.py:
   - fault: A member loses SET or INHERIT with the admin who granted it
     in: choose_grantors
     replace: if replaced and (missing or edge not in kept)
     with: if replaced and edge not in kept
     tests: tests/unit/plugins/module_utils/test_memberships.py::test_the_creators_row_does_not_change_when_another_admin_leaves
 
-changes/membership_cycles.py:
+planner/diff/roles/membership_cycles.py:
   - fault: A membership cannot be turned round in one run
     in: prevent_cycles
     replace: if isinstance(change, RemoveMember) and change.group.oid in early
     with: if isinstance(change, RemoveMember) and change.member.oid in early
     tests: tests/unit/plugins/module_utils/test_memberships.py::test_a_membership_that_would_close_a_cycle_is_revoked_first
 
-changes/columns.py:
+planner/diff/privileges/columns.py:
   - fault: Who loses a privilege on a table loses the declared one on its columns as well
     in: keep_columns
     replace: ', *_compose_regrants(changes, revokes, state)'
     with: ''
     tests: tests/unit/plugins/module_utils/test_grantors.py::test_columns_that_stay_are_granted_again_after_a_revoke_on_the_table
 
-changes/defaults.py:
+planner/diff/privileges/defaults.py:
   - fault: The undo file gives functions to nobody where PUBLIC could execute them
     in: find_layer_acl
     replace: default_acl(kind, owner, version) if schema is None else Acl()
     with: Acl()
     tests: tests/unit/plugins/module_utils/test_undo.py::test_the_global_layer_is_what_it_was_built_in_parts_too
 
-changes/passwords.py:
+planner/diff/roles/passwords.py:
   - fault: A password that no run has sent yet is never sent
     in: _must_be_sent
     replace: "if record is None or options.key is None:\n        return True"
@@ -294,34 +294,34 @@ changes/passwords.py:
     with: encryption="verifier"
     tests: tests/unit/plugins/module_utils/test_password_changes.py::test_a_fingerprint_belongs_to_one_life_of_one_role_in_one_cluster
 
-changes/roles.py:
+planner/diff/roles/attributes.py:
   - fault: A setting that the manifest no longer has stays
     in: _set_config
     replace: if name not in desired.config
     with: if name in desired.config and not desired.config[name]
     tests: tests/unit/plugins/module_utils/test_settings.py::test_only_what_differs_is_set_and_the_rest_is_reset
 
-changes/schemas.py:
+planner/diff/schemas.py:
   - fault: default_owner takes schemas that belong to somebody else
     in: find_schema_changes
     replace: find(desired.owner)
     with: find(desired.create_owner)
 
-changes/databases.py:
+planner/diff/databases.py:
   - fault: A file for one database is applied to another one
     in: find_wrong_databases
     replace: entry.connected and name != state.server.database
     with: entry.connected and name not in owners
     tests: tests/unit/plugins/module_utils/test_scope.py::test_a_file_for_one_database_is_refused_in_another
 
-changes/warnings.py:
+planner/diff/warnings.py:
   - fault: Nobody is warned of the one table that goes with a retired role
     in: swept_away
     replace: if change.destroyed_count
     with: if change.destroyed_count > 1
     tests: tests/unit/plugins/module_utils/test_drops.py::test_warning_names_a_single_destroyed_table
 
-checks/guards.py:
+planner/checks/guards/losses.py:
   - fault: An undeclared login loses its privileges without a question
     in: Losses._find_undeclared
     replace: "& self._undeclared &"
@@ -333,7 +333,7 @@ checks/guards.py:
     with: "0 if change.key[0] in KINDS"
     tests: tests/unit/plugins/module_utils/test_guards.py::test_a_declared_login_is_guarded_while_it_is_connected
 
-checks/heirs.py:
+planner/checks/new_owners.py:
   - fault: A superuser lends its rights to everybody who may call a function of a retired role
     in: check_heirs
     replace: if group.opens
@@ -345,7 +345,7 @@ checks/heirs.py:
     with: code.rows and not change.stronger
     tests: tests/server/test_owners_rights.py::test_superuser_does_not_inherit_tables_that_run_code_automatically
 
-checks/limits.py:
+planner/checks/guards/limits.py:
   - fault: max_revokes does not count default privileges
     in: find_exceeded_limits
     replace: isinstance(change, (Revoke, RevokeDefault))
@@ -357,7 +357,7 @@ checks/limits.py:
     with: plan.changes
     tests: tests/unit/plugins/module_utils/test_expiry.py::test_an_expiry_on_existing_access_counts_as_a_revoke
 
-checks/self_protection.py:
+planner/checks/guards/self_protection.py:
   - fault: The last superuser who can log in is dropped
     in: find_disarmed_roles
     replace: _able(after) - dropped
@@ -369,7 +369,7 @@ checks/self_protection.py:
     with: before.roles.find_becoming
     tests: tests/unit/plugins/module_utils/test_protection.py::test_login_keeps_its_way_to_the_session_role
 
-checks/privilege_grantors.py:
+planner/checks/permissions/grantors.py:
   - fault: A privilege that another grantor gave stays although it is revoked
     in: _Settlement._revoke_of_others
     replace: ', run_as=change.grantor'
@@ -381,49 +381,49 @@ checks/privilege_grantors.py:
     with: ''
     tests: tests/unit/plugins/module_utils/test_grantors.py::test_the_owner_grants_what_stays_before_its_grantor_loses_it
 
-checks/privilege_rights.py:
+planner/checks/permissions/privileges.py:
   - fault: A run without superuser gives a privilege in the wrong role's name
     in: _Rights.find_role
     replace: not self._may_act_as_other(change)
     with: 'True'
     tests: tests/unit/plugins/module_utils/test_grantors.py::test_a_member_of_the_owner_with_a_grant_option_sets_the_owners_role
 
-checks/role_rights.py:
+planner/checks/permissions/roles.py:
   - fault: A run without CREATEDB fails halfway where it is to give CREATEDB
     in: _OWN_ONLY
     replace: '"createdb", '
     with: ''
     tests: tests/unit/plugins/module_utils/test_authority.py::test_from_16_on_an_admin_login_gives_only_attributes_that_it_has
 
-checks/drop_blockers.py:
+planner/checks/drop_blockers.py:
   - fault: A retired role is dropped under its open session
     in: _DropBlockers.find
     replace: if sessions and not drop.terminate
     with: if sessions > 1 and not drop.terminate
     tests: tests/unit/plugins/module_utils/test_drops.py::test_open_session_blocks_a_drop_unless_it_is_terminated
 
-checks/drop_rights.py:
+planner/checks/permissions/retirements.py:
   - fault: On PostgreSQL 16 a drop without ADMIN OPTION fails halfway
     in: _DropRights.check_drop_role
     replace: version >= 16
     with: version > 16
     tests: tests/unit/plugins/module_utils/test_drops.py::test_from_16_on_a_drop_needs_admin_option
 
-checks/other_databases.py:
+planner/checks/other_databases.py:
   - fault: A role cannot be retired where a database allows no connections
     in: roles_to_empty
     replace: ' - state.belongings.closed_databases'
     with: ''
     tests: tests/unit/plugins/module_utils/test_elsewhere.py::test_a_database_that_allows_no_connections_is_left_out
 
-checks/password_checks.py:
+planner/checks/password_checks.py:
   - fault: A password goes over the network in clear text
     in: _cleartext_problems
     replace: if not options.cleartext
     with: if options.cleartext
     tests: tests/unit/plugins/module_utils/test_password_changes.py::test_clear_text_goes_over_no_open_network
 
-sql/order.py:
+planner/sql/order.py:
   - fault: Statements run in the name of the role before them
     in: switch_roles
     replace: yield Statement(set_role(session_role))
@@ -435,7 +435,7 @@ sql/order.py:
     with: "    model.DropOwned,\n    model.ReassignOwned,"
     tests: tests/unit/plugins/module_utils/test_elsewhere.py::test_the_changes_of_other_databases_come_first
 
-sql/privileges.py:
+planner/sql/privileges.py:
   - fault: A grantor loses the schema before it can revoke what it gave there
     in: compose_revokes
     replace: for last in (False, True)
@@ -457,28 +457,28 @@ sql/privileges.py:
     with: 'part = items[start : start + BATCH - 1]'
     tests: tests/unit/plugins/module_utils/test_statements.py::test_a_statement_names_no_more_than_500_objects
 
-catalog/quoting.py:
+model/quoting.py:
   - fault: A policy's name ends the comment in DROP OWNED and runs as SQL
     in: make_comment
     replace: .replace("*/", "* /")
     with: ''
     tests: tests/unit/plugins/module_utils/test_statements.py::test_no_name_ends_a_comment
 
-sql/defaults.py:
+planner/sql/defaults.py:
   - fault: Default privileges for one schema count in every schema
     in: _form_of
     replace: change.schema is None,
     with: 'False,'
     tests: tests/unit/plugins/module_utils/test_statements.py::test_alike_default_privileges_share_schemas_and_grantees_but_not_the_global_layer
 
-sql/memberships.py:
+planner/sql/memberships.py:
   - fault: A membership cannot be removed because others depend on it
     in: sort_into_steps
     replace: -change.depth
     with: change.depth
     tests: tests/unit/plugins/module_utils/test_memberships.py::test_memberships_that_depend_on_an_early_removal_are_revoked_before_it
 
-sql/digest.py:
+planner/sql/digest.py:
   - fault: An approved plan is applied with other options than those it was made with
     in: digest
     replace: ', options.adopt_schema_owners]'
@@ -490,28 +490,33 @@ sql/digest.py:
     with: pass
     tests: tests/unit/plugins/module_utils/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
-sql/session_settings.py:
+model/session_settings.py:
+  - fault: A function in the login's search_path runs with the rights of the admin
+    in: PIN
+    replace: search_path = pg_catalog, pg_temp
+    with: application_name = 'pinned'
+    tests: tests/server/test_hostile_database.py::test_plan_and_apply_avoid_the_traps
   - fault: The owner of a database decides how well the passwords of superusers are protected
     in: _FORGET_CHOICES
     replace: "source IN ('database', "
     with: "source IN ("
     tests: tests/server/test_hostile_database.py::test_settings_of_the_database_are_ignored
 
-sql/sealed.py:
+db/sealed.py:
   - fault: A role's name ends the block that hides its password
     in: seal
     replace: while quote in first
     with: while quote == first
     tests: tests/unit/plugins/module_utils/test_sealed.py::test_no_name_of_a_role_ends_the_block
 
-sql/locks.py:
+planner/sql/locks.py:
   - fault: A plan that the server's lock table has no room for fails halfway
     in: find_lock_problems
     replace: 'if locks.total > '
     with: 'if locks.total > 10 * '
     tests: tests/unit/plugins/module_utils/test_locks.py::test_above_half_is_a_warning_and_above_twice_an_error
 
-scripts/undo.py:
+planner/undo/compose.py:
   - fault: The undo file forgets a role's settings
     in: compose_undo
     replace: change.undo() for change in plan.changes if not change.created
@@ -523,35 +528,35 @@ scripts/undo.py:
     with: ''
     tests: tests/unit/plugins/module_utils/test_undo.py::test_what_is_made_goes_dependents_first
 
-scripts/undo_privileges.py:
+planner/undo/privileges.py:
   - fault: The undo file takes a schema away before what lies in it
     in: privileges_back
     replace: 0 if step.stage == _GRANT else 2
     with: '0'
     tests: tests/unit/plugins/module_utils/test_undo.py::test_a_schema_goes_after_what_lies_in_it
 
-scripts/undo_memberships.py:
+planner/undo/memberships.py:
   - fault: The undo file gives a membership back without its ADMIN option
     in: restore_memberships
     replace: '{name: name in was.options for name in MEMBERSHIP_OPTIONS}'
     with: '{name: name in was.options for name in MEMBERSHIP_OPTIONS[1:]}'
     tests: tests/unit/plugins/module_utils/test_undo.py::test_a_membership_comes_back_from_its_grantor
 
-scripts/undo_defaults.py:
+planner/undo/defaults.py:
   - fault: The undo file leaves default privileges that the plan gave
     in: defaults_back
     replace: find_missing(now, was)
     with: '()'
     tests: tests/unit/plugins/module_utils/test_undo.py::test_the_global_layer_is_what_it_was_built_in_parts_too
 
-scripts/psql_script.py:
+rendering/psql_script.py:
   - fault: The plan file holds a secret from the catalog
     in: _write
     replace: if frame.leaks(text)
     with: if frame.leaks(end)
     tests: tests/unit/plugins/module_utils/test_script.py::test_a_statement_with_a_secret_is_left_out_and_so_is_a_comment
 
-scripts/files.py:
+rendering/files.py:
   - fault: Everybody on the host can read the plan file
     in: Draft.__init__
     replace: '0o600'
@@ -563,7 +568,7 @@ scripts/files.py:
     with: '""'
     tests: tests/server/test_undo_file.py::test_each_plan_has_its_own_undo_file
 
-report/result.py:
+result/result.py:
   - fault: The result counts what is only taken for a moment as revoked
     in: summary
     replace: for change in changes[kind] if not change.again
@@ -575,21 +580,21 @@ report/result.py:
     with: + 1
     tests: tests/unit/plugins/module_utils/test_report.py::test_the_summary_counts_each_thing_once
 
-report/inheritance.py:
+explain/inheritance.py:
   - fault: An explanation forgets what PUBLIC can do
     in: Ways.of
     replace: "return {**ways, PUBLIC_OID: Way((PUBLIC_OID,))}"
     with: "return ways"
     tests: tests/unit/plugins/module_utils/test_explain.py::test_what_is_both_direct_and_public_is_there_twice
 
-report/access.py:
+rendering/report_data.py:
   - fault: The report file shows a secret
     in: without_leaks
     replace: MASK if isinstance(data, str) and settings.leaks(data) else data
     with: data
     tests: tests/server/test_report_file.py::test_report_contains_no_password
 
-report/usage.py:
+usage/evidence.py:
   - fault: A privilege that code takes with its owner's rights is called unused
     in: UsageReport._add
     replace: user if owner is None else owner
@@ -601,19 +606,12 @@ report/usage.py:
     with: ""
     tests: tests/server/test_usage.py
 
-catalog/statements.py:
+usage/statements.py:
   - fault: A privilege that a merged statement used is called unused
     in: find_hidden
     replace: 'return dict.fromkeys(privileges, level)'
     with: 'return {}'
     tests: tests/unit/plugins/module_utils/test_statement_texts.py
-
-catalog/queries.py:
-  - fault: A function in the login's search_path runs with the rights of the admin
-    in: PIN
-    replace: search_path = pg_catalog, pg_temp
-    with: application_name = 'pinned'
-    tests: tests/server/test_hostile_database.py::test_plan_and_apply_avoid_the_traps
 
 db/transaction.py:
   - fault: A login that may do nothing holds up every run
@@ -634,7 +632,7 @@ db/commit.py:
     with: ''
     tests: tests/server/test_faults.py::test_fault_during_commit_applies_all_or_nothing
 
-run/reconcile.py:
+reconcile/pipeline.py:
   - fault: Two runs at once work on the same database
     in: _begin
     replace: take_turn(connection, options)
@@ -646,7 +644,7 @@ run/reconcile.py:
     with: ("not_converged",)
     tests: tests/server/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
 
-run/execute.py:
+reconcile/execute.py:
   - fault: A password that is chosen to be a statement hides it from the person who approves the plan
     in: execute
     replace: _check_secrets(plan, sql, run, options)
@@ -682,7 +680,7 @@ summary/grouping.py:
     with: ()
     tests: tests/server/test_summary.py::test_objects_are_abbreviated_only_without_loss
 
-run/verify.py:
+reconcile/verify.py:
   - fault: A view that appears while the plan runs is opened to whoever may read all tables
     in: _check_reach
     replace: "        if new:"
@@ -713,7 +711,7 @@ db/connection.py:
     with: .is_private
     tests: tests/unit/plugins/module_utils/test_connection.py::test_a_connection_is_private_where_no_network_sees_it
 
-run/other_databases.py:
+reconcile/other_databases.py:
   - fault: Behind a pooler a role is emptied on another server
     in: _connect
     replace: if identity != (database, expected[1])
@@ -771,7 +769,7 @@ store/writes.py:
     with: '"transaction_id")'
     tests: tests/unit/plugins/module_utils/test_store.py::test_a_fingerprint_is_invalidated_before_the_main_commit
 
-run/commit_plan.py:
+reconcile/commit_plan.py:
   - fault: A grant is committed without its expiry
     in: commit_plan
     replace: store.prepare(write)
@@ -785,7 +783,7 @@ db/sessions.py:
     with: if not options.writes
     tests: tests/server/test_termination.py::test_only_an_apply_terminates_a_blocker_of_its_own_expiry
 
-changes/terminations.py:
+model/terminations.py:
   - fault: A session is terminated for blocking the revocation of another role's access
     in: _find_common_holders
     replace: set.intersection
@@ -804,7 +802,7 @@ model/state_changes.py:
     with: self.before
     tests: tests/unit/plugins/module_utils/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
-run/goals.py:
+reconcile/goals.py:
   - fault: Additive mode schedules the revocation of existing access
     in: ApplyManifest.plan_state
     replace: change.revokes and mode == "additive"
@@ -818,21 +816,21 @@ expiry/due.py:
     with: not expiry.revoked
     tests: tests/unit/plugins/module_utils/test_expiry.py::test_an_expiry_is_due_once_and_only_after_its_grant_has_committed
 
-run/fingerprint_key.py:
+tasks/fingerprint_key.py:
   - fault: Passwords are protected by a key that can be guessed
     in: read_key
     replace: len(key) < SHORTEST_KEY
     with: not key
     tests: tests/server/test_fingerprints.py::test_short_key_is_refused_and_not_shown
 
-run/options.py:
+tasks/options.py:
   - fault: A run with the option plan applies what nobody approved
     in: find_approved
     replace: return tuple(approved)
     with: return tuple(approved) or None
     tests: tests/unit/plugins/module_utils/test_task.py::test_options_reach_the_run
 
-run/approval.py:
+reconcile/approval.py:
   - fault: Another plan is applied than the approved one
     in: check_approval
     replace: plan.get("digest") == actual
@@ -844,14 +842,14 @@ run/approval.py:
     with: run.impact.digest
     tests: tests/unit/plugins/module_utils/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
-run/inspect.py:
+reconcile/inspect.py:
   - fault: A run changes another cluster than the expected one
     in: check_cluster
     replace: expected == identifier
     with: identifier
     tests: tests/server/test_unattended.py::test_run_on_an_unexpected_cluster_is_refused
 
-run/plan.py:
+planner/plan.py:
   - fault: A role that goes is said to keep privileges that go with it
     in: _ends_with_role
     replace: and change.grantee.oid in leaving.swept
@@ -877,14 +875,14 @@ plugin_utils/plans.py:
     with: name == host
     tests: tests/unit/plugins/plugin_utils/test_plans.py::test_names_that_awx_made_numbers_of_are_found
 
-page/text.py:
+rendering/html/text.py:
   - fault: A role's name runs as script in the report page
     in: named
     replace: escaped(name)
     with: visible(name)
     tests: tests/unit/plugins/module_utils/test_page.py::test_no_name_becomes_markup
 
-checks/hints.py:
+planner/checks/permissions/hints.py:
   - fault: A hint grants what the next run revokes
     in: add_declarations
     replace: if declare

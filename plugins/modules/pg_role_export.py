@@ -357,8 +357,8 @@ hint:
   sample: Give login_db, connect_params.dbname or PGDATABASE.
 """
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.run import OPTIONS, export_manifest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.module import run_module
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.export import OPTIONS, export_manifest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.module import run_module
 
 
 def main() -> None:

@@ -987,11 +987,11 @@ hint:
   sample: Give login_db, connect_params.dbname or PGDATABASE.
 """
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.entry import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.module import run_module
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import (
     OPTIONS,
     reconcile_access,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.module import run_module
 
 
 def main() -> None:

@@ -17,7 +17,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import is_predefined
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.text_checks import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import (
     TEXTS,
     Refused,
     is_evaluated,

@@ -24,15 +24,18 @@ from unittest import mock
 import psycopg
 from ansible.module_utils import basic
 from ansible.module_utils.common import warnings as ansible_warnings
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import MASK
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import MASK
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import join
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import (
     MANIFEST_OPTIONS,
     RUN_OPTIONS,
     SECTIONS,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.validator import join
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.entry import OPTIONS, reconcile_access
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.module import run_module
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.module import run_module
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import (
+    OPTIONS,
+    reconcile_access,
+)
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import as_arguments
 from generators import MARKER, Call
 from harness import ERROR_CODES

@@ -134,7 +134,7 @@ def read_access(connection: psycopg.Connection[Any]) -> Any:
     objects = engine("catalog.objects")
     groups, *_rest = objects.read_objects(connection, schemas)
     state = replace(state, groups=groups, code_use=engine("catalog.code_use").read_code_use(connection))
-    return engine("catalog.access").Access(state)
+    return engine("access.effective").Access(state)
 
 
 def list_questions(access: Any, version: int) -> dict[tuple[str, int, str | None, str], Any]:
@@ -198,7 +198,7 @@ def check_views(connection: psycopg.Connection[Any], access: Any) -> int:
 
 def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[str]:
     """Compare all answers with the server's, and return how many there were."""
-    module = engine("catalog.role_sets")
+    module = engine("access.role_sets")
     access = read_access(connection)
     roles = access.roles
     by = "SET" if version >= 16 else "MEMBER"
@@ -272,7 +272,7 @@ def try_databases(
 @pytest.mark.each_version
 def test_access_agrees_with_the_server(server: Cluster, runner: Runner, monkeypatch: pytest.MonkeyPatch) -> None:
     # Nobody here becomes a superuser by running programs on the server.
-    monkeypatch.setattr(engine("catalog.role_sets"), "AS_GOOD_AS_SUPERUSERS", frozenset())
+    monkeypatch.setattr(engine("access.role_sets"), "AS_GOOD_AS_SUPERUSERS", frozenset())
     counts: Counter[str] = Counter()
 
     def check(_data: st.DataObject, connection: psycopg.Connection[Any]) -> None:
@@ -285,10 +285,10 @@ def test_access_agrees_with_the_server(server: Cluster, runner: Runner, monkeypa
 def list_changes(before: Any, after: Any) -> set[tuple[Any, ...]]:
     """Return who loses and gains what, with the names of roles."""
     names = after.roles.names
-    list_bits = engine("catalog.role_sets").list_bits
+    list_bits = engine("access.role_sets").list_bits
     return {
         (change.lost, change.how, *change[3:], names[number])
-        for change in engine("catalog.compare_access").compare(before, after)
+        for change in engine("access.compare_access").compare(before, after)
         for number in list_bits(change.roles)
     }
 
@@ -323,26 +323,28 @@ def manifests(draw: st.DrawFn) -> dict[str, Any]:
 
 def check_prediction(manifest: dict[str, Any], connection: psycopg.Connection[Any]) -> str:
     """Check that a plan changes who can do what as predicted. Return which case this was."""
-    access, run = engine("catalog.access"), engine("manifest.options").RunOptions()
+    access, run = engine("access.effective"), engine("model.options").RunOptions()
     try:
         policy = engine("manifest.expand").manifest_to_policy({"manifest": manifest})
     except engine("common.problems").ManifestInvalid:
         return "not valid"
 
     def read(changes: Any) -> Any:
-        state, scope, _policy, _lookups = engine("run.inspect").inspect(connection, policy, run)
-        return engine("report.reading").with_everything(connection, state, scope, changes)
+        state, scope, _policy, _lookups = engine("reconcile.inspect").inspect(connection, policy, run)
+        return engine("reconcile.all_objects").with_everything(connection, state, scope, changes)
 
-    state, scope, policy, lookups = engine("run.inspect").inspect(connection, policy, run)
-    options = engine("manifest.options").PolicyOptions()
-    outcome = engine("run.plan").make_plan(policy, state, scope, lookups, options)
+    state, scope, policy, lookups = engine("reconcile.inspect").inspect(connection, policy, run)
+    options = engine("model.options").PolicyOptions()
+    outcome = engine("planner.plan").make_plan(policy, state, scope, lookups, options)
     if outcome.problems:
         return "refused"
     everything = read(outcome.plan.changes)
     before = access.Access(everything)
-    predicted = access.Access(engine("checks.resulting_state").apply_plan(everything, outcome), before.roles.names)
-    inventory = engine("sql.privileges").count_inventory(state)
-    for statement in engine("sql.order").compose_statements(outcome.plan.changes, inventory, state.server.version):
+    predicted = access.Access(engine("planner.projection.state").apply_plan(everything, outcome), before.roles.names)
+    inventory = engine("planner.sql.privileges").count_inventory(state)
+    for statement in engine("planner.sql.order").compose_statements(
+        outcome.plan.changes, inventory, state.server.version
+    ):
         note(statement.text)
         connection.execute(statement.text)
     actual = access.Access(read(outcome.plan.changes), before.roles.names)

@@ -224,17 +224,19 @@ def plan_example(
 ) -> tuple[Any, list[str], list[Any]]:
     """Run the pipeline. Return its decision, its statements, and its problems as a run reports them."""
     policy = engine("manifest.expand").manifest_to_policy({"manifest": manifest})
-    run = engine("manifest.options").RunOptions()
-    state, scope, policy, lookups = engine("run.inspect").inspect(connection, policy, run)
-    options = engine("manifest.options").PolicyOptions()
-    outcome = engine("run.plan").make_plan(policy, state, scope, lookups, options)
-    statements = engine("sql.order").compose_statements(
+    run = engine("model.options").RunOptions()
+    state, scope, policy, lookups = engine("reconcile.inspect").inspect(connection, policy, run)
+    options = engine("model.options").PolicyOptions()
+    outcome = engine("planner.plan").make_plan(policy, state, scope, lookups, options)
+    statements = engine("planner.sql.order").compose_statements(
         outcome.plan.changes,
-        engine("sql.privileges").count_inventory(state),
+        engine("planner.sql.privileges").count_inventory(state),
         state.server.version,
         session_role=session_role,
     )
-    reported = engine("checks.hints").add_declarations(outcome.problems, outcome.plan.managed, policy, options, state)
+    reported = engine("planner.checks.permissions.hints").add_declarations(
+        outcome.problems, outcome.plan.managed, policy, options, state
+    )
     return outcome, [statement.text for statement in statements], reported
 
 

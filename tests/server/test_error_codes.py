@@ -251,7 +251,7 @@ commit._read_outcome = lambda *_: None
 def internal_error(db: Database) -> Result:
     """Cause a bug in the collection. The result has its type and location, but no text that could contain a secret."""
     prelude = f"""
-reconcile = engine("run.reconcile")
+reconcile = engine("reconcile.pipeline")
 def broken(*_, **__):
     raise KeyError({SECRET!r})
 reconcile.make_plan = broken

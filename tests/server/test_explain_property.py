@@ -287,14 +287,14 @@ STATEMENTS = {
 
 def explain_here(connection: psycopg.Connection[Any], questions: list[str]) -> list[dict[str, Any]]:
     """Return ``explain`` for the uncommitted state of a connection."""
-    options = engine("manifest.options")
-    inspected = engine("run.inspect").inspect(connection, engine("manifest.policy").Policy(), options.RunOptions())
+    options = engine("model.options")
+    inspected = engine("reconcile.inspect").inspect(connection, engine("model.policy").Policy(), options.RunOptions())
     state, scope, policy, lookups = inspected
-    decision = engine("run.plan").make_plan(policy, state, scope, lookups, options.PolicyOptions())
-    everything = engine("report.reading").with_everything(connection, state, scope, ())
-    explained, problems = engine("report.explain").explain_access(questions, everything, decision, lookups, None)
+    decision = engine("planner.plan").make_plan(policy, state, scope, lookups, options.PolicyOptions())
+    everything = engine("reconcile.all_objects").with_everything(connection, state, scope, ())
+    explained, problems = engine("explain.explain").explain_access(questions, everything, decision, lookups, None)
     assert not problems
-    return list(engine("report.explained").explained_items(explained, brief=False))
+    return list(engine("explain.explained").explained_items(explained, brief=False))
 
 
 def try_statement(connection: psycopg.Connection[Any], role: str, statement: str) -> str:

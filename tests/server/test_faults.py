@@ -150,7 +150,7 @@ def test_fault_during_commit_applies_all_or_nothing(server: Cluster, runner: Run
 
 def test_plan_contains_every_change(db: Database) -> None:
     """If you add a kind of change or object, add it to the plan."""
-    changes, options, transaction = map(engine, ("changes.model", "manifest.options", "db.transaction"))
+    changes, options, transaction = map(engine, ("model.changes", "model.options", "db.transaction"))
     plan = FaultPlan(db)
     plan.reset()
     manifest = {**plan.options}
@@ -165,9 +165,9 @@ def test_plan_contains_every_change(db: Database) -> None:
     )  # fmt: skip
     with connection:
         transaction.begin(connection, run_options)
-        state, scope, policy, lookups = engine("run.inspect").inspect(connection, policy, run_options)
+        state, scope, policy, lookups = engine("reconcile.inspect").inspect(connection, policy, run_options)
         state = state.with_fingerprints({"gone": None})
-        outcome = engine("run.plan").make_plan(policy, state, scope, lookups, policy_options, passwords=passwords)
+        outcome = engine("planner.plan").make_plan(policy, state, scope, lookups, policy_options, passwords=passwords)
         connection.execute("ROLLBACK")
     assert not outcome.problems
     planned = outcome.plan.changes
@@ -215,7 +215,7 @@ def test_plan_converges_for_each_admin_login(db: Database) -> None:
 #: Sends a signal to the module while it commits in the other database, or when it starts the rest.
 _ASKED = """
 import os, signal
-{module} = engine("run.{module}")
+{module} = engine("reconcile.{module}")
 real = {module}.{name}
 def asked(connection, *rest, **more):
     if "{when}" == "before":

@@ -425,7 +425,7 @@ def test_view_created_during_a_run_gets_no_grants(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t1 (a int); CREATE TABLE s.t2 (a int)")
     meanwhile = f"""
 import psycopg
-execute = engine("run.execute")
+execute = engine("reconcile.execute")
 real = execute.run_plan
 def run_plan(*given):
     with psycopg.connect({psycopg.conninfo.make_conninfo(**db.cluster.address(db.name))!r}) as other:

@@ -28,7 +28,7 @@ ACLDEFAULT = {
 @pytest.mark.each_version
 def test_computed_default_acl_equals_the_servers(server: Cluster) -> None:
     kinds = engine("common.privileges").KINDS
-    default_acl = engine("catalog.acl").default_acl
+    default_acl = engine("model.acl").default_acl
     compared = set()
     for name, kind in kinds.items():
         if kind.since > server.version:

@@ -310,7 +310,9 @@ def test_inaccessible_databases_are_reported(db: Database, others: Others) -> No
 
 def test_connection_to_another_server_is_refused(db: Database, others: Others) -> None:
     create_objects(others("_b"))
-    patch = "elsewhere = engine('run.other_databases')\nelsewhere._IDENTITY = 'SELECT current_database(), random()'"
+    patch = (
+        "elsewhere = engine('reconcile.other_databases')\nelsewhere._IDENTITY = 'SELECT current_database(), random()'"
+    )
     result = db.reconcile(MANIFEST, patch=patch)
     assert result.error_code == "drop_blocked"
     assert "another server" in result.msg
@@ -478,7 +480,7 @@ def test_failure_in_the_connected_database_reports_completed_ones(db: Database, 
 def test_internal_error_reports_completed_databases(db: Database, others: Others) -> None:
     first = others("_b")
     create_objects(first)
-    patch = "execute = engine('run.execute')\nexecute.commit_plan = None"
+    patch = "execute = engine('reconcile.execute')\nexecute.commit_plan = None"
     result = db.reconcile(MANIFEST, patch=patch)
     check_partial_result(result, db, cause="internal_error")
     assert "Internal error: TypeError" in result.msg
@@ -741,7 +743,7 @@ def test_sessions_stay_if_the_run_fails(db: Database, others: Others) -> None:
 def test_sessions_that_do_not_end_cause_a_warning(db: Database, others: Others) -> None:
     session = db.connect(user="old")
     pid = session.info.backend_pid
-    patch = "engine('run.sessions').SECONDS = 1"
+    patch = "engine('reconcile.sessions').SECONDS = 1"
     os.kill(pid, signal.SIGSTOP)
     try:
         result = db.reconcile(TERMINATE, patch=patch)

@@ -507,7 +507,7 @@ module.{function} = fault
 @pytest.mark.slow
 @pytest.mark.parametrize("exception", ["RuntimeError", "KeyError", "ValueError", "UnicodeError"])
 @pytest.mark.parametrize(
-    ("module", "function"), [("run.execute", "verify"), ("run.reconcile", "inspect_objects"), ("run.execute", "run_plan"), ("run.entry", "result_of"), ("run.entry", "connect")]
+    ("module", "function"), [("reconcile.execute", "verify"), ("reconcile.pipeline", "inspect_objects"), ("reconcile.execute", "run_plan"), ("tasks.reconcile", "result_of"), ("tasks.reconcile", "connect")]
 )  # fmt: skip
 def test_internal_error_shows_no_secret(watch: Watch, module: str, function: str, exception: str) -> None:
     patch = FAULT.format(module=module, function=function, exception=exception, secret=SECRET)
@@ -543,7 +543,7 @@ def test_verbose_server_log_contains_no_password(watch: Watch, kind: str) -> Non
 
 
 LEAK = """
-module = engine("run.entry")
+module = engine("tasks.reconcile")
 before = module.result_of
 def after(*arguments, **options):
     result = before(*arguments, **options)

@@ -243,7 +243,9 @@ def test_long_line_does_not_displace_superuser_from_a_cut_summary(db: Database) 
     manifest = {"roles": [{"name": "mallory", "login": True, "superuser": True}]}
     manifest["grants"] = [grant("PUBLIC", "SELECT", "s", names[:20])]
     full = db.reconcile(manifest, check=True).access_changes[0]["text"]
-    text = show(db.reconcile(manifest, check=True, patch=f"engine('run.entry').LONGEST_SUMMARY = {len(full) + 20}"))
+    text = show(
+        db.reconcile(manifest, check=True, patch=f"engine('tasks.reconcile').LONGEST_SUMMARY = {len(full) + 20}")
+    )
     assert "SUPERUSER" in text, text
 
 

@@ -346,7 +346,7 @@ def test_failed_run_keeps_the_last_undo_file(table: Database, undo: Path) -> Non
 
 def test_undo_file_is_written_before_the_commit(table: Database, undo: Path) -> None:
     # The process ends just before it would send the COMMIT.
-    prelude = "import os\nengine('run.commit_plan').commit = lambda *a, **k: os._exit(9)"
+    prelude = "import os\nengine('reconcile.commit_plan').commit = lambda *a, **k: os._exit(9)"
     stdout, stderr, code = table.run_module(READER, prelude=prelude, undo_file=str(undo))
     assert (stdout, stderr, code) == ("", "", 9)
     assert 'DROP ROLE "app";' in undo.read_text()

@@ -12,23 +12,26 @@ from pathlib import Path
 
 ENGINE = Path(__file__).parents[2] / "plugins" / "module_utils" / "_engine"
 
+#: Each package may import only those before it. docs/contributing/architecture.md describes them.
 FOLDERS = (
     "common",
     "model",
-    "manifest",
-    "catalog",
-    "changes",
-    "sql",
-    "summary",
     "db",
+    "catalog",
     "store",
+    "access",
+    "summary",
+    "planner",
+    "explain",
+    "assertions",
+    "usage",
     "expiry",
-    "checks",
-    "scripts",
-    "report",
-    "page",
-    "run",
+    "result",
+    "rendering",
+    "reconcile",
+    "manifest",
     "export",
+    "tasks",
 )
 
 

@@ -18,10 +18,10 @@ import signal
 import sys
 import threading
 
-from .export import run as export
 from .manifest.secrets import distinctive
-from .run import entry
-from .run.task import Task
+from .tasks import export
+from .tasks import reconcile as entry
+from .tasks.task import Task
 
 
 def main() -> None:

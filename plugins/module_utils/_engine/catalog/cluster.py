@@ -16,9 +16,9 @@ from typing import Any
 from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
 from ..common.timestamps import INFINITY
-from ..manifest.settings import fold, is_custom
-from .queries import EXPLODED, NESTED_LOGS, SESSION, SYSTEM_IDENTIFIER, Acls, Query, fetch
-from .state import Database, Identity, LockTable, Membership, PasswordFacts, Role, Schema, Server, Setting, State
+from ..db.queries import EXPLODED, NESTED_LOGS, SESSION, SYSTEM_IDENTIFIER, Acls, Query, fetch
+from ..model.settings import fold, is_custom
+from ..model.state import Database, Identity, LockTable, Membership, PasswordFacts, Role, Schema, Server, Setting, State
 
 _CLOCK = "(extract(epoch FROM now()) * 1000000)::int8"
 

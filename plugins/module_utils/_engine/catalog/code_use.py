@@ -19,8 +19,8 @@ from collections.abc import Iterable
 from typing import Any
 
 from ..common.driver import Connection, psycopg
-from .queries import fetch
-from .state import Clause, CodeUse, ForeignKeyCheck, RowPolicy, RowSecurity, ViewUse
+from ..db.queries import fetch
+from ..model.state import Clause, CodeUse, ForeignKeyCheck, RowPolicy, RowSecurity, ViewUse
 
 _Rows = Iterable[tuple[Any, ...]]
 

@@ -20,10 +20,10 @@ from typing import Any
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
 from ..common.problems import NAMED
-from .acl import Acl
-from .dependencies import AclGroup, Belongings, DefaultAclKey, Dependency, ServerSubscription, Wrapper
+from ..db.queries import EXPLODED, SESSION, Acls, Query, fetch
+from ..model.acl import Acl
+from ..model.dependencies import AclGroup, Belongings, DefaultAclKey, Dependency, ServerSubscription, Wrapper
 from .owner_code import code_of, code_query
-from .queries import EXPLODED, SESSION, Acls, Query, fetch
 
 #: ACL, owner and catalog of the objects that pg_shdepend knows by these catalogs.
 _ACLS = {

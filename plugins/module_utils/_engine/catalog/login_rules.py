@@ -12,9 +12,9 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from ..common.driver import Connection
-from .memberships import Memberships
-from .queries import fetch
-from .state import State
+from ..db.queries import fetch
+from ..model.memberships import Memberships
+from ..model.state import State
 
 #: Members of these log in with tokens or tickets. Managed services do not show pg_hba.conf.
 _KNOWN = ("rds_iam", "rds_ad", "cloudsqliamuser", "alloydbiamuser")

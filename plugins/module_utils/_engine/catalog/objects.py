@@ -19,8 +19,8 @@ from typing import Any
 
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
-from .queries import EXPLODED, Acls, Query, fetch
-from .state import DefaultAcl, Group, Members, Object, Trigger
+from ..db.queries import EXPLODED, Acls, Query, fetch
+from ..model.state import DefaultAcl, Group, Members, Object, Trigger
 
 # Grouping must hash, because aclitem has no order; so nothing inside the aggregates is ordered here.
 _GROUPS = """

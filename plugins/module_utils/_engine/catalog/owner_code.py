@@ -16,8 +16,8 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from ..common.driver import Connection
-from .dependencies import Code
-from .queries import fetch
+from ..db.queries import fetch
+from ..model.dependencies import Code
 
 # What a foreign key does when the row that it points to changes: cascade, set null, set default.
 _WRITES = "('c', 'n', 'd')"

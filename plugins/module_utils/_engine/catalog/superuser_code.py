@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import PUBLIC_OID
-from .queries import fetch
+from ..db.queries import fetch
 
 _DEFINERS = "SELECT oid::int8 FROM pg_proc WHERE oid = ANY(%s::oid[]) AND prosecdef"
 

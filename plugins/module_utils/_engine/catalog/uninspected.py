@@ -16,8 +16,8 @@ from collections.abc import Collection
 
 from ..common.driver import Connection
 from ..common.privileges import KINDS
-from .queries import EXPLODED, Acls, fetch
-from .state import Group, Members, State, Uninspected
+from ..db.queries import EXPLODED, Acls, fetch
+from ..model.state import Group, Members, State, Uninspected
 
 # Kind, catalog, and the columns with name, owner and ACL. The bootstrap superuser owns all parameters.
 _OUTSIDE_SCHEMAS = (

@@ -16,12 +16,12 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
-from ..catalog.lock_waits import SESSION
-from ..catalog.queries import fetch
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.privileges import STORE_SCHEMA
-from ..manifest.options import RunOptions
+from ..model.options import RunOptions
+from .lock_waits import SESSION
+from .queries import fetch
 from .sessions import Session, terminate_sessions
 from .transaction import read_only
 

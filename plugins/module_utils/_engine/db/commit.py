@@ -13,10 +13,10 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-from ..catalog.commit_status import read_transaction, read_transaction_status
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
-from ..manifest.options import RunOptions
+from ..model.options import RunOptions
+from .commit_status import read_transaction, read_transaction_status
 from .send import failure_from_error
 from .transaction import read_only
 

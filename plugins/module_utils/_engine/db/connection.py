@@ -20,10 +20,10 @@ from typing import Any, Callable
 from ..common.driver import PSYCOPG_PROBLEM, Connection, psycopg
 from ..common.failure import Failure, as_failure
 from ..common.problems import Problem
+from ..common.secrets import SECRET_PARAMETERS
+from ..common.suggestions import Suggester
+from ..common.text_checks import Refused, check_name, check_text, join, no_text
 from ..common.versions import OLDEST_SERVER
-from ..manifest.secrets import SECRET_PARAMETERS
-from ..manifest.text_checks import Refused, check_name, check_text
-from ..manifest.validator import Suggester, join, no_text
 from .connection_hints import find_hint, sentences
 
 #: Earlier versions of psycopg cannot compose SQL without a connection.

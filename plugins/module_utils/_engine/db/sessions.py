@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ..catalog.lock_waits import SESSION
-from ..catalog.queries import fetch
 from ..common.driver import Connection, psycopg
-from ..manifest.options import RunOptions
+from ..model.options import RunOptions
+from .lock_waits import SESSION
+from .queries import fetch
 
 # Every transaction locks its virtual ID. Unlike xact_start, that lock is visible without pg_read_all_stats.
 _SESSIONS = f"""

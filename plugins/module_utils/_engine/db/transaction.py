@@ -12,14 +12,14 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 
-from ..catalog.lock_waits import read_turn_holders
-from ..catalog.queries import fetch
-from ..catalog.quoting import compose, to_text
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
 from ..common.problems import Problem
-from ..manifest.options import RunOptions
-from ..sql.session_settings import TRY_TURN, TURN, pins, set_role, turn, waits
+from ..model.options import RunOptions
+from ..model.quoting import compose, to_text
+from ..model.session_settings import TRY_TURN, TURN, pins, set_role, turn, waits
+from .lock_waits import read_turn_holders
+from .queries import fetch
 from .send import READS, failure_from_error, send
 from .signals import Interrupted
 

@@ -13,13 +13,13 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from typing import Any, Union
 
-from ..catalog.state import State
-from ..changes.loans import apply_loans
 from ..common.grouping import group_by
 from ..common.privileges import KINDS
-from ..manifest.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy, Rule
+from ..model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy, Rule
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
+from ..model.state import State
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
+from ..planner.diff.temporary_access import apply_loans
 
 #: Stands in messages where a manifest entry would.
 SOURCE = "recorded expiry"

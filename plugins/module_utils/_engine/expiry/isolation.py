@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from ..catalog.queries import fetch
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.grouping import group_by
+from ..db.queries import fetch
 from ..model.records import Expiry
 from .due import DueRecord, holder_of, split_by_holder, split_by_object
 

@@ -17,17 +17,17 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ..catalog.acl_lookup import shared_groups
-from ..catalog.state import Group, Object, State
-from ..changes.bound_rules import Lookups, Wanted, bind
-from ..changes.memberships import remove_row
-from ..changes.model import AlterRole, Change, Revoke, Target
-from ..changes.privileges import find_columns_without_acl, split_by_rules
 from ..common.grouping import group_by
 from ..common.privileges import PUBLIC, PUBLIC_OID
-from ..manifest.policy import Policy
+from ..model.acl_lookup import shared_groups
+from ..model.changes import AlterRole, Change, Revoke, Target
+from ..model.policy import Policy
 from ..model.records import MEMBERSHIP, ROLE, Records, Subject
+from ..model.state import Group, Object, State
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange
+from ..planner.diff.privileges.bound_entries import Lookups, Wanted, bind
+from ..planner.diff.privileges.objects import find_columns_without_acl, split_by_rules
+from ..planner.diff.roles.memberships import remove_row
 
 
 class ExpiryChange(NamedTuple):

@@ -11,9 +11,9 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import replace
 
-from ..catalog.queries import fetch
 from ..common.driver import Connection
 from ..common.privileges import KINDS
+from ..db.queries import fetch
 from ..model.records import Records
 
 _NAMES = """

@@ -12,10 +12,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Set
 from typing import Any
 
-from ..catalog.acl import default_acl
-from ..catalog.state import DefaultAcl, State
 from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID
-from ..report.lines import in_order
+from ..model.acl import default_acl
+from ..model.state import DefaultAcl, State
+from ..result.lines import in_order
 from .model import Skipped
 from .names import Roles, role_name
 

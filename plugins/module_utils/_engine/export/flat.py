@@ -16,20 +16,20 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any, Callable
 
-from ..catalog.acl import default_acl
-from ..catalog.export_queries import Extras
-from ..catalog.state import DefaultAcl, State
-from ..changes.later import Creators
+from ..common.names import can_be_named
 from ..common.privileges import is_system_schema
-from ..manifest.policy import Policy
+from ..model.acl import default_acl
+from ..model.policy import Policy
 from ..model.records import Records
-from ..report.lines import TYPES
-from ..report.names import can_be_named
+from ..model.state import DefaultAcl, State
+from ..planner.diff.privileges.future_objects import Creators
+from ..result.lines import TYPES
 from .defaults import SchemaDefaults, default_entries
 from .grants import Grants, Said
 from .model import Flat, Skipped
 from .names import Roles, matches, role_name
 from .options import Choice
+from .queries import Extras
 from .roles import Attributes, membership_entries, unread_records
 
 

@@ -16,18 +16,18 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Callable, NamedTuple
 
-from ..catalog.acl import Acl, default_acl
-from ..catalog.acl_lookup import shared_groups
-from ..catalog.export_queries import Extras
-from ..catalog.state import Group, Object, State
-from ..changes.privileges import find_usual
+from ..common.names import can_be_named, fits, routine_fits
 from ..common.privileges import COVERS, KINDS, PUBLIC, PUBLIC_OID, STORE_SCHEMA, is_system_schema
-from ..manifest.text_checks import is_evaluated
-from ..report.lines import TYPES, Lines, in_order
-from ..report.names import can_be_named, fits, routine_fits
+from ..common.text_checks import is_evaluated
+from ..model.acl import Acl, default_acl
+from ..model.acl_lookup import shared_groups
+from ..model.state import Group, Object, State
+from ..planner.diff.privileges.objects import find_usual
+from ..result.lines import TYPES, Lines, in_order
 from .defaults import SchemaDefaults
 from .model import Skipped
 from .names import Roles, role_name
+from .queries import Extras
 
 #: A role's privileges, each with whether it has the grant option.
 Held = Mapping[str, bool]

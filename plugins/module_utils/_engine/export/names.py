@@ -11,10 +11,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from ..catalog.state import Role, State
+from ..common.names import fits
 from ..common.patterns import matches_any
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC, PUBLIC_OID, is_predefined, is_provider_here
-from ..report.names import fits
+from ..model.state import Role, State
 from .options import Choice
 
 #: What a pattern cannot have: the beginning of a template, and bytes that are no UTF-8.

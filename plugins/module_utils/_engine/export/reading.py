@@ -13,20 +13,20 @@ from dataclasses import replace
 from typing import Any
 
 from ..catalog.cluster import read_cluster, read_settings
-from ..catalog.export_queries import Extras, read_extras
 from ..catalog.objects import read_granted_named, read_objects
-from ..catalog.state import State
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.problems import ManifestInvalid, Problem
+from ..common.text_checks import is_evaluated
 from ..manifest.expand import manifest_to_policy
-from ..manifest.options import PolicyOptions, RunOptions
 from ..manifest.secrets import leaves
-from ..manifest.settings import fold
-from ..manifest.text_checks import is_evaluated
-from ..run.inspect import inspect
-from ..run.plan import make_plan
-from ..sql.order import write_sql
+from ..model.options import PolicyOptions, RunOptions
+from ..model.settings import fold
+from ..model.state import State
+from ..planner.plan import make_plan
+from ..planner.sql.order import write_sql
+from ..reconcile.inspect import inspect
+from .queries import Extras, read_extras
 
 
 def read(connection: Connection) -> tuple[State, Extras]:

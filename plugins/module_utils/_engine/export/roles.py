@@ -14,20 +14,20 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any, Callable
 
-from ..catalog.export_queries import Extras
-from ..catalog.state import Membership, Role, State
-from ..changes.memberships import comes_with_group
-from ..changes.setting_checks import can_be_set
+from ..common.names import fits
 from ..common.privileges import is_predefined
+from ..common.text_checks import Refused
 from ..common.timestamps import INFINITY, Instant
-from ..manifest.policy import ATTRIBUTE_DEFAULTS
 from ..manifest.secrets import passwords_in_address
-from ..manifest.settings import declared, elements, fold, holds, is_custom, parameter_name, shown
-from ..manifest.text_checks import Refused
+from ..model.policy import ATTRIBUTE_DEFAULTS
 from ..model.records import Records
-from ..report.names import fits
+from ..model.settings import declared, elements, fold, holds, is_custom, parameter_name, shown
+from ..model.state import Membership, Role, State
+from ..planner.diff.roles.memberships import comes_with_group
+from ..planner.diff.roles.settings import can_be_set
 from .model import Skipped
 from .names import Roles
+from .queries import Extras
 
 _EPOCH = datetime.datetime(1970, 1, 1)
 

@@ -20,8 +20,8 @@ from typing import Any, Callable, Optional
 from ..common import privileges
 from ..common.patterns import is_pattern
 from ..common.signatures import split_signature
-from .declarations import Binding, Declarations, Profile
-from .policy import (
+from ..common.text_checks import Refused, check_name, no_text, show
+from ..model.policy import (
     ATTRIBUTE_DEFAULTS,
     DefaultRule,
     DesiredEdge,
@@ -34,11 +34,11 @@ from .policy import (
     Place,
     Rule,
 )
+from ..model.settings import parameter_name
+from .declarations import Binding, Declarations, Profile
 from .policy_checks import explain_future
-from .settings import parameter_name
 from .spec import EXTERNAL_ROLE_OPTIONS, ROLE_OPTIONS
-from .text_checks import Refused, check_name, show
-from .validator import Fields, Item, no_text
+from .validator import Fields, Item
 
 #: The largest OID: PostgreSQL keeps them as unsigned 32-bit numbers, and 0 means none.
 _OID_MAX = 4294967295

@@ -16,15 +16,14 @@ from dataclasses import replace
 from typing import Any
 
 from ..common.problems import ManifestInvalid, Problem
+from ..common.text_checks import describe, join, show
+from ..model.policy import Policy
 from .declarations import Declarations
 from .expand import expand, manifest_to_policy
 from .loader import read_manifest
 from .passwords import add_passwords
-from .policy import Policy
 from .policy_checks import check_memberships, check_retirements
 from .secrets import Secrets
-from .text_checks import describe, show
-from .validator import join
 
 
 def read_policies(raw: Mapping[str, Any], secrets: Secrets, check: bool = False) -> dict[str, Policy]:

@@ -11,7 +11,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from .policy import (
+from ..common.text_checks import show
+from ..model.policy import (
     DefaultRule,
     DesiredEdge,
     DesiredRetirement,
@@ -22,7 +23,6 @@ from .policy import (
     People,
     Rule,
 )
-from .text_checks import show
 from .validator import Report
 
 

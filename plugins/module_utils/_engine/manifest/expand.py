@@ -16,15 +16,15 @@ from typing import Any
 from ..common import privileges
 from ..common.patterns import is_pattern
 from ..common.problems import ManifestInvalid
+from ..common.suggestions import Suggester
+from ..common.text_checks import Refused, check_declared_role, fill_pattern, show
+from ..model.policy import DefaultRule, DesiredSchema, Policy, Rule, fill_settings
 from .declarations import Binding, Declarations
 from .loader import read_manifest
 from .passwords import add_passwords
-from .policy import Config, DefaultRule, DesiredSchema, Policy, Rule
 from .policy_checks import check_future, check_memberships, check_retirements, check_schema_patterns, find_idle_rules
 from .secrets import Secrets
 from .spec import DEFAULT_ROLE_PATTERN
-from .text_checks import Refused, check_declared_role, fill_pattern, show
-from .validator import Suggester
 
 
 def manifest_to_policy(raw: Mapping[str, Any], secrets: Secrets | None = None, check: bool = False) -> Policy:
@@ -130,11 +130,6 @@ def _bind_profiles(
             for rule in profile.default_rules
         )
     return rules, defaults
-
-
-def fill_settings(config: Config, schema: str, profile: str) -> Config:
-    """Return the settings of a profile for one schema."""
-    return {key: tuple(fill_pattern(text, schema, profile) for text in value) for key, value in config.items()}
 
 
 def _find_pattern(declared: Declarations, binding: Binding) -> str:

@@ -14,6 +14,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ..common.problems import MISSING_LIBRARY
+from ..common.text_checks import show
 from . import yaml_documents
 from .builder import Builder
 from .declarations import Declarations
@@ -24,7 +25,6 @@ from .foreign.source import add_foreign
 from .foreign.whereabouts import check_whereabouts
 from .secrets import Secrets, of_roles
 from .spec import MODULE_OPTIONS, SECTIONS
-from .text_checks import show
 from .validator import Validator
 
 #: A native manifest. Everything else that the module takes is no part of it.

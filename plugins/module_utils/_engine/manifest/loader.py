@@ -11,6 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from ..common.suggestions import Suggester
+from ..common.text_checks import describe, join, show
 from .builder import Builder
 from .declarations import Declarations
 from .files import add_files
@@ -18,8 +20,7 @@ from .habits import habit
 from .parts import is_file, list_parts
 from .secrets import Secrets
 from .spec import SECTIONS
-from .text_checks import describe, show
-from .validator import Report, Suggester, Validator, join
+from .validator import Report, Validator
 
 
 def read_manifest(

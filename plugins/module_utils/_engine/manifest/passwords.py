@@ -13,12 +13,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from ..common.suggestions import Suggester
+from ..common.text_checks import describe, join, no_text, show
 from ..common.verifiers import problem_of, verifier_kind
+from ..model.policy import DesiredRole, Password
 from .declarations import Declarations
-from .policy import DesiredRole, Password
 from .secrets import by_chance
-from .text_checks import describe, show
-from .validator import Report, Suggester, join, no_text
+from .validator import Report
 
 #: How a role whose name is in a variable is written as a key.
 _TEMPLATED_KEY = 'passwords: "{{ {app_role: secret} }}"'

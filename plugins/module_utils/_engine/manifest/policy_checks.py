@@ -13,9 +13,9 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from ..common import privileges
 from ..common.patterns import is_pattern, matches
+from ..common.text_checks import show
+from ..model.policy import Rule
 from .declarations import Declarations
-from .policy import Rule
-from .text_checks import show
 from .validator import Report
 
 

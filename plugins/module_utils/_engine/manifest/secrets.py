@@ -18,16 +18,12 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Set
 from typing import Any
 
+from ..common.secrets import MASK, SECRET_PARAMETERS
 from .spec import ROLE_OPTIONS
-
-MASK = "********"
 
 #: The environment variables with secrets of the module itself.
 KEY_VARIABLE = "PG_ROLE_RECONCILE_FINGERPRINT_KEY"
 SECRET_VARIABLES = ("PGPASSWORD", KEY_VARIABLE)
-
-#: Keys of ``connect_params`` with secrets. They are refused there, and the message must not show them.
-SECRET_PARAMETERS = ("password", "passfile", "sslpassword")
 
 #: Keys that sound as if a secret stood under them.
 _SOUNDS_SECRET = re.compile(r"pass?w|secret|finger.*key$", re.IGNORECASE)

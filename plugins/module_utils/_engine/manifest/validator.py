@@ -9,7 +9,6 @@
 from __future__ import annotations
 
 import datetime
-import difflib
 import math
 import re
 from collections.abc import Iterable, Mapping
@@ -17,14 +16,12 @@ from typing import Any, NamedTuple
 
 from ..common import privileges
 from ..common.problems import MANIFEST_INVALID, Problem, find_line
-from . import settings
+from ..common.suggestions import Suggester
+from ..common.text_checks import TEXTS, Refused, Unplain, check_name, describe, join, no_text, show
+from ..model import settings
 from .habits import habit
 from .secrets import by_chance, structure
 from .spec import Option, Options
-from .text_checks import TEXTS, Refused, Unplain, check_name, describe, show
-
-#: How many comparisons the search for nearest names may cost for one set of names: a second or two.
-_SUGGESTIONS = 50000
 
 #: How many problems a manifest can have. More are never read.
 _MOST_PROBLEMS = 10000
@@ -38,12 +35,6 @@ class _Broken:
 
 
 BROKEN = _Broken()
-
-
-def join(path: str, key: object) -> str:
-    """Return the path of a key in a dict. The path of a whole file ends with a colon and a space."""
-    name = key if isinstance(key, str) and re.fullmatch(r"[\w$@+-]{1,70}", key) else show(key)
-    return f"{path}{name}" if not path or path.endswith(": ") else f"{path}.{name}"
 
 
 class Item(NamedTuple):
@@ -93,46 +84,8 @@ class Fields:
         self.paths[name] = path
 
 
-def no_text(raw: Any, *, secret: bool = False) -> str:
-    """Return what is wrong with a value that should be text."""
-    whole = isinstance(raw, (Mapping, list, tuple)) or raw is None
-    advice = "" if whole else ": quote it, or use | string in a template"
-    return f"must be text, not {describe(raw, secret=secret)}{advice}"
-
-
 def _no_dict(raw: Any, secret: bool) -> str:
     return f"must be a dict, not {describe(raw, secret=secret)}"
-
-
-class Suggester:
-    """Finds the name that was probably meant. Bounded: a manifest with thousands of unknown names stays fast."""
-
-    def __init__(self, names: Iterable[str], budget: int = _SUGGESTIONS) -> None:
-        self._names = sorted(set(names))
-        self._lower = {name.lower(): name for name in self._names}
-        self._budget = budget
-        self._nearest: dict[str, str | None] = {}
-
-    def nearest(self, name: str) -> str | None:
-        """Return the nearest known name, or None."""
-        if name not in self._nearest:
-            self._nearest[name] = self._search(name)
-        return self._nearest[name]
-
-    def _search(self, name: str) -> str | None:
-        same = self._lower.get(name.lower())
-        if same is not None:
-            return same
-        if self._budget < len(self._names):
-            return None
-        self._budget -= len(self._names)
-        near = difflib.get_close_matches(name, self._names, n=1, cutoff=0.7)
-        return near[0] if near else None
-
-    def hint(self, name: str) -> str:
-        """Return ``; did you mean 'x'?`` or nothing."""
-        near = self.nearest(name)
-        return f"; did you mean {show(near)}?" if near is not None else ""
 
 
 class Report:

@@ -18,11 +18,12 @@ except ImportError:
 else:
     HAS_YAML = True
 
+from ..common.suggestions import Suggester
+from ..common.text_checks import TEMPLATE, Unplain, join, show
 from .document import Document
 from .foreign.recognize import BESIDE, MARKS, title_of
 from .spec import MODULE_OPTIONS, SECTIONS
-from .text_checks import TEMPLATE, Unplain, show
-from .validator import BROKEN, Report, Suggester, join
+from .validator import BROKEN, Report
 
 _TAG = "tag:yaml.org,2002:"
 #: How many values aliases may add. A few lines of them can stand for more than any memory holds.

@@ -16,10 +16,9 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from ..catalog.queries import fetch
-from ..catalog.state import Identity
 from ..common.driver import Connection
 from ..common.privileges import BOOTSTRAP_OID, STORE_SCHEMA
+from ..db.queries import fetch
 from ..model.records import (
     MEMBERSHIP,
     DirectoryUser,
@@ -30,6 +29,7 @@ from ..model.records import (
     TemporaryAccess,
     UsageSnapshot,
 )
+from ..model.state import Identity
 
 
 def _microseconds(column: str) -> str:

@@ -14,9 +14,6 @@ from dataclasses import replace
 from typing import Any
 
 from ..catalog.cluster import read_identity
-from ..catalog.queries import fetch
-from ..catalog.quoting import compose, to_text
-from ..catalog.state import Identity, RoleRef, State
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.grouping import select
@@ -24,12 +21,15 @@ from ..common.privileges import STORE_SCHEMA
 from ..common.problems import Problem
 from ..db.blockers import Blocker, watch_blockers
 from ..db.commit import commit
+from ..db.queries import fetch
+from ..db.sealed import PRELUDE, seal
 from ..db.send import COLLISION, send
 from ..db.transaction import as_failures, begin, ending
-from ..manifest.options import RunOptions
+from ..model.options import RunOptions
+from ..model.quoting import compose, to_text
 from ..model.records import Records, StoreStatus, UsageSnapshot
+from ..model.state import Identity, RoleRef, State
 from ..model.state_changes import CreateStore
-from ..sql.sealed import PRELUDE, seal
 from . import reads, schema, writes
 from .trust import UNUSABLE, check_store
 from .writes import PendingWrite

@@ -17,11 +17,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import NamedTuple
 
-from ..catalog.queries import fetch
-from ..catalog.quoting import compose, to_text
 from ..common.driver import Connection
 from ..common.privileges import STORE_SCHEMA
 from ..common.problems import MISSING_RIGHT, Problem, join_names
+from ..db.queries import fetch
+from ..model.quoting import compose, to_text
 from ..model.records import StoreStatus
 from .schema import FINGERPRINT_TABLE, TABLES, TRIGGER_SOURCE, VERSION, VERSION_TABLE
 

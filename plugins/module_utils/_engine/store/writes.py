@@ -19,13 +19,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..catalog.quoting import compose, to_text
-from ..catalog.state import Identity
 from ..common.driver import sql
 from ..common.grouping import select
 from ..common.privileges import PUBLIC, PUBLIC_OID, STORE_SCHEMA
 from ..common.timestamps import instant
+from ..model.quoting import compose, to_text
 from ..model.records import MEMBERSHIP, ROLE, UsageSnapshot
+from ..model.state import Identity
 from ..model.state_changes import (
     AddDirectoryUser,
     CloseExpiry,

@@ -12,9 +12,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 
-from ..catalog.access_change import BY_NAME, INDIRECT, ROWS, AccessChange
-from ..catalog.grants import OWNS
-from ..catalog.role_sets import EVERYBODY, HAS, Roles, RoleSet, list_bits
+from ..access.differences import BY_NAME, INDIRECT, ROWS, AccessChange
+from ..access.grants import OWNS
+from ..access.role_sets import EVERYBODY, HAS, Roles, RoleSet, list_bits
 from ..common.privileges import PUBLIC
 from .grouping import Fact
 from .lines import MEMBERSHIP, Action, Form

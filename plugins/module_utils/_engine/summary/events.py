@@ -11,10 +11,11 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from ..catalog.dependencies import OWNER, Dependency
 from ..catalog.login_rules import Moved
-from ..catalog.state import State
-from ..changes.model import (
+from ..common.grouping import group_by, select
+from ..common.problems import Problem
+from ..common.timestamps import instant
+from ..model.changes import (
     AlterRole,
     AlterSchemaOwner,
     Change,
@@ -30,11 +31,10 @@ from ..changes.model import (
     SetPassword,
     Value,
 )
-from ..changes.terminations import plan_terminations
-from ..common.grouping import group_by, select
-from ..common.problems import Problem
-from ..common.timestamps import instant
-from ..manifest.settings import shown
+from ..model.dependencies import OWNER, Dependency
+from ..model.settings import shown
+from ..model.state import State
+from ..model.terminations import plan_terminations
 from .lines import Action, EventLine, Tenses
 from .names import join_roles, quote_name, quote_role
 

@@ -12,8 +12,8 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from ..catalog.state import Members, State
 from ..common.privileges import KINDS, PUBLIC, is_system_schema, sort_privileges
+from ..model.state import Members, State
 from .lines import ATTRIBUTE, MEMBERSHIP, Form, PrivilegeLine, SchemaObjects
 
 #: "All except" is written only if it replaces at least this many names for each exception.

@@ -14,13 +14,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from ..catalog.access import Access
-from ..catalog.access_change import AccessChange
+from ..access.differences import AccessChange
+from ..access.effective import Access
+from ..access.role_sets import RoleSet
 from ..catalog.login_rules import Moved
-from ..catalog.role_sets import RoleSet
-from ..catalog.state import State
-from ..changes.model import Change
 from ..common.privileges import KINDS
+from ..model.changes import Change
+from ..model.state import State
 from .effective import list_effective_facts, list_role_names, omit_implied_by_public
 from .events import list_authentication_changes, list_events
 from .grouping import Fact, Inventory, merge_facts

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple, Union
 
-from ..catalog.role_sets import HAS
+from ..access.role_sets import HAS
 
 #: The object types of role attributes and of memberships. All other types are the keys of ``KINDS``.
 ATTRIBUTE, MEMBERSHIP = "", "role"

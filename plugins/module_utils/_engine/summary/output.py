@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any, NamedTuple
 
-from ..catalog.access_change import ONLY_COLUMNS, WITHOUT_SET_ROLE
-from ..catalog.role_sets import AFTER_SET_ROLE
+from ..access.differences import ONLY_COLUMNS, WITHOUT_SET_ROLE
+from ..access.role_sets import AFTER_SET_ROLE
 from ..common.grouping import group_by
 from ..common.privileges import PUBLIC
 from ..common.problems import NAMED, shortened, visible

@@ -11,12 +11,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
-from ..catalog.access import Access
-from ..catalog.access_change import ADMIN, MEMBER, ROWS, SET_ROLE
-from ..catalog.grants import Alike, Key
-from ..catalog.role_sets import HAS
-from ..catalog.state import RoleRef
-from ..changes.model import (
+from ..access.differences import ADMIN, MEMBER, ROWS, SET_ROLE
+from ..access.effective import Access
+from ..access.grants import Alike, Key
+from ..access.role_sets import HAS
+from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID
+from ..model.changes import (
     AddMember,
     AlterRole,
     Change,
@@ -28,7 +28,7 @@ from ..changes.model import (
     Revoke,
     RevokeDefault,
 )
-from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID
+from ..model.state import RoleRef
 from .grouping import Fact
 from .lines import ATTRIBUTE, MEMBERSHIP, Action, Form
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 
-from ..catalog.access_change import (
+from ..access.differences import (
     ADMIN,
     BY_NAME,
     CONNECTION_LIMIT,
@@ -22,8 +22,8 @@ from ..catalog.access_change import (
     SET_ROLE,
     WITHOUT_SET_ROLE,
 )
-from ..catalog.grants import OWNS
-from ..catalog.role_sets import AFTER_SET_ROLE, CAN_GET
+from ..access.grants import OWNS
+from ..access.role_sets import AFTER_SET_ROLE, CAN_GET
 from ..common.privileges import KINDS
 from .lines import ATTRIBUTE, MEMBERSHIP, Action, EventLine, PlanLine, PrivilegeLine, SchemaObjects, Tenses
 from .names import quote_name, quote_role

@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.expand import manifest_to_policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import MODULE_OPTIONS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.manifest_files import read_manifest_files
 
 

@@ -10,8 +10,23 @@ import itertools
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.acl import Acl, Entry, default_acl
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import (
+    BOOTSTRAP_OID,
+    PUBLIC_OID,
+    is_system_schema,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import changes as model
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import Acl, Entry, default_acl
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
+    Change,
+    Grant,
+    Plan,
+    Revoke,
+    Target,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
     PUBLIC_REF,
     Database,
     DefaultAcl,
@@ -26,33 +41,20 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalo
     Setting,
     State,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes import model
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.bound_rules import Lookups
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
-    Change,
-    Grant,
-    Plan,
-    Revoke,
-    Target,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.losses import Losses
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.decision import Decision
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.scope import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import (
     Scope,
     fill_schema_patterns,
     scope_of,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.decision import Decision
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.guards import Losses
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.planned_access import PlannedAccess
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import (
-    BOOTSTRAP_OID,
-    PUBLIC_OID,
-    is_system_schema,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.order import compose_statements
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.privileges import count_inventory
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 
 #: Grantee, privilege (with a star where the grant option comes with it), and grantor, by their names.

@@ -9,17 +9,19 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.bound_rules import Lookups
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.guards import Losses
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.planned_access import PlannedAccess
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.access import collect_report
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.explain import survey
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.run_result import RunResult
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.summary import collect_lines
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.order import compose_statements
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.privileges import count_inventory
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.explain import survey
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.losses import Losses
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.report_data import collect_report
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.summary import collect_lines
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import assess_impact
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.output import render
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, declared, rule

@@ -9,10 +9,10 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.access import Access
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.access_change import WITHOUT_SET_ROLE
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.compare_access import compare
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.role_sets import CAN_GET, list_bits
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.compare_access import compare
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.differences import WITHOUT_SET_ROLE
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.effective import Access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.role_sets import CAN_GET, list_bits
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import RoleMarks, assess_impact
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.wording import describe
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World

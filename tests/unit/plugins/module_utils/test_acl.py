@@ -9,7 +9,8 @@ from __future__ import annotations
 from typing import Callable
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.acl import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS, PUBLIC_OID
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import (
     Acl,
     Entry,
     MutableEntries,
@@ -26,7 +27,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalo
     revoke,
     select_best_grantor,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS, PUBLIC_OID
 
 OWNER, A, B, C, D = 1, 2, 3, 4, 5
 ROLES = {"o": OWNER, "a": A, "b": B, "c": C, "d": D}

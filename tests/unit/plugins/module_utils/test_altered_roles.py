@@ -8,8 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     AlterRole,
     CommentRole,
@@ -18,7 +17,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     SetConfig,
     SetPassword,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.altered_roles import list_altered_roles
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.altered_roles import list_altered_roles
 
 A, B, C, D = (RoleRef(number, name) for number, name in enumerate("abcd", 1))
 

@@ -11,9 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.bound_rules import Lookups
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     AlterRole,
     CommentRole,
@@ -22,15 +20,25 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     SetConfig,
     SetPassword,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks import hints
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.hints import compose
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.membership_rights import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions import hints
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.hints import (
+    compose,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.memberships import (
     authorize_members,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.powers import Powers
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.role_rights import check_roles
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.powers import (
+    Powers,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.roles import (
+    check_roles,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, declared, default
 

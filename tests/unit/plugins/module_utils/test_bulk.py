@@ -12,9 +12,7 @@ from dataclasses import replace
 from typing import Any, Callable
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Object, RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.filters import Context, apply_filters
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     Change,
     Grant,
     Plan,
@@ -22,11 +20,18 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     Target,
     Withheld,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.feasibility import _find_invalid_names
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.result import result_of
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.run_result import RunResult
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Object, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.feasibility import (
+    _find_invalid_names,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.filters import (
+    Context,
+    apply_filters,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.result import result_of
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 

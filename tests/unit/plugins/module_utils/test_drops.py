@@ -11,16 +11,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.dependencies import (
-    AclGroup,
-    Belongings,
-    DefaultAclKey,
-    Dependency,
-    ServerSubscription,
-    Wrapper,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Role, RoleRef, State
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AlterSchemaOwner,
     Change,
     DropOwned,
@@ -29,11 +21,25 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     RemoveMember,
     RevokeDefault,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.warnings import swept_away
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.drop_blockers import drop_problems
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.drop_rights import drop_authority
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.powers import Powers
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.dependencies import (
+    AclGroup,
+    Belongings,
+    DefaultAclKey,
+    Dependency,
+    ServerSubscription,
+    Wrapper,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Role, RoleRef, State
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.drop_blockers import (
+    drop_problems,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.powers import (
+    Powers,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.retirements import (
+    drop_authority,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.warnings import swept_away
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 
 

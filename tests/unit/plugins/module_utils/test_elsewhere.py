@@ -13,23 +13,14 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.acl import Acl, Entry
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.dependencies import (
-    ACL,
-    OWNER,
-    Belongings,
-    Dependency,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import (
+    Failure,
+    internal_failure,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
-    Database,
-    Membership,
-    Object,
-    Role,
-    RoleRef,
-    Server,
-    State,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import connect, same_server
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import Acl, Entry
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     Change,
     DropOwned,
@@ -39,21 +30,34 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     RemoveMember,
     Target,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.drop_rights import drop_authority
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.other_databases import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.dependencies import (
+    ACL,
+    OWNER,
+    Belongings,
+    Dependency,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+    Database,
+    Membership,
+    Object,
+    Role,
+    RoleRef,
+    Server,
+    State,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.other_databases import (
     add_other_databases,
     changes_to_empty,
     problems_in_other_databases,
     roles_to_empty,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.powers import Powers
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import (
-    Failure,
-    internal_failure,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.powers import (
+    Powers,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import connect, same_server
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.run_result import Progress
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.retirements import (
+    drop_authority,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import Progress
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import statements
 

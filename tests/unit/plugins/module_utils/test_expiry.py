@@ -8,14 +8,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.bound_rules import Lookups
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import Plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.limits import find_exceeded_limits
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.expiry.due import find_due
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import (
-    PolicyOptions,
-    RunOptions,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions, RunOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import (
     ROLE,
     Expiry,
@@ -23,10 +18,16 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Subject,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import SetExpiry
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.run_result import RunResult
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.approval import check_approval
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.goals import ApplyManifest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.digest import digest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.limits import (
+    find_exceeded_limits,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.digest import digest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.approval import check_approval
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.goals import ApplyManifest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, declared, rule
 
 APP = Subject(ROLE, "app")

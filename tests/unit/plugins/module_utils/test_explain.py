@@ -10,12 +10,14 @@ from collections.abc import Sequence
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.bound_rules import Lookups
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.answers import Explained
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.explain import explain_access
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.explained import explained_items
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.answers import Explained
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.explain import explain_access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.explained import explained_items
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, declared, rule
 
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.export_queries import Extras
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.flat import flat_manifest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.options import Choice
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.queries import Extras
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 

@@ -7,11 +7,11 @@
 from __future__ import annotations
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.names import fits, routine_fits
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import is_provider_here
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import TEXTS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.names import find_pattern, matches
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.roles import written
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.text_checks import TEXTS
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.names import fits, routine_fits
 
 
 @pytest.mark.parametrize(

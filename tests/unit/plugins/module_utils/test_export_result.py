@@ -10,7 +10,7 @@ import json
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import LARGEST
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.run import fitting
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.export import fitting
 
 
 def result(rules: int, items: int) -> dict[str, Any]:

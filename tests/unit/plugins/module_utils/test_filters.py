@@ -9,15 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import PUBLIC_REF, RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.filters import (
-    Context,
-    apply_filters,
-    is_undeclared,
-    override,
-    wait_for_owner,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     AlterRole,
     AlterSchemaOwner,
@@ -30,8 +22,16 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     RevokeDefault,
     Withheld,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import PUBLIC_REF, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.filters import (
+    Context,
+    apply_filters,
+    is_undeclared,
+    override,
+    wait_for_owner,
+)
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, declared, rule
 

@@ -9,22 +9,24 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.acl import Entry
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Object
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.columns import (
-    TableRevokes,
-    keep_columns,
-    merge_columns,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import Entry
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     Grant,
     LendUsage,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.powers import Powers
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.privilege_rights import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Object
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.powers import (
+    Powers,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.privileges import (
     authorize_privileges,
     name_of,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.columns import (
+    TableRevokes,
+    keep_columns,
+    merge_columns,
 )
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import Held, World, declared, rule
 

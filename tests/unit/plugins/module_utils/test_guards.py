@@ -8,9 +8,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import RevokeDefault
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.limits import find_exceeded_limits
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.verify import only_known
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import RevokeDefault
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.limits import (
+    find_exceeded_limits,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.verify import only_known
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import (
     Plan,
     World,

@@ -9,16 +9,20 @@ from __future__ import annotations
 from typing import NamedTuple
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes import model
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import Change, Plan, Withheld
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.roles import apply_role_changes
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.schemas import apply_schema_changes
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.difftext import write_diff
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.items import list_withheld
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.scripts.psql_script import list_reasons
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.scripts.undo import compose_undo
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import changes as model
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Change, Plan, Withheld
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.attributes import (
+    apply_role_changes,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.schemas import (
+    apply_schema_changes,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.undo.compose import compose_undo
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.psql_script import list_reasons
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import write_diff
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.items import list_withheld
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, kinds_of_changes
 
 pytest.importorskip("psycopg")
@@ -172,7 +176,7 @@ def test_every_kind_has_an_example() -> None:
 def test_a_kind_defines_what_others_need(example: Example) -> None:
     change, state = example.change, WORLD.state
     statements = [statement.text for statement in compose_statements([change], {}, 17)]
-    assert statements == list(filter(None, [example.sql])), "does it have a place in sql/order.py?"
+    assert statements == list(filter(None, [example.sql])), "does it have a place in planner/sql/order.py?"
     assert list_reasons([change]) == (example.reason,)
 
     after = apply_schema_changes(apply_role_changes(state, [change]), [change])

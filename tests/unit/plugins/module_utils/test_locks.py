@@ -11,17 +11,9 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.dependencies import (
-    Belongings,
-    Dependency,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
-    PUBLIC_REF,
-    LockTable,
-    Object,
-    RoleRef,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     AlterRole,
     AlterSchemaOwner,
@@ -41,16 +33,24 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     SetConfig,
     Target,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.locks import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.dependencies import (
+    Belongings,
+    Dependency,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+    PUBLIC_REF,
+    LockTable,
+    Object,
+    RoleRef,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.locks import (
     Locks,
     count_locks,
     explained,
     find_lock_problems,
     find_lock_warnings,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 
 pytest.importorskip("psycopg")

@@ -17,13 +17,13 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest import spec
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.loader import read_manifest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import (
     DefaultRule,
     DesiredEdge,
     DesiredRole,
     Rule,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import as_arguments
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.declared import read
 

@@ -10,9 +10,9 @@ import json
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import MASK
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import (
     KEY_VARIABLE,
-    MASK,
     Secrets,
     distinctive,
     leaves,

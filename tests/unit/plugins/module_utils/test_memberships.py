@@ -9,21 +9,21 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.memberships import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import AddMember, RemoveMember
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.memberships import (
     Memberships,
     find_admins,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.membership_cycles import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.membership_cycles import (
     prevent_cycles,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.membership_grantors import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.membership_grantors import (
     choose_grantors,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.memberships import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.memberships import (
     check_options,
     compare_memberships,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import AddMember, RemoveMember
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, declared
 

@@ -20,13 +20,20 @@ from typing import Any
 from xml.etree import ElementTree
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.page import model, sections
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.page.graph import MOST_NODES, picture
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.page.look import SCRIPT, STYLE
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.page.model import Access, Unreadable
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.page.page import page
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.page.text import cut, escaped, visible
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report import access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering import report_data as access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html import model, sections
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.graph import (
+    MOST_NODES,
+    picture,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.look import SCRIPT, STYLE
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.model import Access, Unreadable
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.page import page
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.text import (
+    cut,
+    escaped,
+    visible,
+)
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils import reports
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, declared, rule
 
@@ -178,7 +185,7 @@ def test_a_name_is_cut_in_the_middle_where_its_place_is_too_small(name: str, sho
 PROGRAM = """
 import hashlib, sys
 from {package}.tests.unit.plugins.module_utils import reports
-from {package}.plugins.module_utils._engine.page.page import page
+from {package}.plugins.module_utils._engine.rendering.html.page import page
 text = page([reports.text_of(reports.shop()), reports.text_of(reports.hostile())])
 print(hashlib.sha256(text.encode()).hexdigest())
 """
@@ -551,7 +558,7 @@ def test_long_chains_leave_out_what_is_farthest_and_no_privilege(most: int, monk
     world.table("s", "t", "o", *((name, "SELECT", "o") for name in names))
     whole = reports.data_of(world, {"roles": [{"name": "new"}]})
     if most:
-        monkeypatch.setattr(BOUNDS + "report.explain.MOST_TOLD", most)
+        monkeypatch.setattr(BOUNDS + "explain.explain.MOST_TOLD", most)
         for name in ("held", "ways"):
             monkeypatch.setitem(access.MOST, name, most)
     found = reports.data_of(world, {"roles": [{"name": "new"}]})

@@ -12,48 +12,52 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
-    PasswordFacts,
-    RoleRef,
-    State,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.bound_rules import Lookups
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import verifiers as hashing
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AlterRole,
     Change,
     SetPassword,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.passwords import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import (
+    PasswordOptions,
+    PolicyOptions,
+    RunOptions,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records, StoreStatus
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+    PasswordFacts,
+    RoleRef,
+    State,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import (
+    CreateStore,
+    DeleteFingerprint,
+    SetFingerprint,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.password_checks import (
+    key_problem,
+    password_problems,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.store import check_store_use
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.decision import Decision
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.passwords import (
     compute_fingerprint,
     declared,
     find_password_changes,
     plan_fingerprints,
     verifying,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.decision import Decision
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.password_checks import (
-    key_problem,
-    password_problems,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.commit_plan import (
+    compute_fingerprints,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.store import check_store_use
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import verifiers as hashing
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import (
-    PasswordOptions,
-    PolicyOptions,
-    RunOptions,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records, StoreStatus
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import (
-    CreateStore,
-    DeleteFingerprint,
-    SetFingerprint,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.commit_plan import compute_fingerprints
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.goals import ApplyManifest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.goals import ApplyManifest
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.test_password_policy import scram

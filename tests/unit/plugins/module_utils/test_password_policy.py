@@ -19,9 +19,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.passwords import (
     read_option,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import Password, Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.validator import Report
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Password, Policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 
 HUSH = "hush-hush"

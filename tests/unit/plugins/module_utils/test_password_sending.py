@@ -14,33 +14,31 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import queries
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
-    PasswordFacts,
-    RoleRef,
-    State,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import queries
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     CommentRole,
     Plan,
     SetPassword,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.passwords import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+    PasswordFacts,
+    RoleRef,
+    State,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import SetFingerprint
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.passwords import (
     compute_fingerprint,
     declared,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import (
-    RunOptions,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile import (
+    send_passwords as password_sending,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import SetFingerprint
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run import send_passwords as password_sending
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.execute import _warn_about_passwords
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.send_passwords import (
-    hide_passwords,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.execute import _warn_about_passwords
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.send_passwords import hide_passwords
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, writes
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World

@@ -17,7 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.expand import expand
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import (
     DefaultRule,
     DesiredEdge,
     DesiredRole,

@@ -10,14 +10,16 @@ from collections.abc import Sequence
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.bound_rules import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
     bind,
     qualify_type,
     version_problem,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.defaults import bind_defaults
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.defaults import (
+    bind_defaults,
+)
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import (
     World,

@@ -10,23 +10,25 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Object
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import BOOTSTRAP_OID
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AlterRole,
     DropRole,
     Plan,
     RemoveMember,
     Withheld,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.roles import apply_role_changes
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.decision import Decision
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.planned_access import PlannedAccess
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.checks.self_protection import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Object
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.self_protection import (
     find_disarmed_roles,
     find_lockout,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import BOOTSTRAP_OID
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.decision import Decision
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.attributes import (
+    apply_role_changes,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 
 NOW = 1_700_000_000_000_000

@@ -12,7 +12,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import queries
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import queries
 
 psycopg = pytest.importorskip("psycopg")
 

@@ -12,8 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Object, RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     AlterRole,
     AlterSchemaOwner,
@@ -33,24 +32,20 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     describe_objects,
     weight,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Object, RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import CreateStore
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report import result as reports
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.difftext import (
-    to_yaml,
-    write_diff,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.items import (
-    list_withheld,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.result import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import result as reports
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import to_yaml, write_diff
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.items import list_withheld
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.result import (
     count_suppressed,
     digest,
     list_warnings,
     result_of,
     summary,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.run_result import RunResult
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 
 pytest.importorskip("psycopg")

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import DesiredRetirement
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import DesiredRetirement
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 
 ROLES = [{"name": "a"}, {"name": "app_owner"}]

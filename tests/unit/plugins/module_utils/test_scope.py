@@ -9,15 +9,14 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.databases import find_wrong_databases
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.scope import Scope, scope_of
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.patterns import matches
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.policy import (
-    ExpectedDatabase,
-    Policy,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import ExpectedDatabase, Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.databases import (
+    find_wrong_databases,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import Scope, scope_of
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, default, rule
 

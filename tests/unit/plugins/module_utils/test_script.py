@@ -13,7 +13,8 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem, visible
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     CommentRole,
     Grant,
@@ -22,18 +23,15 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     Revoke,
     SetPassword,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem, visible
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import (
-    PolicyOptions,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.scripts import psql_script as script
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.scripts.psql_script import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.statement import Statement
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering import psql_script as script
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.psql_script import (
     Frame,
     list_reasons,
     write_plan_script,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.order import compose_statements
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.statement import Statement
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, declared, rule
 
 sql = pytest.importorskip("psycopg").sql

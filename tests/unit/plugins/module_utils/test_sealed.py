@@ -10,7 +10,7 @@ import hashlib
 import re
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.sealed import KEY_SETTING, PRELUDE, seal
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.sealed import KEY_SETTING, PRELUDE, seal
 
 KEY = "0123456789abcdef" * 4
 SECRET = "ALTER ROLE \"app\" PASSWORD 'hush größe'"

@@ -10,15 +10,15 @@ import datetime
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import Plan, SetConfig
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest import settings
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.text_checks import Refused, Unplain
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import Refused, Unplain
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.validator import Report, Validator
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.difftext import write_diff
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.items import list_withheld
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.result import summary
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import settings
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan, SetConfig
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import write_diff
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.items import list_withheld
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.result import summary
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.declared import read
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World

@@ -7,8 +7,9 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.acl import Acl
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import PUBLIC_OID
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import Acl
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
     Members,
     Membership,
     Object,
@@ -16,7 +17,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalo
     RoleRef,
     Schema,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import PUBLIC_OID
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 
 

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.statements import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.statements import (
     find_added,
     find_hidden,
     find_references,
@@ -16,7 +16,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalo
     get_part,
     hides_names,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.usage import key_of
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.statistics import key_of
 
 
 @pytest.mark.parametrize(

@@ -10,12 +10,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import (
-    PUBLIC_REF,
-    Object,
-    RoleRef,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import instant
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     BATCH,
     AddMember,
     AlterRole,
@@ -34,12 +30,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.change
     SetPassword,
     Target,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import instant
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.order import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import PUBLIC_REF, Object, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import (
     compose_statements,
     write_sql,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.sql.privileges import count_inventory
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, statements
 
 pytest.importorskip("psycopg")

@@ -14,16 +14,17 @@ from types import SimpleNamespace
 from typing import Any, Callable
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import Identity
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import Plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.options import RunOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import KEY_VARIABLE, MASK
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import MASK
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import KEY_VARIABLE
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.run_result import RunResult
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run import entry
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.task import Task
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Identity
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import reconcile as entry
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.task import Task
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import as_arguments
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
 

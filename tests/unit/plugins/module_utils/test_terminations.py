@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.state import RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import RemoveMember
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.terminations import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import RemoveMember
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.terminations import (
     find_terminable_blockers,
 )
 

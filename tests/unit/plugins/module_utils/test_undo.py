@@ -10,12 +10,12 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.changes.model import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     Plan,
     RemoveMember,
     SetPassword,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.scripts.undo import Undo, compose_undo
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.undo.compose import Undo, compose_undo
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import (
     World,
     declared,

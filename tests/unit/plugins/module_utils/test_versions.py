@@ -15,9 +15,7 @@ from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.eng
 
 pytest.importorskip("psycopg")
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.run.reconcile import (
-    _warn_about_server,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.pipeline import _warn_about_server
 
 
 @pytest.mark.parametrize("version", [OLDEST_SERVER, *SUPPORTED_SERVERS])

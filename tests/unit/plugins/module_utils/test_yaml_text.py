@@ -9,8 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.lines import Entry
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.yaml_text import quoted, to_yaml
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.yaml_text import Entry, quoted, to_yaml
 
 yaml = pytest.importorskip("yaml")
 

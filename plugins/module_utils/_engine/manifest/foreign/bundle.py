@@ -11,11 +11,11 @@ from __future__ import annotations
 import os
 
 from ...common.read_file import is_inside
+from ...common.text_checks import show
 from ..declarations import Declarations
 from ..document import Document
 from ..file_set import Files
 from ..spec import IGNORED, Option, Options
-from ..text_checks import show
 from ..validator import Fields, Validator
 from .pgroles import LISTS, SHARED, PgrolesBuilder, find_secrets, refuse_merged
 from .recognize import BUNDLE, RESOURCES, format_of

@@ -17,14 +17,15 @@ from dataclasses import replace
 from typing import Any
 
 from ...common import privileges
+from ...common.suggestions import Suggester
+from ...common.text_checks import TEXTS, Refused, describe, show
+from ...model.policy import DefaultRule, DesiredEdge, DesiredRole, DesiredSchema, ExpectedDatabase, Rule
 from ..builder import Builder
 from ..declarations import Cluster, Declarations
 from ..document import Document
 from ..file_set import Files
-from ..policy import DefaultRule, DesiredEdge, DesiredRole, DesiredSchema, ExpectedDatabase, Rule
 from ..spec import IGNORED
-from ..text_checks import TEXTS, Refused, describe, show
-from ..validator import Fields, Suggester, Validator
+from ..validator import Fields, Validator
 from .operator_spec import API_VERSION, CONNECTION, FLAGS, KINDS
 from .secrets import find_misplaced
 

@@ -16,10 +16,11 @@ from dataclasses import replace
 from typing import Any
 
 from ...common.privileges import KINDS, PUBLIC
+from ...common.text_checks import TEXTS, Refused, show
+from ...model.policy import DesiredEdge, ExpectedDatabase
 from ..builder import Builder
 from ..declarations import Declarations
 from ..document import Document
-from ..policy import DesiredEdge, ExpectedDatabase
 from ..spec import (
     CONFIG,
     IGNORED,
@@ -31,7 +32,6 @@ from ..spec import (
     Option,
     Options,
 )
-from ..text_checks import TEXTS, Refused, show
 from ..validator import Fields, Report
 from .secrets import find_misplaced
 

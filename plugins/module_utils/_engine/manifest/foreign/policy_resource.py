@@ -14,11 +14,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ...common.text_checks import show
 from ..document import Document
 from ..file_set import Files
 from ..secrets import passwords_in_address
 from ..spec import IGNORED, Option, Options
-from ..text_checks import show
 from ..validator import Fields, Validator
 from .pgroles import MANIFEST, PgrolesBuilder, find_secrets
 from .secrets import find_texts

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from ...common.text_checks import show
 from ..document import Document
 from ..file_set import Files
-from ..text_checks import show
 from ..validator import Validator
 from .bundle import add_bundle
 from .operator import add_operator_resources

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from ...common.text_checks import show
 from ..declarations import Cluster, Declarations
-from ..text_checks import show
 
 
 def check_whereabouts(declared: Declarations) -> None:

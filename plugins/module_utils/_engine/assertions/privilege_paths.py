@@ -1,0 +1,213 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Read the indirect privilege paths that assertions follow: views, rules, triggers, foreign keys and inheritance.
+
+Owners and ACLs come from the access model instead, because a plan can change them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from ..common.driver import Connection
+from ..db.queries import fetch
+
+_DEFINERS = "SELECT oid::int8 FROM pg_proc WHERE prosecdef AND oid >= 16384"
+
+# The users of an aggregate need no EXECUTE on its support functions.
+_AGGREGATES = """
+SELECT a.aggfnoid::oid::int8, p.oid::int8
+FROM pg_aggregate AS a
+JOIN pg_proc AS p
+  ON p.oid IN (a.aggtransfn, a.aggfinalfn, a.aggcombinefn, a.aggmtransfn, a.aggminvtransfn, a.aggmfinalfn)
+WHERE a.aggfnoid >= 16384 AND p.oid >= 16384
+"""
+
+_TRIGGERS = """
+SELECT tgrelid::int8, tgfoid::int8, bit_or(CASE WHEN tgenabled = 'D' THEN 0 ELSE tgtype END)::int4
+FROM pg_trigger
+WHERE NOT tgisinternal
+GROUP BY tgrelid, tgfoid
+"""
+
+#: The statements that fire a trigger, with their bits in pg_trigger.tgtype.
+_TRIGGER_EVENTS = {"INSERT": 4, "UPDATE": 16, "DELETE": 8, "TRUNCATE": 32}
+
+_EVENT_TRIGGERS = "SELECT DISTINCT evtfoid::int8 FROM pg_event_trigger WHERE evtenabled <> 'D'"
+
+_CASCADES = """
+SELECT DISTINCT confrelid::int8, e.event, conrelid::int8,
+       CASE WHEN e.event = 'DELETE' AND e.action = 'c' THEN 'DELETE' ELSE 'UPDATE' END
+FROM pg_constraint
+CROSS JOIN LATERAL (VALUES ('DELETE', confdeltype), ('UPDATE', confupdtype)) AS e(event, action)
+WHERE contype = 'f' AND e.action IN ('c', 'n', 'd')
+"""
+
+_INHERITANCE = "SELECT inhparent::int8, inhrelid::int8 FROM pg_inherits"
+
+# security_invoker affects only the view's query. Its other rules are checked against the owner's privileges.
+_RULES = """
+SELECT DISTINCT r.ev_class::int8,
+       CASE r.ev_type WHEN '1' THEN 'SELECT' WHEN '2' THEN 'UPDATE' WHEN '3' THEN 'INSERT' ELSE 'DELETE' END,
+       d.refobjid::int8,
+       r.ev_type = '1' AND EXISTS (
+           SELECT FROM pg_options_to_table(c.reloptions)
+           WHERE CASE WHEN option_name = 'security_invoker' THEN option_value::bool END
+       )
+FROM pg_rewrite AS r
+JOIN pg_class AS c ON c.oid = r.ev_class
+JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refclassid = 'pg_class'::regclass
+WHERE c.oid >= 16384 AND (d.refobjid <> r.ev_class OR r.ev_type <> '1')
+"""
+
+# The functions and types that a relation depends on, including through operators, domains, arrays and composite types.
+# Extension members without an owner in pg_shdepend belong to the bootstrap superuser and are trusted.
+_DEPENDENCIES = """
+WITH RECURSIVE trusted AS MATERIALIZED (
+    SELECT classid, objid FROM pg_depend WHERE deptype = 'e'
+    EXCEPT
+    SELECT classid, objid FROM pg_shdepend
+    WHERE deptype = 'o' AND dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
+), edge(classid, objid, refclassid, refobjid) AS MATERIALIZED (
+    SELECT classid, objid, refclassid, refobjid
+    FROM pg_depend AS d
+    WHERE refclassid IN ('pg_proc'::regclass, 'pg_type'::regclass, 'pg_operator'::regclass) AND refobjid >= 16384
+      AND NOT EXISTS (SELECT FROM trusted AS t WHERE t.classid = d.refclassid AND t.objid = d.refobjid)
+    UNION ALL
+    SELECT 'pg_type'::regclass, contypid, 'pg_constraint'::regclass, oid FROM pg_constraint WHERE contypid >= 16384
+    UNION ALL
+    SELECT 'pg_type'::regclass, reltype, 'pg_class'::regclass, oid FROM pg_class WHERE reltype >= 16384
+), part(relation, classid, objid) AS (
+    SELECT oid, 'pg_class'::regclass, oid FROM pg_class WHERE relkind IN ('r', 'p', 'f', 'v', 'm')
+    UNION ALL SELECT indrelid, 'pg_class'::regclass, indexrelid FROM pg_index
+    UNION ALL SELECT tgrelid, 'pg_trigger'::regclass, oid FROM pg_trigger WHERE NOT tgisinternal
+    UNION ALL SELECT conrelid, 'pg_constraint'::regclass, oid FROM pg_constraint
+    UNION ALL SELECT adrelid, 'pg_attrdef'::regclass, oid FROM pg_attrdef
+    UNION ALL SELECT polrelid, 'pg_policy'::regclass, oid FROM pg_policy
+    UNION ALL SELECT ev_class, 'pg_rewrite'::regclass, oid FROM pg_rewrite
+    UNION ALL SELECT stxrelid, 'pg_statistic_ext'::regclass, oid FROM pg_statistic_ext
+), used(relation, classid, objid) AS (
+    SELECT relation, refclassid, refobjid FROM part JOIN edge USING (classid, objid) WHERE relation >= 16384
+    UNION
+    SELECT relation, refclassid, refobjid FROM used JOIN edge USING (classid, objid)
+)
+SELECT relation::int8, CASE classid WHEN 'pg_proc'::regclass THEN 'function' ELSE 'type' END, objid::int8
+FROM used
+WHERE classid IN ('pg_proc'::regclass, 'pg_type'::regclass)
+"""
+
+#: Objects in pg_catalog that expose the contents of any table.
+DATA_READERS = ("lo_import", "pg_read_binary_file", "pg_read_file", "pg_statistic", "pg_statistic_ext_data")
+
+#: Functions in pg_catalog that write server files. The last two are from the adminpack extension.
+FILE_WRITERS = ("lo_export", "pg_file_rename", "pg_file_write")
+
+_SYSTEM_GRANTS = """
+SELECT DISTINCT o.name, o.arguments, e.privilege_type, e.grantee::int8
+FROM (
+    SELECT proname, oidvectortypes(proargtypes), pronamespace, proowner, proacl FROM pg_proc
+    UNION ALL
+    SELECT relname, NULL, relnamespace, relowner, relacl FROM pg_class
+) AS o(name, arguments, schema, owner, acl)
+CROSS JOIN aclexplode(o.acl) AS e
+WHERE o.name = ANY(%s::name[]) AND o.schema = 'pg_catalog'::regnamespace
+  AND e.grantee <> o.owner AND e.privilege_type IN ('SELECT', 'EXECUTE')
+"""
+
+# A foreign table cannot have row security, so it counts as secured.
+_SECURED = "SELECT oid::int8, relforcerowsecurity OR relkind = 'f' FROM pg_class WHERE relrowsecurity OR relkind = 'f'"
+
+
+class TriggerCall(NamedTuple):
+    """A trigger function of a relation, and the statements that fire it: none if the trigger is disabled."""
+
+    relation: int
+    function: int
+    events: tuple[str, ...]
+
+
+class Cascade(NamedTuple):
+    """A foreign key that turns ``event`` on the referenced table into ``action`` on the referencing table."""
+
+    referenced: int
+    event: str
+    referencing: int
+    action: str
+
+
+class RuleUse(NamedTuple):
+    """A relation that a rule mentions. The query of a view or materialized view is its rule for SELECT."""
+
+    relation: int
+    event: str
+    used: int
+    security_invoker: bool
+
+
+class SystemGrant(NamedTuple):
+    """A privilege on one of ``DATA_READERS`` or ``FILE_WRITERS``. Only functions have ``arguments``."""
+
+    name: str
+    arguments: str | None
+    privilege: str
+    grantee: int
+
+
+@dataclass(frozen=True)
+class WaysIn:
+    """The links between a database's objects. All objects are OIDs.
+
+    Attributes:
+        definers: SECURITY DEFINER functions.
+        aggregates: Pairs of an aggregate and one of its support functions.
+        triggers: User-defined triggers.
+        event_triggers: The functions of enabled event triggers.
+        cascades: Foreign keys with a referential action that writes.
+        inheritance: Pairs of a parent table and a partition or child table.
+        rules: The relations that views and rules mention.
+        dependencies: A relation, "function" or "type", and an object of that kind on which the relation depends.
+        system_grants: Privileges in pg_catalog that bypass table privileges.
+        secured: Tables with row security, and whether it is forced.
+    """
+
+    definers: frozenset[int] = frozenset()
+    aggregates: tuple[tuple[int, int], ...] = ()
+    triggers: tuple[TriggerCall, ...] = ()
+    event_triggers: frozenset[int] = frozenset()
+    cascades: tuple[Cascade, ...] = ()
+    inheritance: tuple[tuple[int, int], ...] = ()
+    rules: tuple[RuleUse, ...] = ()
+    dependencies: tuple[tuple[int, str, int], ...] = ()
+    system_grants: tuple[SystemGrant, ...] = ()
+    secured: Mapping[int, bool] = field(default_factory=dict)
+
+
+def read_ways_in(connection: Connection) -> WaysIn:
+    """Read the links in one round trip. Rows are sorted, so that messages do not depend on a query plan."""
+    plain = (_DEFINERS, _AGGREGATES, _TRIGGERS, _EVENT_TRIGGERS, _CASCADES, _INHERITANCE, _RULES, _DEPENDENCIES)
+    queries = [*((query, ()) for query in (*plain, _SECURED)), (_SYSTEM_GRANTS, ([*DATA_READERS, *FILE_WRITERS],))]
+    definers, aggregates, triggers, events, cascades, inheritance, rules, dependencies, secured, grants = (
+        sorted(rows) for rows in fetch(connection, queries)
+    )
+    return WaysIn(
+        definers=frozenset(oid for (oid,) in definers),
+        aggregates=tuple(aggregates),
+        triggers=tuple(TriggerCall(table, function, _list_events(bits)) for table, function, bits in triggers),
+        event_triggers=frozenset(oid for (oid,) in events),
+        cascades=tuple(Cascade(*row) for row in cascades),
+        inheritance=tuple(inheritance),
+        rules=tuple(RuleUse(*row) for row in rules),
+        dependencies=tuple(dependencies),
+        system_grants=tuple(SystemGrant(*row) for row in grants),
+        secured=dict(secured),
+    )
+
+
+def _list_events(trigger_type: int) -> tuple[str, ...]:
+    return tuple(event for event, bit in _TRIGGER_EVENTS.items() if trigger_type & bit)

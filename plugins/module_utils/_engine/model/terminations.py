@@ -1,0 +1,94 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Decide whose sessions a plan may terminate."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from ..common.grouping import select
+from .changes import AlterRole, Change, DropRole, RemoveMember, Revoke
+from .state import RoleRef
+
+
+class Termination(NamedTuple):
+    """The sessions of one role that an apply terminates.
+
+    Attributes:
+        role: The role.
+        reason: A clause that follows "because".
+        only_in_transaction: Whether sessions outside a transaction are spared.
+    """
+
+    role: RoleRef
+    reason: str
+    only_in_transaction: bool = False
+
+
+def plan_terminations(changes: Sequence[Change], version: int) -> dict[int, Termination]:
+    """Return the sessions to terminate when the changes commit, by role OID. ``version`` is the major version."""
+    terminations = {}
+    revokes = [change for change in select(changes, RemoveMember) if _revokes_temporary_membership(change)]
+    # An open transaction does not notice a REVOKE until it takes a new lock, and SET ROLE outlasts it in any session.
+    # Before PostgreSQL 16, every member can SET ROLE.
+    can_set_role = {change.member for change in revokes if change.settable or version < 16}
+    for change in revokes:
+        member = change.member
+        reason = f'role "{member.name}" could keep using its membership in "{change.group.name}"'
+        terminations[member.oid] = Termination(member, reason, only_in_transaction=member not in can_set_role)
+    terminations.update(_find_disabled_roles(changes))
+    return terminations
+
+
+def find_terminable_blockers(changes: Sequence[Change]) -> dict[int, str]:
+    """Return the roles whose sessions may be terminated for blocking the changes: a reason for each OID."""
+    reasons = {oid: termination.reason for oid, termination in _find_disabled_roles(changes).items()}
+    for holder in _find_common_holders(changes):
+        reasons.setdefault(holder, "it blocked the revocation of its own expired or temporary access")
+    return reasons
+
+
+def _find_disabled_roles(changes: Sequence[Change]) -> dict[int, Termination]:
+    terminations = {}
+    for change in changes:
+        if isinstance(change, AlterRole) and change.ends_sessions and change.ended:
+            reason = f'role "{change.role.name}" has expired'
+        elif (isinstance(change, AlterRole) and change.ends_sessions) or (
+            isinstance(change, DropRole) and change.terminate
+        ):
+            reason = f'the manifest sets terminate_sessions for role "{change.role.name}"'
+        else:
+            continue
+        terminations[change.role.oid] = Termination(change.role, reason)
+    return terminations
+
+
+def _revokes_temporary_membership(change: RemoveMember) -> bool:
+    if change.option or change.replaced:
+        return False
+    return change.lent or change.expired
+
+
+def _find_common_holders(changes: Sequence[Change]) -> set[int]:
+    """Return the roles that lose expired or temporary access in every catalog row that the changes update.
+
+    The server does not say which statement is waiting, so only these roles are known to block their own revocation.
+    """
+    holders: dict[object, set[int]] = defaultdict(set)
+    for change in changes:
+        if isinstance(change, RemoveMember) and _revokes_temporary_membership(change):
+            holders[change.group, change.member].add(change.member.oid)
+        elif isinstance(change, Revoke) and change.expired:
+            for item in change.target.objects:
+                holders[change.target.kind, item].add(change.grantee.oid)
+        elif not change.again:
+            return set()
+    if not holders:
+        return set()
+    return set.intersection(*holders.values())

@@ -1,0 +1,112 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Check whether the admin login can grant and revoke memberships, each in the state in which its statement will run.
+
+Before PostgreSQL 16 CREATEROLE is enough for every group that is no superuser. Since then it takes ADMIN OPTION on the
+group, and the privileges of the role in whose name a membership is granted or revoked (check_role_grantor in user.c).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ....common.grouping import select
+from ....common.problems import Problem
+from ....model.changes import AddMember, Change, RemoveMember
+from ....model.state import State
+from ...sql.memberships import sort_into_steps
+from . import hints
+from .powers import Powers
+
+
+def authorize_members(
+    changes: Sequence[Change], state: State, powers: Powers
+) -> tuple[list[Change], list[Problem], Powers]:
+    """Return the changes in an order in which the admin login can make them, and a problem for each that it cannot.
+
+    The powers are those once all members are added, before the late removals.
+    """
+    additions = select(changes, AddMember)
+    removals = select(changes, RemoveMember)
+    ahead, early, others, late = sort_into_steps(additions, removals)
+    if powers.is_superuser(state.server.current_user):
+        return list(changes), [], powers.after([*ahead, *early, *others])
+    ahead, problems, powers = _add(ahead, state, powers)
+    early_problems, powers = _remove(early, state, powers)
+    others, other_problems, powers = _add(others, state, powers)
+    late_problems, _after = _remove(late, state, powers)
+    problems += [*early_problems, *other_problems, *late_problems]
+    return [*ahead, *early, *others, *late], problems, powers
+
+
+def _add(changes: list[AddMember], state: State, powers: Powers) -> tuple[list[AddMember], list[Problem], Powers]:
+    """Put additions in order, because one can give the admin login the right to make another."""
+    ordered: list[AddMember] = []
+    while changes:
+        judged = [(change, _find_problem(change, state, powers)) for change in changes]
+        allowed = [change for change, problem in judged if problem is None]
+        if not allowed:
+            return [*ordered, *changes], [problem for _change, problem in judged if problem], powers
+        ordered += allowed
+        powers = powers.after(allowed)
+        changes = [change for change, problem in judged if problem]
+    return ordered, [], powers
+
+
+def _remove(changes: Sequence[RemoveMember], state: State, powers: Powers) -> tuple[list[Problem], Powers]:
+    """Check removals in their order, because one can cost the admin login the right to make another."""
+    problems: list[Problem] = []
+    allowed: list[RemoveMember] = []
+    for change in changes:
+        problem = _find_problem(change, state, powers)
+        if problem:
+            problems.append(problem)
+            continue
+        allowed.append(change)
+        if change.member.oid in powers.find_groups(state.server.current_user):
+            powers = powers.after([change])
+    return problems, powers.after(allowed)
+
+
+def _find_problem(change: AddMember | RemoveMember, state: State, powers: Powers) -> Problem | None:
+    """Return why the admin login cannot make the change, or None if it can."""
+    group, member, grantor = change.group, change.member.name, change.grantor
+    user, before_16 = state.ref(state.server.current_user), state.server.version < 16
+    verb = "grant" if isinstance(change, AddMember) else "revoke"
+    hint = ""
+    if group.oid < 0:
+        return None  # The role that creates a group can do all this.
+    if grantor and not powers.has_privileges_of(user.oid, grantor.oid):
+        message = (
+            f"only {grantor.name} can {verb} the membership of {member} in {group.name}, "
+            f"and {user.name} does not have its privileges"
+        )
+        hint = hints.membership(user, grantor, "inherit", state, powers)
+        if hint == hints.SUPERUSER and isinstance(change, RemoveMember):
+            hint += f" Or declare {f'{change.option}: true' if change.option else 'the membership'} to keep it."
+    elif powers.is_superuser(group.oid):
+        message, hint = f"only a superuser can {verb} membership in {group.name}, which is one", hints.SUPERUSER
+    elif not powers.can_add_members(user.oid, group.oid):
+        needed = "CREATEROLE or ADMIN OPTION" if before_16 else "ADMIN OPTION"
+        message = f"{user.name} cannot {verb} membership in {group.name} without {needed} on it"
+    elif before_16 or isinstance(change, RemoveMember):
+        return None
+    elif change.unfounded:
+        through = " and ".join(role.name for role in change.unfounded)
+        message = (
+            f"{user.name} has ADMIN OPTION on {group.name} only through {through} and the plan ends that, "
+            f"so it cannot grant the membership of {member} again"
+        )
+    elif powers.find_best_admin((grantor or user).oid, group.oid) is None:
+        message = f"{(grantor or user).name} cannot grant membership in {group.name}: it does not inherit ADMIN OPTION"
+    else:
+        return None
+    if not hint:
+        hint = hints.admin_option(user, group, state.server.version, powers)
+        if before_16:
+            hint += f"; or {hints.attribute(user, 'createrole')}"
+    return hints.problem(change.member, f"role {group.name}", message, hint, change.source)

@@ -1,0 +1,121 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Check that a plan can use the state store, and that neither the plan nor the store harms the other's users."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ...common.grouping import select
+from ...common.privileges import STORE_SCHEMA
+from ...common.problems import Problem, join_names
+from ...model.changes import DropRole, Plan, ReassignOwned, SetPassword
+from ...model.options import DEFAULT_STATE_DB, RunOptions
+from ...model.records import StoreStatus
+from ...model.state_changes import CreateStore
+from ..decision import Decision
+from ..diff.roles.passwords import declared
+
+
+def check_store_use(decision: Decision, status: StoreStatus, options: RunOptions, *, needed: bool) -> Decision:
+    """Return the decision with the creation of the store, if necessary, and with the store's problems and warnings.
+
+    Args:
+        decision: The plan with its state changes.
+        status: The condition of the store.
+        options: The run's options.
+        needed: Whether the plan depends on the records.
+    """
+    plan, policy = decision.plan, decision.policy
+    problems = _check_retirements(plan, status)
+    warnings = _warn_about_stale_fingerprints(plan, status, options)
+    if status.read_problem is not None:
+        # A store that is merely locked may hold a fingerprint that the new password would make wrong.
+        is_locked = status.read_problem.code == "lock_timeout"
+        if needed or (is_locked and select(plan.changes, SetPassword)):
+            problems.append(status.read_problem)
+        if _is_worth_a_warning(status, options, needed=needed):
+            warnings.append(f"recorded expiries and temporary access were not evaluated: {status.read_problem.text}")
+    else:
+        # Creating the store with the manifest that allows temporary access reveals problems before the first incident.
+        prepares = policy.allows_temporary_access and options.policy_options.mode != "ends_only"
+        exists = status.exists or bool(select(options.assumed.state_changes, CreateStore))
+        if not exists and (plan.state_changes or prepares):
+            creation = CreateStore(status.database, status.publications)
+            plan = replace(plan, state_changes=(creation, *plan.state_changes))
+            warnings += _warn_about_dumps(status)
+        if status.fingerprint_problem is not None and options.passwords.keyed and declared(policy):
+            problems.append(status.fingerprint_problem)
+        # Expired access is revoked even if that cannot be recorded. The task then fails afterward.
+        elif status.write_problem is not None and plan.state_changes and not options.enforces_expiry:
+            problems.append(status.write_problem)
+    plan = replace(plan, warnings=(*plan.warnings, *warnings))
+    return replace(decision, plan=plan, problems=(*decision.problems, *problems))
+
+
+def _is_worth_a_warning(status: StoreStatus, options: RunOptions, *, needed: bool) -> bool:
+    if needed:
+        return not options.needs_rights
+    # Users who keep no state must not notice that their service has no "postgres" database.
+    return status.reachable or status.database != DEFAULT_STATE_DB
+
+
+def _warn_about_stale_fingerprints(plan: Plan, status: StoreStatus, options: RunOptions) -> list[str]:
+    """Warn if a run without a key changes passwords whose fingerprints it cannot delete. A run with a key fails."""
+    unreadable = status.exists and (status.read_problem or status.fingerprint_problem)
+    names = [change.role.name for change in select(plan.changes, SetPassword) if not change.created]
+    if options.passwords.keyed or not unreadable or not names:
+        return []
+    return [f"runs that compare fingerprints will not notice the password change for {join_names(names)}"]
+
+
+def _warn_about_dumps(status: StoreStatus) -> list[str]:
+    if not status.shares_database:
+        return []
+    return [
+        f'the state store is created in database "{status.database}", which has application tables: pg_dump will fail '
+        f"for roles that cannot read it, unless they pass --exclude-schema={STORE_SCHEMA}"
+    ]
+
+
+def find_publication_guards(plan: Plan) -> list[Problem]:
+    """Return a problem if the plan creates state tables that a publication includes.
+
+    Logical replication does not copy DDL, so a subscriber stops at the first row for a table that it lacks.
+    """
+    problems = []
+    for change in select(plan.state_changes, CreateStore):
+        if change.publications:
+            names = join_names([f'"{name}"' for name in change.publications])
+            message = (
+                f'publication {names} would include the state store in database "{change.database}", '
+                "which stops every subscriber that lacks its tables"
+            )
+            hint = (
+                "Set state_db to another database, or approve the plan and then create the tables on each subscriber."
+            )
+            problems.append(Problem(path="state_db", message=message, hint=hint, code="guard"))
+    return problems
+
+
+def _check_retirements(plan: Plan, status: StoreStatus) -> list[Problem]:
+    """Refuse a retirement that would drop the store, make it untrusted, or make an untrusted one trusted."""
+    new_owners = {change.role.name: change.heir.name for change in select(plan.changes, ReassignOwned)}
+    problems = []
+    for change in select(plan.changes, DropRole):
+        name = change.role.name
+        if name not in status.owners:
+            continue
+        if name not in status.trusted:
+            hint = f'If "{name}" was your admin login, set state_owner: {name}. Otherwise, inspect and drop the schema.'
+        elif new_owners.get(name) not in status.trusted:
+            hint = "Set reassign_owned_to to the admin login, or first transfer the schema and its objects to it."
+        else:
+            continue
+        message = f'role "{name}" owns the state store (schema {STORE_SCHEMA} in database "{status.database}")'
+        problems.append(Problem(path=change.source, role=name, message=message, hint=hint, code="drop_blocked"))
+    return problems

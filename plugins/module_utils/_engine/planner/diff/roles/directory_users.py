@@ -1,0 +1,146 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Manage the logins of people whom a manifest only lists as members of a group, such as those of a directory."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from ....common.grouping import group_by
+from ....common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
+from ....model.changes import Change
+from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
+from ....model.records import DirectoryUser
+from ....model.state import Role, State
+from ....model.state_changes import AddDirectoryUser, RemoveDirectoryUser, StateChange
+from ..filters import is_ignored
+from .memberships import with_membership_changes
+
+
+def leave_out_expired(policy: Policy, now: int) -> Policy:
+    """Return the policy as if its lists had no ends, and only had the people whose time is not over.
+
+    So they leave like all others, within ``max_leaving``. Their other memberships with the same end count as a part of
+    the list. ``now``: the server's time, in microseconds since 1970 UTC.
+    """
+    ends = {(edge.member, edge.until) for edge in policy.edges.values() if edge.group in policy.people}
+    edges = {}
+    for key, edge in policy.edges.items():
+        if edge.until is None or (edge.member, edge.until) not in ends:
+            edges[key] = edge
+        elif edge.until > now:
+            edges[key] = replace(edge, until=None)
+    unnamed = {name for name, _end in ends} - {name for _group, name in edges} - policy.named_apart - {*policy.roles}
+    named = {name: path for name, path in policy.named_roles.items() if name not in unnamed}
+    return replace(policy, edges=edges, named_roles=named)
+
+
+def manage_people(policy: Policy, state: State, users: Sequence[DirectoryUser]) -> Policy:
+    """Return the policy with the logins of these people, and without LOGIN and groups for those who have left.
+
+    All else about these roles stays as it is. A role that the manifest declares or retires is left to that entry.
+    Members who were never in the list may be something else (``strangers``).
+    """
+    people: dict[str, DesiredRole] = {}
+    leaving: set[str] = set()
+    strangers: set[str] = set()
+    warnings = list(policy.warnings)
+    others = {*policy.roles, *policy.retirements}
+    for (group, name), edge in policy.edges.items():
+        if group in policy.people and name not in others and not (is_predefined(name) or is_provider(name)):
+            known = state.roles.get(state.role_oid(name) or 0)
+            people[name] = _make_person(name, edge.source, known, login=True)
+    known_people = _find_recorded(state, users)
+    members = {(row.group, row.member) for row in state.memberships if not row.automatic}
+    for key in sorted(members | known_people):
+        group, role, listed = state.ref(key[0]).name, state.roles.get(key[1]), key in known_people
+        if group not in policy.people or role is None or role.name in people:
+            continue
+        if role.name in others:
+            declared = policy.roles.get(role.name)
+            if declared and declared.attributes.get("login") and listed and (group, role.name) not in policy.edges:
+                warnings.append(f"{role.name} has left {group}, but keeps LOGIN because of {declared.source}")
+            continue
+        if role.name in policy.people[group].excepted or not (role.login or listed):
+            continue
+        if role.oid in state.running_as or role.oid == BOOTSTRAP_OID or is_provider(role.name):
+            continue
+        if not is_ignored(role.name, policy, leaving=listed):
+            leaving.add(role.name)
+            if not listed:
+                strangers.add(role.name)
+            people[role.name] = replace(
+                _make_person(role.name, policy.stanzas[group], role, login=False),
+                ends_sessions=policy.people[group].ends_sessions,
+            )
+    return replace(
+        policy,
+        roles={**policy.roles, **people},
+        edges={key: edge for key, edge in policy.edges.items() if edge.member not in leaving},
+        member_of={**{name: people[name].source for name in leaving}, **policy.member_of},
+        named_roles={**{name: people[name].source for name in leaving}, **policy.named_roles},
+        # When the run looks again after the plan, they have left.
+        leaving=policy.leaving | leaving,
+        strangers=policy.strangers | strangers,
+        warnings=tuple(warnings),
+    )
+
+
+def _find_recorded(state: State, users: Sequence[DirectoryUser]) -> set[tuple[int, int]]:
+    """Return the group and member OIDs of the recorded users.
+
+    A removed user still counts, so that the runs for other databases recognize it, until its login is enabled again.
+    """
+    recorded = set()
+    for user in users:
+        group, member = state.role_oid(user.group), state.role_oid(user.member)
+        if group is None or member is None:
+            continue
+        if not (user.removed and state.roles[member].login):
+            recorded.add((group, member))
+    return recorded
+
+
+def plan_directory_users(
+    policy: Policy, state: State, changes: Sequence[Change], users: Sequence[DirectoryUser]
+) -> list[StateChange]:
+    """Return the state changes that record who has joined or left the groups with ``manage_logins``.
+
+    Args:
+        policy: The result of ``manage_people``.
+        state: The state with the plan's role changes.
+        changes: The plan's changes.
+        users: The recorded users.
+    """
+    if not policy.people:
+        return []
+    planned: list[StateChange] = []
+    recorded = group_by(users, lambda user: (user.group, user.member))
+    for group, member in sorted(policy.edges):
+        rows = recorded.get((group, member), [])
+        if group in policy.people and all(user.removed for user in rows):
+            planned.append(AddDirectoryUser(group, member, tuple(user.id for user in rows)))
+
+    after = with_membership_changes(state, changes)
+    remaining = {(state.ref(row.group).name, state.ref(row.member).name) for row in after.memberships}
+    logins = {role.name for role in state.roles.values() if role.login}
+    for user in users:
+        edge = user.group, user.member
+        if user.removed or user.group not in policy.people or edge in policy.edges or edge in remaining:
+            continue
+        if user.member not in policy.leaving:
+            planned.append(RemoveDirectoryUser(user, disabled=False))
+        elif user.member not in logins:
+            planned.append(RemoveDirectoryUser(user, disabled=True))
+    return planned
+
+
+def _make_person(name: str, source: str, role: Role | None, *, login: bool) -> DesiredRole:
+    attributes: dict[str, Any] = {key: getattr(role, key) for key in ATTRIBUTE_DEFAULTS} if role else {}
+    return DesiredRole(name, source, attributes={**attributes, "login": login}, person=True)

@@ -1,0 +1,164 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Find the retired roles, and what becomes of their possessions."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence, Set
+from dataclasses import dataclass, field, replace
+from typing import Callable
+
+from ....common.grouping import select
+from ....common.problems import Problem
+from ....model.changes import Change, DropOwned, DropRole, ReassignOwned, RoleChange
+from ....model.dependencies import by_role, destroyed_objects
+from ....model.policy import Policy
+from ....model.state import Group, RoleRef, State
+
+
+@dataclass(frozen=True)
+class Leaving:
+    """The roles that a plan drops, by OID, and what happens to their possessions in one database.
+
+    ``heirs``: who gets what each role owns. ``swept``: the roles for which DROP OWNED runs.
+    """
+
+    roles: Set[int] = frozenset()
+    heirs: Mapping[int, RoleRef] = field(default_factory=dict)
+    swept: Set[int] = frozenset()
+
+    @classmethod
+    def of(cls, changes: Sequence[Change], database: str | None = None) -> Leaving:
+        """Find these roles in a plan. ``database``: None for the connected one."""
+        here = [change for change in changes if change.database == database]
+        return cls(
+            frozenset(change.role.oid for change in select(changes, DropRole)),
+            {change.role.oid: change.heir for change in select(here, ReassignOwned)},
+            frozenset(change.role.oid for change in select(here, DropOwned)),
+        )
+
+    @property
+    def destroyed(self) -> Set[int]:
+        """The roles whose possessions are destroyed, because they have no heir."""
+        return self.swept - self.heirs.keys()
+
+    def owner(self, oid: int) -> int:
+        """Return who owns after the plan what this role owns now."""
+        return self.heirs[oid].oid if oid in self.heirs else oid
+
+
+NONE_LEAVING = Leaving()
+
+
+def find_owners(groups: Iterable[Group], state: State, leaving: Leaving = NONE_LEAVING) -> dict[str, set[int]]:
+    """Return by schema who owns some of these objects after a plan, apart from those of extensions and ranges."""
+    owners: dict[str, set[int]] = defaultdict(set)
+    for group in groups:
+        if group.schema is not None and not group.extension:
+            owners[state.schemas[group.schema].name].add(leaving.owner(group.owner))
+    return owners
+
+
+def candidates(policy: Policy, state: State) -> Mapping[int, str]:
+    """Return the OIDs of existing roles that the manifest wants to drop, each with the path that says so.
+
+    This includes retired roles that cannot be dropped, such as the admin login, so that the run can refuse it.
+    """
+    found: dict[int, str] = {}
+    for retirement in policy.retirements.values():
+        oid = state.role_oid(retirement.name)
+        if oid is not None:
+            found[oid] = retirement.source
+    return found
+
+
+def leave_out_other_databases(state: State) -> State:
+    """Return the state without what roles have in other databases."""
+    here = (None, state.server.database)
+    kept = tuple(entry for entry in state.belongings.dependencies if entry.database in here)
+    return replace(state, belongings=replace(state.belongings, dependencies=kept))
+
+
+def find_retirement_changes(policy: Policy, state: State) -> list[RoleChange]:
+    """Return the changes that drop roles: reassign what they own, drop what is left, then drop the role.
+
+    ``state`` has the roles that the plan creates, because they can be heirs.
+    """
+    changes: list[RoleChange] = []
+    dependencies = by_role(entry for entry in state.belongings.dependencies if entry.database == state.server.database)
+    for oid, source in candidates(policy, state).items():
+        role = state.ref(oid)
+        retirement = policy.retirements[role.name]
+        heir = None if retirement.heir is None else state.role_oid(retirement.heir)
+        if heir is not None:
+            changes.append(ReassignOwned(role, state.ref(heir), source))
+        if retirement.drop_owned:
+            destroyed = destroyed_objects(dependencies[oid], heir is not None)
+            changes.append(DropOwned(role, source, state.belongings.policies.get(oid, ()), *destroyed))
+        terminate, everywhere = retirement.terminate_sessions, retirement.emptied_everywhere
+        changes.append(DropRole(role, source, terminate=terminate, everywhere=everywhere))
+    return changes
+
+
+def leave_out_destroyed(policy: Policy, state: State, leaving: Leaving) -> tuple[State, list[Problem]]:
+    """Return the state without the schemas, objects and default privileges that the plan destroys, and a problem for
+    each declared schema among them.
+    """
+    if not leaving.swept:
+        return state, []
+    destroyed = leaving.destroyed
+    schemas = {}
+    problems: list[Problem] = []
+    for oid, schema in state.schemas.items():
+        if schema.owner not in destroyed:
+            schemas[oid] = schema
+        elif schema.name in policy.schemas:
+            schemas[oid] = schema  # one problem is enough, without another for each rule about it
+            owner, path = state.ref(schema.owner).name, policy.schemas[schema.name].source
+            message = f"drop_owned of the retired role {owner} would destroy the declared schema {schema.name}"
+            hint = "Give the schema another owner, or the retirement reassign_owned_to."
+            problems.append(
+                Problem(
+                    path=path,
+                    role=owner,
+                    object=f"schema {schema.name}",
+                    message=message,
+                    hint=hint,
+                    code="drop_blocked",
+                )
+            )
+    kept = {None, *schemas}
+    state = replace(
+        state,
+        schemas=schemas,
+        groups=tuple(group for group in state.groups if group.owner not in destroyed and group.schema in kept),
+        named=tuple(group for group in state.named if group.owner not in destroyed),
+        default_acls=tuple(row for row in state.default_acls if row.owner not in leaving.swept and row.schema in kept),
+        _schema_names={},
+    )
+    return state, problems
+
+
+def explain_missing(
+    missing: Sequence[Problem], before: Callable[[], Sequence[Problem]], state: State, leaving: Leaving
+) -> list[Problem]:
+    """Return the problems of missing objects, with another text if the plan itself destroys the object. ``before``:
+    finds what is missing without that.
+    """
+    if not missing or not leaving.destroyed:
+        return list(missing)
+    known = {(problem.path, problem.message) for problem in before()}
+    names = ", ".join(sorted(state.ref(oid).name for oid in leaving.destroyed))
+    hint = "Give the retirement reassign_owned_to, or remove this rule."
+    problems = []
+    for problem in missing:
+        if (problem.path, problem.message) not in known:
+            message = f"after DROP OWNED BY {names}, {problem.message}"
+            problem = replace(problem, message=message, hint=hint, code="drop_blocked")
+        problems.append(problem)
+    return problems

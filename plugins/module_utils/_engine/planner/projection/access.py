@@ -1,0 +1,31 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Find out who loses and gains access by a plan."""
+
+from __future__ import annotations
+
+from ...access.compare_access import compare
+from ...access.differences import AccessChange
+from ...access.effective import Access
+from ...model.state import State
+from ..decision import Decision
+from .state import apply_plan
+
+
+class PlannedAccess:
+    """Who can do what before and after a plan. ``everything``: the state with the objects of all schemas.
+
+    ``changes``: what everybody loses and gains.
+    """
+
+    def __init__(self, everything: State, decision: Decision) -> None:
+        self.before = Access(everything)
+        self.after = self.before
+        self.changes: list[AccessChange] = []
+        if decision.plan.changes:
+            self.after = Access(apply_plan(everything, decision), self.before.roles.names)
+            self.changes = compare(self.before, self.after)

@@ -1,0 +1,217 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""What one transaction of a task sets out to do: apply a manifest, revoke expired access, or disable removed users."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+from ..common.driver import Connection
+from ..common.failure import as_failure
+from ..common.problems import Problem
+from ..expiry.due import make_revocation_policy
+from ..expiry.planning import plan_expiries
+from ..model.changes import Change, Plan, RemoveMember, Revoke, Withheld
+from ..model.options import RunOptions
+from ..model.policy import Policy
+from ..model.records import ROLE, Records
+from ..model.state import State
+from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
+from ..planner.decision import Decision
+from ..planner.diff.expiries import apply_ends
+from ..planner.diff.privileges.bound_entries import Lookups
+from ..planner.diff.roles.directory_users import leave_out_expired, manage_people, plan_directory_users
+from ..planner.diff.roles.passwords import declared
+from ..planner.diff.scope import fill_schema_patterns
+from ..planner.diff.temporary_access import apply_loans, close_revoked
+
+
+class Goal:
+    """The part of ``reconcile`` that differs between the transactions of a task.
+
+    Attributes:
+        policy: The policy as the manifest states it, before it is resolved against the server.
+    """
+
+    policy = Policy()
+
+    def needs_store(self, options: RunOptions) -> bool:
+        """Return whether the transaction must fail if the state store cannot be read."""
+        return True
+
+    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+        """Return the policy to reconcile, given the cluster's roles and the store's records. Raises Failure."""
+        raise NotImplementedError
+
+    def plan_state(
+        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+    ) -> Plan:
+        """Return the decision's plan with the changes to expiries, temporary access and directory users."""
+        return decision.plan
+
+
+class ApplyManifest(Goal):
+    """Make the database and the records match a manifest.
+
+    Args:
+        policy: The compiled manifest.
+        cutoff: The time against which the task compares every expiry, in microseconds since 1970 UTC.
+    """
+
+    def __init__(self, policy: Policy, cutoff: int) -> None:
+        self.policy = leave_out_expired(policy, cutoff) if policy.people else policy
+        self._cutoff = cutoff
+
+    def needs_store(self, options: RunOptions) -> bool:
+        policy = self.policy
+        if policy.people or policy.allows_temporary_access or options.records_usage:
+            return True
+        if options.passwords.keyed and declared(policy):
+            return True
+        return any(until > self._cutoff for until in policy.expiries)
+
+    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+        policy = fill_schema_patterns(self.policy, state)
+        policy = apply_ends(policy, state, self._cutoff, _find_expired_undeclared(policy, state, records))
+        _refuse_grant_options(policy)
+        if policy.people:
+            policy = manage_people(policy, state, records.directory_users)
+        return apply_loans(policy, state, records.open_temporary_access)
+
+    def plan_state(
+        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+    ) -> Plan:
+        plan, mode = decision.plan, options.policy_options.mode
+        if mode == "ends_only":
+            return plan
+        state_changes: list[StateChange] = []
+        scheduled: list[Change] = []
+        skipped: list[Withheld] = []
+        for change in plan_expiries(decision.policy, state, decision.after, lookups, records):
+            if change.revokes and mode == "additive":
+                skipped += [Withheld(revoke, "mode") for revoke in change.revokes]
+            else:
+                state_changes += change.state_changes
+                scheduled += change.revokes
+        state_changes += close_revoked(plan.changes, records.open_temporary_access)
+        state_changes += plan_directory_users(decision.policy, decision.after, plan.changes, records.directory_users)
+        warnings = list(plan.warnings)
+        if skipped:
+            warnings.append("additive mode does not add or shorten an expiry on existing access (see left_alone)")
+        return replace(
+            plan,
+            state_changes=tuple(state_changes),
+            scheduled_revokes=tuple(scheduled),
+            withheld=(*plan.withheld, *skipped),
+            warnings=tuple(warnings),
+        )
+
+
+def _refuse_grant_options(policy: Policy) -> None:
+    """Raise Failure if an expiring role gets a grant option, because its onward grants would block the revocation."""
+    expiring = {name for name, role in policy.roles.items() if role.until is not None}
+    problems = []
+    for rule in policy.rules:
+        if rule.present and rule.with_grant_option:
+            for name in sorted(expiring.intersection(rule.roles)):
+                message = f'with_grant_option is not allowed for role "{name}", which has an expiry'
+                problems.append(Problem(path=rule.source, role=name, message=message, hint="Remove one of the two."))
+    if problems:
+        raise as_failure(problems)
+
+
+def _find_expired_undeclared(policy: Policy, state: State, records: Records) -> set[str]:
+    """Return the roles that have expired, and that the manifest still names although it no longer declares them."""
+    directory_users = {member for group, member in policy.edges if group in policy.people}
+    expired = set()
+    for record in records.expiries:
+        name = record.subject.role
+        if record.subject.kind != ROLE or not record.revoked or record.orphaned or name not in policy.named_roles:
+            continue
+        is_declared = name in directory_users or (name in policy.roles and not policy.roles[name].external)
+        oid = state.role_oid(name)
+        if not is_declared and oid is not None and not state.roles[oid].login:
+            expired.add(name)
+    return expired
+
+
+class DisableRemovedUsers(ApplyManifest):
+    """Remove LOGIN from recorded directory users whom the manifest no longer lists, and change nothing else."""
+
+    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+        policy = super().resolve(connection, state, records)
+        removed = policy.leaving - policy.strangers
+        return Policy(roles={name: policy.roles[name] for name in sorted(removed)}, leaving=removed)
+
+    def plan_state(
+        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+    ) -> Plan:
+        return decision.plan
+
+
+class RevokeRecorded(Goal):
+    """Revoke the access behind some records, and close them. No manifest has any influence on this.
+
+    Args:
+        ids: The IDs of rows in ``entry_expiry`` and ``temporary_access``. Rows that are no longer open are ignored.
+    """
+
+    def __init__(self, ids: Collection[str]) -> None:
+        self._ids = frozenset(ids)
+
+    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+        return make_revocation_policy(self._ids, state, records)
+
+    def plan_state(
+        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+    ) -> Plan:
+        plan = decision.plan
+        protected = _find_protected_roles(plan)
+        # A record stays open while any of its access remains, so that the next run tries again.
+        unfinished = {(problem.role, problem.object) for problem in decision.unended}
+        unfinished_roles = {problem.role for problem in decision.unended}
+
+        closed: list[StateChange] = []
+        for expiry in records.expiries:
+            subject = expiry.subject
+            if expiry.id not in self._ids or expiry.revoked or subject.role in protected:
+                continue
+            if subject.kind == ROLE and subject.role in unfinished_roles:
+                continue
+            if (subject.role, f"role {subject.name}") not in unfinished:
+                closed.append(CloseExpiry(expiry))
+        closed += close_revoked(plan.changes, records.open_temporary_access)
+        for access in records.open_temporary_access:
+            if access.id in self._ids and not access.grantors:
+                closed.append(CloseTemporaryAccess(access))
+
+        warnings = [f'expired access of "{name}" was not revoked, because the run uses that role' for name in protected]
+        return replace(plan, state_changes=tuple(closed), withheld=(), warnings=(*plan.warnings, *warnings))
+
+
+class DisableExpiredLogins(RevokeRecorded):
+    """Remove only LOGIN from expired roles whose memberships cannot be revoked, and keep their records open."""
+
+    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+        return Policy(roles=super().resolve(connection, state, records).roles)
+
+    def plan_state(
+        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+    ) -> Plan:
+        return decision.plan
+
+
+def _find_protected_roles(plan: Plan) -> list[str]:
+    """Return the roles whose expired access the plan skips, because the run itself acts as them."""
+    names = set()
+    for item in plan.withheld:
+        if item.change.ended and isinstance(item.change, RemoveMember):
+            names.add(item.change.member.name)
+        elif item.change.ended and isinstance(item.change, Revoke):
+            names.add(item.change.grantee.name)
+    return sorted(names)

@@ -1,0 +1,193 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Validate a request for temporary access, and report what a member retains after its revocation."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from dataclasses import replace
+
+from ..catalog import temporary_access as catalog
+from ..common.driver import Connection
+from ..common.failure import Failure, as_failure
+from ..common.grouping import select
+from ..common.problems import MISSING_RIGHT, Problem, join_names
+from ..common.timestamps import HOUR, SECOND
+from ..db.transaction import read_only
+from ..model.changes import Plan
+from ..model.memberships import Memberships
+from ..model.options import LoanRequest, RunOptions
+from ..model.policy import DesiredEdge, Policy
+from ..model.quoting import compose, to_text
+from ..model.records import Records, TemporaryAccess
+from ..model.state import State
+from ..model.state_changes import CloseTemporaryAccess, OpenTemporaryAccess
+from ..planner.decision import Decision
+from ..planner.diff.privileges.bound_entries import Lookups
+from ..planner.diff.temporary_access import judge_request
+from ..result.run_result import RunResult
+from .goals import Goal
+
+
+class GrantTemporaryAccess(Goal):
+    """Grant or renew one temporary membership, and change nothing else.
+
+    Args:
+        manifest: The compiled manifest, which says who is eligible and for how long.
+        request: The value of the ``lend`` option.
+        options: The run's options.
+    """
+
+    def __init__(self, manifest: Policy, request: LoanRequest, options: RunOptions) -> None:
+        self._manifest = manifest
+        self._request = request
+        self._options = options
+
+    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+        request = self._request
+        group = state.role_oid(request.group)
+        reached = sorted(Memberships(state).find_groups(group)) if group else []
+        owned = catalog.count_owned(connection, reached)
+        lasting = catalog.read_lasting(connection, reached)
+        databases = catalog.read_databases(connection, reached)
+        for database in databases:
+            with self._options.connect_to(database) as other, read_only(other, self._options):
+                for role, privilege in catalog.read_lasting(other, reached).items():
+                    lasting.setdefault(role, f"{privilege} in {database}")
+
+        history = _find_history(records, request)
+        renewal = any(_is_active(record) for record in history)
+        first = _find_series_start(history, state.server.clock or 0)
+        problems = list(judge_request(request, self._manifest, state, renewal, first, owned, lasting))
+        problems += _check_revocability(connection, state, reached)
+        store_problem = records.status.read_problem or records.status.write_problem
+        if store_problem is not None:
+            problems.append(store_problem)
+        if problems:
+            raise as_failure(problems)
+        if databases:
+            self._options.warn(f"{request.group} also has privileges in other databases: {join_names(databases)}")
+
+        set_option = False if state.server.version >= 16 else None
+        return Policy(
+            edges={(request.group, request.to): DesiredEdge(request.group, request.to, "lend", set=set_option)},
+            guarantees=self._manifest.guarantees,
+            named_roles={request.group: "lend.group", request.to: "lend.to"},
+            lines=self._manifest.lines,
+        )
+
+    def plan_state(
+        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+    ) -> Plan:
+        request = self._request
+        now = (state.server.clock or 0) // SECOND * SECOND
+        history = _find_history(records, request)
+        change = OpenTemporaryAccess(
+            group=request.group,
+            member=request.to,
+            first_granted_at=_find_series_start(history, now) or now,
+            until=now + request.hours * HOUR,
+            reason=str(request.reason),
+            requested_by=request.asked_by,
+            approved_by=request.approved_by,
+            replaces=tuple(record.id for record in history if record.revoked_at is None and not record.in_flight),
+        )
+        return replace(decision.plan, state_changes=(change,))
+
+
+def find_records_to_revoke(records: Records, request: LoanRequest) -> list[TemporaryAccess]:
+    """Return the records of the active temporary membership that a request names. Raises Failure if there is none."""
+    found = [record for record in _find_history(records, request) if _is_active(record)]
+    if found:
+        return found
+    active = [f"{record.member} in {record.group}" for record in records.temporary_access if _is_active(record)]
+    message = f'role "{request.to}" has no temporary membership in "{request.group}"'
+    hint = f"Active temporary memberships: {join_names(active) or 'none'}."
+    raise as_failure([Problem(path="lend", role=request.to, message=message, hint=hint)])
+
+
+def _is_active(record: TemporaryAccess) -> bool:
+    return record.revoked_at is None and bool(record.grantors)
+
+
+def _find_history(records: Records, request: LoanRequest) -> list[TemporaryAccess]:
+    wanted = request.group, request.to
+    return [record for record in records.temporary_access if (record.group, record.member) == wanted]
+
+
+def _find_series_start(history: list[TemporaryAccess], now: int) -> int | None:
+    """Return the start of the series that a new grant would continue. An hour without access ends a series."""
+    for record in reversed(history):
+        end = record.revoked_at or record.until
+        if _is_active(record) or end > now - HOUR:
+            return record.first_granted_at
+    return None
+
+
+def _check_revocability(connection: Connection, state: State, reached: Collection[int]) -> Iterator[Problem]:
+    """Report what would prevent revoking the membership later. ``reached`` holds the group and its own groups."""
+    can_terminate, has_prepared_transactions = catalog.read_abilities(connection)
+    login = state.ref(state.server.current_user).name
+    if not can_terminate:
+        message = f'role "{login}" cannot terminate sessions that outlast temporary access'
+        yield Problem(
+            message=message, hint=to_text(compose("GRANT pg_signal_backend TO {}", login)), code=MISSING_RIGHT
+        )
+    for name in ("pg_write_all_data", "pg_maintain"):
+        if has_prepared_transactions and state.role_oid(name) in reached:
+            message = f"{name} can lock the state store in a prepared transaction, which would prevent the revocation"
+            yield Problem(path="lend.group", message=message, hint="Use a group with table privileges instead.")
+
+
+def check_retained_access(connection: Connection, run: RunResult, options: RunOptions) -> list[Problem]:
+    """Warn about the objects and memberships that members retain after the run closes their temporary access.
+
+    Returns:
+        A problem for each member who may still be able to use the group's privileges.
+    """
+    state = run.state
+    problems = []
+    for change in select(run.plan.state_changes, CloseTemporaryAccess):
+        record = change.record
+        group, member = state.role_oid(record.group), state.role_oid(record.member)
+        if change.declared or group is None or member is None:
+            continue
+        owned = _describe_created(connection, record, member, [member], options)
+        if owned:
+            options.warn(f"{record.member} keeps what came while they had {record.group}: {owned}")
+        if not options.check_mode:
+            with read_only(connection, options):
+                grantors = join_names(catalog.read_grantors(connection, group, member))
+            if grantors:
+                options.warn(f"{record.member} is still a member of {record.group}, because {grantors} granted it, too")
+        if state.server.version >= 16:
+            continue
+        # Before PostgreSQL 16, a member can make the group own a view or function, which then has its privileges.
+        given = _describe_created(connection, record, member, Memberships(state).find_groups(group), options)
+        if given:
+            message = f"{record.member} may still have access through objects that {record.group} now owns: {given}"
+            hint = "Drop them, or change their owner."
+            problems.append(Problem(role=record.member, message=message, hint=hint, code="guard"))
+    return problems
+
+
+def _describe_created(
+    connection: Connection, record: TemporaryAccess, member: int, owners: Collection[int], options: RunOptions
+) -> str:
+    """Name the objects that ``owners`` have acquired since the membership was granted."""
+    if record.restored:
+        return ""  # Transaction IDs from another cluster cannot be compared.
+    with read_only(connection, options):
+        created = catalog.read_created(connection, sorted(owners), member, record.row_version)
+    names = []
+    for database, objects in created.items():
+        try:
+            with options.connect_to(database) as other, read_only(other, options):
+                names += [f"{name} in {database}" for name in catalog.read_names(other, objects)]
+        except Failure:
+            names.append(f"{len(objects)} objects in {database}")
+    return join_names(names, most=10)

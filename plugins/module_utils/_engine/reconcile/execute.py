@@ -9,8 +9,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
-from contextlib import nullcontext
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 
 from ..catalog.objects import is_used
@@ -76,15 +76,7 @@ def execute(
     Raises Failure. Nothing is applied then but what ``progress`` has of other databases.
     """
     state, lock_table, policy_options = run.state, run.server.lock_table, options.policy_options
-    problems = list(decision.problems)
-    try:
-        statements = compose_statements(
-            run.plan.changes, count_inventory(state), state.server.version, session_role=options.session_role
-        )
-    except UnicodeEncodeError:
-        if not problems:
-            raise
-        statements = []  # one of the problems is a name that no statement can spell
+    statements = _compose(run, decision, options)
     locks = count_locks(statements, run.plan.changes, state)
     own = [statement.text for statement in statements if statement.database is None]
     # What earlier attempts have committed in other databases belongs to the plan, too.
@@ -98,31 +90,19 @@ def execute(
     # A plan ends here if it has problems or is not the approved one.
     if has_work or options.plan_file or options.undo_file:
         _check_secrets(plan, sql, run, options)
-    problems += _find_problems(connection, options, decision, statements, locks, state)
+    problems = [*decision.problems, *_find_problems(connection, options, decision, statements, locks, state)]
     if problems:
         problems = add_declarations(problems, plan.managed, policy, policy_options, state)
-    other = [problem for problem in problems if problem.code != MISSING_RIGHT]
-    if other and not options.needs_rights:
-        problems = other
-    if options.needs_rights or other:
-        refused = problems or check_approval(options, run, statements, sql)
-        if refused:
-            scripts.write_plan(refused)
-            raise as_failure(refused, plan=sql or None, database=state.server.database)
+    refused = _find_refusals(problems, run, statements, sql, options)
+    if refused:
+        scripts.write_plan(refused)
+        raise as_failure(refused, plan=sql or None, database=state.server.database)
 
     progress.start("guard")
     warnings = [*run.warnings, *find_lock_warnings(locks, lock_table), *_warn_about_passwords(plan, state, options)]
     warnings += _warn_about_database(connection, policy, plan, state)
-    if has_work and state.server.synchronous and not read_synchronous(connection):
-        warnings.append(ALONE)
-    overridable = list(run.guards)
-    if options.guarded or (options.check_mode and not options.enforces_expiry):
-        overridable += [*_find_changed_people(connection, plan, policy, state, options), *find_publication_guards(plan)]
-    guards = list(find_exceeded_limits(plan, options.max_revokes))
-    if options.guarded:
-        guards, overridable = [*overridable, *guards], []
-    if has_work and state.server.in_recovery:
-        guards.append(Problem(message=STANDBY, code="read_only_server"))
+    warnings += _warn_about_standbys(connection, state, has_work=has_work)
+    guards, overridable = _evaluate_guards(connection, plan, policy, run, options, has_work=has_work)
 
     progress.start("scripts")
     scripts.write_plan(guards)
@@ -140,16 +120,74 @@ def execute(
         scripts.write_undo()
 
     if own and options.writes and not (guards or problems):
-        with nullcontext() if options.check_mode else scripts.undo() as undo:
+        # Leaving the block saves the undo script, so nothing is committed without it.
+        with _saving_undo_script(scripts, options):
             warnings += _apply(connection, policy, options, progress, run, statements, locks)
-            if undo is not None:
-                undo.place()  # before the commit, so that nothing is committed without it
     if not options.check_mode and not state.server.in_recovery:
         progress.start("commit")
         notices, unconfirmed = commit_plan(connection, store, policy, run, options)
         warnings += notices
         run = replace(run, unended=(*run.unended, *unconfirmed))
     return replace(run, plan=plan, sql=tuple(sql), own=bool(own), warnings=tuple(warnings), behind=tuple(statements))
+
+
+def _compose(run: RunResult, decision: Decision, options: RunOptions) -> Sequence[Statement]:
+    """Return the plan's statements, or none if a name that is already reported cannot be encoded."""
+    inventory = count_inventory(run.state)
+    try:
+        return compose_statements(run.plan.changes, inventory, run.server.version, session_role=options.session_role)
+    except UnicodeEncodeError:
+        if not decision.problems:
+            raise
+        return []
+
+
+def _find_refusals(
+    problems: Sequence[Problem],
+    run: RunResult,
+    statements: Sequence[Statement],
+    sql: Sequence[str],
+    options: RunOptions,
+) -> Sequence[Problem]:
+    """Return why the run must fail. A reviewer's missing privileges do not count, because the plan is still useful."""
+    if options.needs_rights:
+        return problems or check_approval(options, run, statements, sql)
+    return [problem for problem in problems if problem.code != MISSING_RIGHT]
+
+
+def _evaluate_guards(
+    connection: Connection, plan: Plan, policy: Policy, run: RunResult, options: RunOptions, *, has_work: bool
+) -> tuple[list[Problem], list[Problem]]:
+    """Return the guard findings that stop the plan, and those that its approval overrides."""
+    state = run.state
+    overridable = list(run.guards)
+    if options.guarded or (options.check_mode and not options.enforces_expiry):
+        overridable += [*_find_changed_people(connection, plan, policy, state, options), *find_publication_guards(plan)]
+    guards = list(find_exceeded_limits(plan, options.max_revokes))
+    if options.guarded:
+        guards, overridable = [*overridable, *guards], []
+    if has_work and state.server.in_recovery:
+        guards.append(Problem(message=STANDBY, code="read_only_server"))
+    return guards, overridable
+
+
+@contextmanager
+def _saving_undo_script(scripts: Scripts, options: RunOptions) -> Iterator[None]:
+    """Write the undo script, and move it into place if the block succeeds. A trial apply writes none here."""
+    if options.check_mode:
+        yield
+        return
+    with scripts.undo() as undo:
+        yield
+        if undo is not None:
+            undo.place()
+
+
+def _warn_about_standbys(connection: Connection, state: State, *, has_work: bool) -> list[str]:
+    """Warn if the commit would wait for a synchronous standby that is not connected."""
+    if has_work and state.server.synchronous and not read_synchronous(connection):
+        return [ALONE]
+    return []
 
 
 def _summarize_missing_privileges(problems: Sequence[Problem], state: State) -> list[Problem]:

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from ..assertions.findings import judge_guarantees
 from ..catalog.superuser_code import read_risky_users
@@ -28,8 +29,9 @@ from ..db.transaction import begin, ending, take_turn
 from ..expiry.due import assume_closed
 from ..expiry.renames import follow_renames
 from ..explain.explain import explain_access, survey
-from ..model.changes import Change, DropOwned, Revoke, RevokeDefault
+from ..model.changes import Change, DropOwned, Plan, Revoke, RevokeDefault
 from ..model.options import RunOptions
+from ..model.policy import Policy
 from ..model.records import Records
 from ..model.state import State
 from ..planner.checks.drop_blockers import assume_expired
@@ -47,6 +49,7 @@ from ..result.run_result import Progress, RunResult
 from ..store.store import Store
 from ..usage.evidence import UsageReport
 from ..usage.lookup import look_up_usage, plan_snapshot
+from ..usage.statistics import Usage
 from .all_objects import with_everything
 from .assess_access import assess_scheduled_revokes, judge_access, summarize_access
 from .execute import execute
@@ -59,6 +62,18 @@ ATTEMPTS = 3
 
 #: Changes in these sections of the manifest are about the cluster, not about one database.
 _OF_CLUSTER = ("roles", "memberships", "retirements")
+
+
+class _Projection(NamedTuple):
+    """The input to every question about effective access.
+
+    Attributes:
+        state: The state before the plan, including the objects that the run does not manage.
+        planned: Effective access before and after the plan, or None if the plan cannot be applied.
+    """
+
+    state: State
+    planned: PlannedAccess | None
 
 
 def reconcile(connection: Connection, store: Store, goal: Goal, options: RunOptions) -> RunResult:
@@ -149,78 +164,193 @@ def _attempt(connection: Connection, store: Store, goal: Goal, options: RunOptio
     assumed = _begin(connection, options, progress)
 
     progress.start("inspect")
-    (state, scope, policy, lookups), records = _read(connection, store, goal, assumed, options)
-    if options.only_own:
-        # The first run of the task empties all other databases of retired roles.
-        state = leave_out_other_databases(state)
-    elif candidates(policy, state):
-        progress.start("elsewhere")
-        state = read_other_databases(connection, policy, state, options)
-    options.seen(state)
+    inspected, records = _read(connection, store, goal, assumed, options)
+    inspected = _include_other_databases(connection, inspected, options, progress)
+    options.seen(inspected.state)
 
     progress.start("plan")
+    decision = _plan(goal, inspected, records, options)
+    usage = _read_usage(connection, store, inspected.state, decision.plan, records, options, progress)
+    decision = _complete_state_changes(decision, goal, inspected.state, records, usage, options)
+    run = _start_result(connection, inspected, decision, records, usage, options, progress)
+
+    access = _project_access(connection, inspected, decision, assumed, options, progress)
+    if access is not None:
+        decision, run = _assess(connection, access, inspected.policy, decision, run, options)
+        decision, run = _explain(access, inspected, decision, run, options, progress)
+
+    if options.only_own:
+        decision = replace(decision, plan=replace(decision.plan, changes=_select_own_changes(decision.plan.changes)))
+        run = replace(run, plan=decision.plan)
+    if run.impact.lines or run.guards or _is_something_to_do(options, progress, decision):
+        run = execute(connection, store, inspected.policy, options, progress, decision, run)
+    return run
+
+
+def _include_other_databases(
+    connection: Connection, inspected: Inspected, options: RunOptions, progress: Progress
+) -> Inspected:
+    """Add what retired roles own or hold in other databases, unless another pass of the task handles that."""
+    if options.only_own:
+        # The first run of the task empties all other databases of retired roles.
+        return inspected._replace(state=leave_out_other_databases(inspected.state))
+    if not candidates(inspected.policy, inspected.state):
+        return inspected
+    progress.start("elsewhere")
+    return inspected._replace(state=read_other_databases(connection, inspected.policy, inspected.state, options))
+
+
+def _plan(goal: Goal, inspected: Inspected, records: Records, options: RunOptions) -> Decision:
+    """Plan the changes to the database, and the changes to the state store that the goal implies."""
+    state, scope, policy, lookups = inspected
     decision = make_plan(policy, state, scope, lookups, options.policy_options, options.passwords)
-    plan = goal.plan_state(decision, state, lookups, records, options)
+    return replace(decision, plan=goal.plan_state(decision, state, lookups, records, options))
+
+
+def _read_usage(
+    connection: Connection,
+    store: Store,
+    state: State,
+    plan: Plan,
+    records: Records,
+    options: RunOptions,
+    progress: Progress,
+) -> Usage | None:
+    """Return the usage evidence, or None if there is no backlog, report or snapshot that needs it."""
+    if not (plan.suppressed or options.page_file is not None or options.records_usage):
+        return None
+    progress.start("usage")
+    usage = look_up_usage(connection, store, records.status, state, options)
+    progress.start("plan")
+    return usage
+
+
+def _complete_state_changes(
+    decision: Decision, goal: Goal, state: State, records: Records, usage: Usage | None, options: RunOptions
+) -> Decision:
+    """Add the fingerprints and the usage snapshot to the plan, and check that the login can record all of it."""
+    plan = decision.plan
     state_changes = [*plan.state_changes, *plan_fingerprints(plan.changes, records, options.passwords)]
-    usage = None
-    if plan.suppressed or options.page_file is not None or options.records_usage:
-        progress.start("usage")
-        usage = look_up_usage(connection, store, records.status, state, options)
-        if options.records_usage:
-            state_changes.append(plan_snapshot(usage, state))
-        progress.start("plan")
+    if usage is not None and options.records_usage:
+        state_changes.append(plan_snapshot(usage, state))
     if options.only_own:
         state_changes = [change for change in state_changes if not change.cluster_wide]
     decision = replace(decision, plan=replace(plan, state_changes=tuple(state_changes)))
-    decision = check_store_use(check_expiry_rights(decision), records.status, options, needed=goal.needs_store(options))
-    impossible = any(options.needs_rights or problem.code != MISSING_RIGHT for problem in decision.problems)
-    lent = find_superuser_code(policy, decision.after, scope, decision.plan.changes)
-    if lent:
-        lent = read_risky_users(connection, lent, granted_relations(decision.plan.changes))
-    warnings = [*progress.warnings, *decision.plan.warnings, *superuser_code_warnings(lent, decision.after)]
-    warnings += _warn_about_server(state)
-    run = RunResult(decision.plan, (), state.server, state, options.session_role, tuple(warnings), progress.timings)
-    run = replace(run, after=decision.after, ended=policy.ended, ends=policy.ends)
-    run = replace(run, loans=list_lasting(policy, decision.plan), unended=decision.unended, records=records)
-    if usage is not None:
-        run = replace(run, usage=UsageReport(usage, state))
-    own = _select_own_changes(decision.plan.changes) if options.only_own else decision.plan.changes
-    explains = options.explain is not None or options.page_file is not None or bool(policy.guarantees)
-    if explains or ((plan.changes or plan.scheduled_revokes) and not impossible):
-        progress.start("access")
-        # A locked view must not delay an expiry, for which the analysis only adds detail to the report.
-        everything = with_everything(connection, state, scope, plan.changes, views_optional=options.enforces_expiry)
-        everything = assume_privilege_changes(everything, assumed)
-        options.seen(everything)
-        access = None if impossible else PlannedAccess(everything, decision)
-        if access is not None and decision.plan.changes:
-            judged = judge_access(connection, access, decision.plan, policy, options)
-            decision = replace(decision, problems=(*decision.problems, *judged.problems))
-            impact = summarize_access(access, judged, own, only_own=options.only_own)
-            run = replace(run, impact=impact, guards=judged.guards, warnings=(*run.warnings, *judged.warnings))
-        if access is not None and plan.scheduled_revokes:
-            scheduled = assess_scheduled_revokes(connection, access, plan, policy, options)
-            decision = replace(decision, problems=(*decision.problems, *scheduled.problems))
-            run = replace(run, guards=(*run.guards, *scheduled.guards))
-    if policy.guarantees and access is not None:
-        judged_guarantees = judge_guarantees(connection, policy, access)
-        decision = replace(decision, problems=(*decision.problems, *judged_guarantees.problems))
-        run = replace(run, warnings=(*run.warnings, *judged_guarantees.warnings))
-    if options.explain is not None or options.page_file is not None:
-        progress.start("explain")
-        if options.explain is not None:
-            explained, problems = explain_access(options.explain, everything, decision, lookups, access)
-            decision = replace(decision, problems=(*decision.problems, *problems))
-            run = replace(run, explained=explained)
-        if options.page_file is not None and access is not None:
-            run = replace(run, survey=survey(decision.policy, access, decision, lookups))
+    decision = check_expiry_rights(decision)
+    return check_store_use(decision, records.status, options, needed=goal.needs_store(options))
 
-    if options.only_own:
-        decision = replace(decision, plan=replace(decision.plan, changes=own))
-        run = replace(run, plan=decision.plan)
-    if run.impact.lines or run.guards or _is_something_to_do(options, progress, decision):
-        run = execute(connection, store, policy, options, progress, decision, run)
-    return run
+
+def _start_result(
+    connection: Connection,
+    inspected: Inspected,
+    decision: Decision,
+    records: Records,
+    usage: Usage | None,
+    options: RunOptions,
+    progress: Progress,
+) -> RunResult:
+    """Return the result of planning, with its warnings and without statements."""
+    state, policy, plan = inspected.state, inspected.policy, decision.plan
+    superuser_code = find_superuser_code(policy, decision.after, inspected.scope, plan.changes)
+    if superuser_code:
+        superuser_code = read_risky_users(connection, superuser_code, granted_relations(plan.changes))
+    warnings = [*progress.warnings, *plan.warnings, *superuser_code_warnings(superuser_code, decision.after)]
+    warnings += _warn_about_server(state)
+    return RunResult(
+        plan=plan,
+        sql=(),
+        server=state.server,
+        state=state,
+        session_role=options.session_role,
+        warnings=tuple(warnings),
+        timings=progress.timings,
+        after=decision.after,
+        ended=policy.ended,
+        ends=policy.ends,
+        loans=list_lasting(policy, plan),
+        unended=decision.unended,
+        records=records,
+        usage=None if usage is None else UsageReport(usage, state),
+    )
+
+
+def _project_access(
+    connection: Connection,
+    inspected: Inspected,
+    decision: Decision,
+    assumed: Sequence[Change],
+    options: RunOptions,
+    progress: Progress,
+) -> _Projection | None:
+    """Read the unmanaged objects, and project effective access. Return None if nothing in the run needs it."""
+    plan = decision.plan
+    impossible = any(options.needs_rights or problem.code != MISSING_RIGHT for problem in decision.problems)
+    requested = options.explain is not None or options.page_file is not None or bool(inspected.policy.guarantees)
+    changes_access = bool(plan.changes or plan.scheduled_revokes) and not impossible
+    if not (requested or changes_access):
+        return None
+    progress.start("access")
+    # A locked view must not delay an expiry, for which the analysis only adds detail to the report.
+    everything = with_everything(
+        connection, inspected.state, inspected.scope, plan.changes, views_optional=options.enforces_expiry
+    )
+    everything = assume_privilege_changes(everything, assumed)
+    options.seen(everything)
+    if impossible:
+        return _Projection(everything, None)
+    return _Projection(everything, PlannedAccess(everything, decision))
+
+
+def _assess(
+    connection: Connection,
+    projection: _Projection,
+    policy: Policy,
+    decision: Decision,
+    run: RunResult,
+    options: RunOptions,
+) -> tuple[Decision, RunResult]:
+    """Add the plan's effect on access, and the findings of the guards and the access assertions."""
+    access, plan = projection.planned, decision.plan
+    if access is None:
+        return decision, run
+    problems = list(decision.problems)
+    if plan.changes:
+        judged = judge_access(connection, access, plan, policy, options)
+        own = _select_own_changes(plan.changes) if options.only_own else plan.changes
+        impact = summarize_access(access, judged, own, only_own=options.only_own)
+        problems += judged.problems
+        run = replace(run, impact=impact, guards=judged.guards, warnings=(*run.warnings, *judged.warnings))
+    if plan.scheduled_revokes:
+        scheduled = assess_scheduled_revokes(connection, access, plan, policy, options)
+        problems += scheduled.problems
+        run = replace(run, guards=(*run.guards, *scheduled.guards))
+    if policy.guarantees:
+        asserted = judge_guarantees(connection, policy, access)
+        problems += asserted.problems
+        run = replace(run, warnings=(*run.warnings, *asserted.warnings))
+    return replace(decision, problems=tuple(problems)), run
+
+
+def _explain(
+    access: _Projection,
+    inspected: Inspected,
+    decision: Decision,
+    run: RunResult,
+    options: RunOptions,
+    progress: Progress,
+) -> tuple[Decision, RunResult]:
+    """Add the answers to ``explain`` and the data for the access report, if the task asks for them."""
+    if options.explain is None and options.page_file is None:
+        return decision, run
+    progress.start("explain")
+    lookups = inspected.lookups
+    if options.explain is not None:
+        explained, problems = explain_access(options.explain, access.state, decision, lookups, access.planned)
+        decision = replace(decision, problems=(*decision.problems, *problems))
+        run = replace(run, explained=explained)
+    if options.page_file is not None and access.planned is not None:
+        run = replace(run, survey=survey(decision.policy, access.planned, decision, lookups))
+    return decision, run
 
 
 def _select_own_changes(changes: Sequence[Change]) -> tuple[Change, ...]:

@@ -167,13 +167,19 @@ def find_html_problems(folder: Path, start: str = "index.html", apart: Iterable[
     for style in sorted(folder.rglob("*.css")):
         for address in re.findall(r"url\(\s*[\"']?((?:https?:)?//[^)\"']+)", style.read_text(encoding="utf-8")):
             problems.append(f"{style.relative_to(folder)}: loads {address}")
+    reached = _find_reachable(start, targets)
+    problems += [f"{name}: no page links to it" for name in sorted(set(pages) - reached - set(apart))]
+    return problems
+
+
+def _find_reachable(start: str, targets: dict[str, set[str]]) -> set[str]:
+    """Return the pages that a reader can reach from the start page."""
     reached, waiting = {start}, [start]
     while waiting:
         fresh = targets.get(waiting.pop(), set()) - reached
         reached |= fresh
         waiting += fresh
-    problems += [f"{name}: no page links to it" for name in sorted(set(pages) - reached - set(apart))]
-    return problems
+    return reached
 
 
 def main() -> int:

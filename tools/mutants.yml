@@ -195,8 +195,8 @@ planner/diff/filters.py:
     tests: tests/unit/plugins/module_utils/test_filters.py::test_reserved_roles_keep_what_no_rule_names
   - fault: Privileges on an extension's own objects are revoked
     in: _keep_privileges
-    replace: elif change.target.extension
-    with: elif not change.target.extension
+    replace: if change.target.extension
+    with: if not change.target.extension
     tests: tests/unit/plugins/module_utils/test_filters.py::test_an_extensions_object_keeps_its_surplus_but_not_what_a_rule_takes
   - fault: Undeclared roles lose CONNECT on other databases
     in: _is_shared
@@ -239,7 +239,7 @@ planner/diff/privileges/differences.py:
 
 planner/diff/roles/memberships.py:
   - fault: member_of leaves other memberships of the role as they are
-    in: _remove
+    in: _remove_undeclared
     replace: claimed = by_group or member.name in policy.member_of
     with: claimed = by_group
     tests: tests/unit/plugins/module_utils/test_memberships.py::test_member_of_lists_all_groups_of_a_role

@@ -141,13 +141,7 @@ def _of_row(
     about: dict[str, Any] = {"type": row.kind, "schema": schema, "name": None, "columns": []}
     for grantee in sorted({*grantees, *usual}):
         held, then = grantees.get(grantee, {}), usual.get(grantee, {})
-        gained: dict[bool, set[str]] = defaultdict(set)
-        for name, grantors in held.items():
-            option = any(grantors.values())
-            if (row.schema or 0, row.owner, row.kind, grantee, name) in covered:
-                continue
-            if name not in then or (option and grantee != row.owner):
-                gained[option].add(name)
+        gained = _find_gained(row, grantee, held, then, covered)
         lost = {name for name in then if name not in held}
         unknown = {name for names in gained.values() for name in names} - KINDS[row.kind].privileges.keys()
         if roles.dangling(grantee):
@@ -166,6 +160,24 @@ def _of_row(
             if lost:
                 found.append((roles.name(grantee), row.kind, False, False, in_order(lost, row.kind)))
     return found, skipped
+
+
+def _find_gained(
+    row: DefaultAcl,
+    grantee: int,
+    held: Mapping[str, Any],
+    built_in: Mapping[str, Any],
+    covered: Set[tuple[int, int, str, int, str]],
+) -> dict[bool, set[str]]:
+    """Return the privileges that neither the built-in defaults nor another entry grant, keyed by grant option."""
+    gained: dict[bool, set[str]] = defaultdict(set)
+    for name, grantors in held.items():
+        option = any(grantors.values())
+        if (row.schema or 0, row.owner, row.kind, grantee, name) in covered:
+            continue
+        if name not in built_in or (option and grantee != row.owner):
+            gained[option].add(name)
+    return gained
 
 
 def _entry(owner: str, schema: str, found: list[tuple[Any, ...]]) -> dict[str, Any]:

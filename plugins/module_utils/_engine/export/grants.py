@@ -317,6 +317,19 @@ class Grants:
         for (option, names), privileges in whole.items():
             said.lines.add_all(self._roles.name(grantee), type_, schema, privileges, option=option, excepted=names)
         given = {name: option for (option, _names), privileges in whole.items() for name in privileges}
+        self._add_remaining(type_, schema, grantee, groups, holdings, given, said)
+
+    def _add_remaining(
+        self,
+        type_: str,
+        schema: str,
+        grantee: int,
+        groups: Sequence[Group],
+        holdings: Sequence[Held],
+        given: Held,
+        said: Said,
+    ) -> None:
+        """Add entries for the privileges that the wildcard entries (``given``) do not cover."""
         implied = self._implied[grantee] if type_ == "sequence" else frozenset()
         for group, held in zip(groups, holdings):
             rest = {name: option for name, option in held.items() if name not in given or (option and not given[name])}

@@ -214,13 +214,16 @@ def membership_entries(state: State, roles: Roles) -> tuple[list[dict[str, Any]]
         shown_names = ", ".join(sorted(names)[:_NAMED]) + (", ..." if len(names) > _NAMED else "")
         what = f"what making {len(names)} role{'s' if len(names) > 1 else ''} gave it in them ({shown_names})"
         skipped.append(Skipped("membership", state.roles[member].name, None, what, "automatic_membership"))
+    return _merge_groups(groups), skipped
+
+
+def _merge_groups(groups: Mapping[str, Sequence[dict[str, Any]]]) -> list[dict[str, Any]]:
+    """Return one ``memberships`` entry for each set of groups that have the same members."""
     alike: dict[str, tuple[list[str], list[Any]]] = {}
     for name, members in sorted(groups.items()):
         entries = [member["name"] if len(member) == 1 else member for member in sorted(members, key=_name_of)]
         alike.setdefault(repr(entries), ([], entries))[0].append(name)
-    return [
-        {"role": names[0] if len(names) == 1 else names, "members": found} for names, found in alike.values()
-    ], skipped
+    return [{"role": names[0] if len(names) == 1 else names, "members": found} for names, found in alike.values()]
 
 
 def _name_of(member: Mapping[str, Any]) -> str:

@@ -80,6 +80,18 @@ def _add_roles(shared: Declarations, declared: Declarations) -> None:
             shared.report.add(role.source, message, role=role.name, hint="Give one of them another role_pattern.")
         elif not role.external:
             shared.add_role(role)
+    _add_memberships(shared, declared)
+    for retirement in declared.retirements.values():
+        shared.retirements.setdefault(retirement.name, retirement)
+        shared.declare_once("retirement of", retirement.name, retirement.source, retirement.name)
+    shared.exclusive |= declared.exclusive
+    for group, people in declared.people.items():
+        shared.people[group] = people.join(shared.people.get(group))
+    shared.named_roles += declared.named_roles
+
+
+def _add_memberships(shared: Declarations, declared: Declarations) -> None:
+    """Add a manifest's memberships, except those that another manifest declares identically."""
     for edge in declared.edges.values():
         known = shared.edges.get((edge.group, edge.member))
         if known is None or replace(edge, source=known.source) != known:
@@ -88,13 +100,6 @@ def _add_roles(shared: Declarations, declared: Declarations) -> None:
         shared.stanzas.setdefault(group, path)
     for member, path in declared.member_of.items():
         shared.member_of.setdefault(member, path)
-    for retirement in declared.retirements.values():
-        shared.retirements.setdefault(retirement.name, retirement)
-        shared.declare_once("retirement of", retirement.name, retirement.source, retirement.name)
-    shared.exclusive |= declared.exclusive
-    for group, people in declared.people.items():
-        shared.people[group] = people.join(shared.people.get(group))
-    shared.named_roles += declared.named_roles
 
 
 def _share_roles(policy: Policy, shared: Declarations, *, with_passwords: bool) -> Policy:

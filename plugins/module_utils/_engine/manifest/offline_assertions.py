@@ -114,17 +114,7 @@ def _imagine_objects(
     policy: Policy, schemas: Mapping[str, Schema], version: int, numbers: Iterator[int]
 ) -> tuple[list[Group], Lookups]:
     """Return what the rules name, with the columns and argument types that they mention."""
-    found: dict[tuple[str, str | None], set[str]] = defaultdict(set)
-    columns: dict[str, set[str]] = defaultdict(set)
-    for rule in policy.rules:
-        if rule.kind not in ("schema", "database") and rule.name is not None:
-            found[rule.kind, rule.schema].add(rule.name)
-        for column in rule.columns:
-            columns[column].add(f"{rule.schema}.{rule.name}")
-    for guarantee in policy.guarantees:
-        for place in guarantee.places:
-            if place.schema is not None:
-                found["table", place.schema].add(place.name or "*")
+    found, columns = _collect_names(policy)
     groups: list[Group] = []
     oids: dict[str, int] = {}
     arguments: dict[int, tuple[int, ...]] = {}
@@ -149,3 +139,19 @@ def _imagine_objects(
         groups.append(Group(kind, None if parent is None else parent.oid, owner, acl, Members.of(items)))
     having = {column: frozenset(oids[name] for name in tables if name in oids) for column, tables in columns.items()}
     return groups, Lookups(arguments, types, having)
+
+
+def _collect_names(policy: Policy) -> tuple[dict[tuple[str, str | None], set[str]], dict[str, set[str]]]:
+    """Return the object names in the policy by type and schema, and the qualified table names by column."""
+    found: dict[tuple[str, str | None], set[str]] = defaultdict(set)
+    columns: dict[str, set[str]] = defaultdict(set)
+    for rule in policy.rules:
+        if rule.kind not in ("schema", "database") and rule.name is not None:
+            found[rule.kind, rule.schema].add(rule.name)
+        for column in rule.columns:
+            columns[column].add(f"{rule.schema}.{rule.name}")
+    for guarantee in policy.guarantees:
+        for place in guarantee.places:
+            if place.schema is not None:
+                found["table", place.schema].add(place.name or "*")
+    return found, columns

@@ -192,17 +192,7 @@ def of_arguments(raw: Mapping[str, Any], environment: Mapping[str, str], *, unkn
     """The secrets in the module's raw arguments and in its environment. ``unknown``: see ``of_roles``."""
     for name in ("login_password", "fingerprint_key"):
         yield from _secrets_in(raw.get(name))
-    parameters = structure(raw.get("connect_params"))
-    databases = (raw.get("login_db"), parameters.get("dbname") if isinstance(parameters, Mapping) else None)
-    for database in databases:
-        if isinstance(database, str):
-            yield from passwords_in_address(database)
-    if isinstance(parameters, Mapping):
-        for name in SECRET_PARAMETERS:
-            yield from _secrets_in(parameters.get(name))
-    elif isinstance(parameters, str):
-        yield from (text for name, text in _pairs(parameters) if name in SECRET_PARAMETERS)
-    yield from (environment[name] for name in SECRET_VARIABLES if environment.get(name))
+    yield from _find_connection_secrets(raw, environment)
     passwords = raw.get("passwords")
     if isinstance(passwords, str):
         yield passwords
@@ -219,6 +209,21 @@ def of_arguments(raw: Mapping[str, Any], environment: Mapping[str, str], *, unkn
     for part in sections_of(raw):
         yield from of_roles(part.get("roles"), unknown=unknown)
         yield from of_unknown(part)
+
+
+def _find_connection_secrets(raw: Mapping[str, Any], environment: Mapping[str, str]) -> Iterator[str]:
+    """Yield the secrets in connection strings, ``connect_params`` and libpq's environment variables."""
+    parameters = structure(raw.get("connect_params"))
+    databases = (raw.get("login_db"), parameters.get("dbname") if isinstance(parameters, Mapping) else None)
+    for database in databases:
+        if isinstance(database, str):
+            yield from passwords_in_address(database)
+    if isinstance(parameters, Mapping):
+        for name in SECRET_PARAMETERS:
+            yield from _secrets_in(parameters.get(name))
+    elif isinstance(parameters, str):
+        yield from (text for name, text in _pairs(parameters) if name in SECRET_PARAMETERS)
+    yield from (environment[name] for name in SECRET_VARIABLES if environment.get(name))
 
 
 def sections_of(raw: Mapping[str, Any]) -> list[Mapping[str, Any]]:

@@ -218,19 +218,25 @@ class Validator:
                 if item is not None:
                     self._refuse(path, holder["refused"][key])
                 return None
+        self._refuse_unknown_key(key, path, options, aliases, fields)
+        return None
+
+    def _refuse_unknown_key(
+        self, key: Any, path: str, options: Options, aliases: Mapping[str, str], fields: Fields
+    ) -> None:
+        """Report an unknown key, with the option that was probably intended."""
         near = None
         if isinstance(key, str):
             meant, hint = habit(key, options)
             if hint is not None:
                 self._refuse(path, f"unknown key {show(key)}", hint)
                 fields.broken.update([meant] if meant else ())
-                return None
+                return
             near = self.suggester([*options, *aliases]).nearest(key)
         advice = f"known here: {', '.join(options)}" if near is None else f"did you mean {show(near)}?"
         self._refuse(path, f"unknown key {show(key)}; {advice}")
         if near is not None:
             fields.broken.add(aliases.get(near, near))
-        return None
 
     # -- values --
 

@@ -303,7 +303,7 @@ class _Answers:
 
     def add(self, decision: Decision, item: Item, place: _Place) -> None:
         """Add a decision about one privilege on one object."""
-        role, type_, schema, name, columns, privilege, option = place
+        role, type_, schema, name, _columns, privilege, _option = place
         where = say_where(type_, schema, name)
         found, revokes = self._now.get(place), decision.word == REVOKE
         begin = f"no. {decision.number}, {decision.word}: {role}"
@@ -324,6 +324,15 @@ class _Answers:
         # Nothing takes it, or the plan does.
         if because in _TAKEN if revokes else decision.word == KEEP and because not in (KEPT, *_TAKEN):
             return
+        self._add_change(decision, item, place, found)
+
+    def _add_change(self, decision: Decision, item: Item, place: _Place, found: dict[str, Any]) -> None:
+        """Add the manifest change that carries out a decision, or the reason why there is none."""
+        role, type_, schema, name, columns, privilege, option = place
+        where = say_where(type_, schema, name)
+        begin = f"no. {decision.number}, {decision.word}: {role}"
+        rule, because = found["rule"] or "", found["because"]
+        declared, revokes = because == DECLARED, decision.word == REVOKE
         if because == ABSENT:
             self._changes[f"{rule}: delete", f" for {role}"][where].add(privilege)
         if revokes and _may_have_used(decision.use, say_use(found["usage"])):

@@ -71,18 +71,25 @@ def list_backlog(
                     for text, alike in group_by(privileges, texts.__getitem__).items():
                         lines[role, text].add(*place, alike, option=option, column=column)
     found = [(role, text, entry) for (role, text), of_role in lines.items() for entry in of_role.join({}, ())]
+    found += [(role, LATER, entry) for role, entry in _list_default_entries(later)]
+    found.sort(key=lambda item: (_ORDER.index(item[1].partition(" ")[0].rstrip(":")), item[0]))
+    return [{**_finish(entry, brief=brief), "usage": text} for _role, text, entry in found]
+
+
+def _list_default_entries(
+    later: Mapping[tuple[str, str, str, bool, frozenset[str]], set[str | None]],
+) -> Iterator[tuple[str, Entry]]:
+    """Yield each ``default_privileges`` entry of the backlog, with its grantee."""
     for (role, owner, kind, option, privileges), schemas in later.items():
         grant: dict[str, Any] = {"role": role, "privileges": list(in_order(privileges, TYPES[kind])), "on_type": kind}
         if option:
             grant["with_grant_option"] = True
         if None in schemas:
-            found.append((role, LATER, Entry(owner=owner, grant=[grant])))
+            yield role, Entry(owner=owner, grant=[grant])
         named = sorted(name for name in schemas if name is not None)
         if named:
             schema = named if len(named) > 1 else named[0]
-            found.append((role, LATER, Entry(owner=owner, schema=schema, grant=[grant])))
-    found.sort(key=lambda item: (_ORDER.index(item[1].partition(" ")[0].rstrip(":")), item[0]))
-    return [{**_finish(entry, brief=brief), "usage": text} for _role, text, entry in found]
+            yield role, Entry(owner=owner, schema=schema, grant=[grant])
 
 
 def write_rules(kept: Iterable[Mapping[str, Any]], can_use: Callable[[str, str | None], bool]) -> dict[str, Any]:

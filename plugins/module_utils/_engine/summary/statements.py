@@ -70,11 +70,7 @@ def find_unreported(statements: Iterable[Fact], effective: Iterable[Fact], sides
         effective: The changes in effective access.
         sides: Effective access before and after the plan.
     """
-    reported: dict[object, list[Fact]] = defaultdict(list)
-    for fact in effective:
-        if fact.form.how != ROWS:
-            for name in fact.names:
-                reported[_get_target(fact, name)].append(fact)
+    reported = _index_by_target(effective)
 
     holdings = [_Holdings(access) for access in sides]
     unreported = []
@@ -97,6 +93,16 @@ def find_unreported(statements: Iterable[Fact], effective: Iterable[Fact], sides
                 form = fact.form._replace(action=_STATEMENT_ACTIONS[fact.form.action], redundant=redundant)
                 unreported.append(fact._replace(form=form, privileges=privileges, names=tuple(found)))
     return unreported
+
+
+def _index_by_target(effective: Iterable[Fact]) -> dict[object, list[Fact]]:
+    """Index facts by their target. Row visibility is left out, because it never accounts for a statement."""
+    reported: dict[object, list[Fact]] = defaultdict(list)
+    for fact in effective:
+        if fact.form.how != ROWS:
+            for name in fact.names:
+                reported[_get_target(fact, name)].append(fact)
+    return reported
 
 
 class _Holdings:

@@ -237,6 +237,16 @@ def _list_remarks(line: PrivilegeLine) -> list[str]:
         remarks.append("during the transaction only")
     if line.privileges == (CONNECTION_LIMIT,):
         remarks.append("(CONNECTION LIMIT 0)" if line.lost else "(CONNECTION LIMIT was 0)")
+    remarks += _describe_access_path(line)
+    if form.no_policy:
+        remarks.append("(no rows: row security is enabled and no policy applies)")
+    return remarks
+
+
+def _describe_access_path(line: PrivilegeLine) -> list[str]:
+    """Return the remark on how the privilege is reached, if that is not the ordinary way."""
+    form = line.form
+    remarks = []
     if form.how == AFTER_SET_ROLE:
         remarks.append("(through SET ROLE)")
     if form.how == WITHOUT_SET_ROLE:
@@ -249,6 +259,4 @@ def _list_remarks(line: PrivilegeLine) -> list[str]:
         remarks.append("(only for calls by name)")
     if form.how == ROWS:
         remarks.append("(row security: all rows become hidden)" if line.lost else "(row security: rows become visible)")
-    if form.no_policy:
-        remarks.append("(no rows: row security is enabled and no policy applies)")
     return remarks

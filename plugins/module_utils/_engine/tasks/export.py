@@ -90,19 +90,24 @@ def export_manifest(task: Task, signals: Signals) -> dict[str, Any]:
         task.warn(f"{where}the export omits recorded expiries, so applying it would make that access permanent")
     result = _result(state, flat)
     if dest:
-        before, after = look(dest), result["yaml"]
-        # Not as ``dest`` or ``path``, which Ansible would take as a request to describe the file.
-        result.update(file=dest, changed=before.content != after.encode("utf-8"))
-        state_of_file = "is up to date"
-        if result["changed"]:
-            state_of_file = "would be written" if task.check_mode else "was written"
-        result["summary"] = [f"{dest} {state_of_file}", *(f"Not exported: {text}" for text in result["left_out"])]
-        if result["changed"] and not task.check_mode:
-            write("dest", dest, after)
-        if task.diff:
-            shown = before.shown if result["changed"] else after
-            result["diff"] = [{"before": shown, "after": after, "before_header": dest, "after_header": dest}]
+        _write_manifest(task, dest, result)
     return fitting(result, dest, task.check_mode, lambda text: task.warn(f"{where}{text}"))
+
+
+def _write_manifest(task: Task, dest: str, result: dict[str, Any]) -> None:
+    """Write the manifest to ``dest``, except in check mode, and add what changed to the result."""
+    before, after = look(dest), result["yaml"]
+    # Not as ``dest`` or ``path``, which Ansible would take as a request to describe the file.
+    result.update(file=dest, changed=before.content != after.encode("utf-8"))
+    state_of_file = "is up to date"
+    if result["changed"]:
+        state_of_file = "would be written" if task.check_mode else "was written"
+    result["summary"] = [f"{dest} {state_of_file}", *(f"Not exported: {text}" for text in result["left_out"])]
+    if result["changed"] and not task.check_mode:
+        write("dest", dest, after)
+    if task.diff:
+        shown = before.shown if result["changed"] else after
+        result["diff"] = [{"before": shown, "after": after, "before_header": dest, "after_header": dest}]
 
 
 def _look_for(state: State, choice: Choice, warn: Callable[[str], None]) -> None:

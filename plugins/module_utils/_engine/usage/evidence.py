@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Set
 from typing import NamedTuple, Optional
 
 from ..access.role_sets import HAS, Roles
@@ -321,13 +321,17 @@ class UsageReport:
                     trace.problem = "it can be used in a function"
                 elif not self._usage.all_levels and self._runs_others(words, reached, own=oid == user):
                     trace.problem = "it can be used in a function: set pg_stat_statements.track to all"
+        self._add_references(traces[user], statement, text, words)
+
+    def _add_references(self, trace: _Trace, statement: Statement, text: str, words: Set[str]) -> None:
+        """Record the objects that a statement names, and the functions that it calls, as used."""
         verb = find_verb(text)
         last = int(self._state.server.clock or 0) if self._usage.stored and statement.new else 0
         for reference in find_references(text):
-            traces[user].add_use(reference, {verb: last})
+            trace.add_use(reference, {verb: last})
         for word in words & self._functions:
             if f"{word}(" in text.lower():
-                traces[user].add_use(("EXECUTE", None, word), {verb: last})
+                trace.add_use(("EXECUTE", None, word), {verb: last})
 
     def _runs_others(self, words: Collection[str], reached: set[str], *, own: bool) -> bool:
         """Return whether other statements can run inside of one. ``own``: with the rights of who ran it."""
@@ -409,19 +413,23 @@ class UsageReport:
                 continue
             role = self._state.roles.get(oid)
             name = "" if role is None else role.name
-            if trace.problem:
-                yield Seen(name, "", "", "", trace.problem)
-            for privilege, level in trace.hidden.items():
-                yield Seen(name, privilege, "", "", str(level))
-            used = {key: ", ".join(sorted(verbs)) for key, verbs in trace.used.items() if key[2] in self._places}
-            for (privilege, schema, used_name), verbs in used.items():
-                yield Seen(name, privilege, schema or "", used_name, verbs)
-            for privilege, words in trace.words.items():
-                # What every statement can use is in the notes of its privileges, too.
-                others = trace.words[_ALWAYS] if privilege == _ANY else frozenset()
-                for word in words & names - {ANYWHERE} - others:
-                    if (privilege, None, word) not in used:
-                        yield Seen(name, privilege, "", word, "")
+            yield from self._list_seen_by_role(name, trace, names)
+
+    def _list_seen_by_role(self, name: str, trace: _Trace, names: Set[str]) -> Iterator[Seen]:
+        """Yield the usage records of one role. ``names`` has the identifiers that are worth recording."""
+        if trace.problem:
+            yield Seen(name, "", "", "", trace.problem)
+        for privilege, level in trace.hidden.items():
+            yield Seen(name, privilege, "", "", str(level))
+        used = {key: ", ".join(sorted(verbs)) for key, verbs in trace.used.items() if key[2] in self._places}
+        for (privilege, schema, used_name), verbs in used.items():
+            yield Seen(name, privilege, schema or "", used_name, verbs)
+        for privilege, words in trace.words.items():
+            # What every statement can use is in the notes of its privileges, too.
+            others = trace.words[_ALWAYS] if privilege == _ANY else frozenset()
+            for word in words & names - {ANYWHERE} - others:
+                if (privilege, None, word) not in used:
+                    yield Seen(name, privilege, "", word, "")
 
     # ---- answers
 

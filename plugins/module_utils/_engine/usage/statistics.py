@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from zlib import crc32
 
 from ..common.driver import Connection
@@ -363,11 +363,7 @@ def read_statements(connection: Connection, state: State, name: str = "") -> Sta
     if problem:
         return Statements(name, problem if not name or name in problem else f"{problem} on {name}")
     last = "(extract(epoch FROM pg_stat_get_lastscan({}.oid)) * 1000000)::int8" if state.server.version >= 16 else "0"
-    created = (None,)
-    if finds_age:
-        created = fetch(connection, [(_CREATED, ())])[0][0]
-    elif state.server.version >= 17:
-        created = fetch(connection, [(compose(_FIRST_SEEN, schema), (database,))])[0][0]
+    created = _read_creation_time(connection, state, schema, finds_age=finds_age)
     (times,), rows, running, activity = fetch(
         connection,
         [
@@ -386,6 +382,15 @@ def read_statements(connection: Connection, state: State, name: str = "") -> Sta
     ]
     counters = Counters(reset, lost, track == "all")
     return Statements(name, None, since, rows, running, tables, counters, standby, subscribers)
+
+
+def _read_creation_time(connection: Connection, state: State, schema: str, *, finds_age: bool) -> Sequence[Any]:
+    """Return a row with the earliest time at which the database is known to have existed, or with None."""
+    if finds_age:
+        return fetch(connection, [(_CREATED, ())])[0][0]
+    if state.server.version >= 17:
+        return fetch(connection, [(compose(_FIRST_SEEN, schema), (state.server.database_oid,))])[0][0]
+    return (None,)
 
 
 def read_usage(

@@ -9,10 +9,35 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
 from ...model.policy import DesiredEdge, DesiredRole, Guarantee, Policy, Rule
 from ...model.state import State
+
+
+@dataclass
+class _Expiries:
+    """The expiries of a policy's entries, split at the current time. Times are microseconds since 1970 UTC.
+
+    Attributes:
+        now: The server's time.
+        passed: The source locations of the entries that have expired.
+        upcoming: The earliest expiry of each other entry, by source location.
+    """
+
+    now: int
+    passed: list[str] = field(default_factory=list)
+    upcoming: dict[str, int] = field(default_factory=dict)
+
+    def check(self, until: object, source: str) -> bool:
+        """Record an entry's expiry, if it has one, and return whether it has passed."""
+        if not isinstance(until, int):
+            return False
+        if until > self.now:
+            self.upcoming[source] = min(until, self.upcoming.get(source, until))
+            return False
+        self.passed.append(source)
+        return True
 
 
 def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection[str] = ()) -> Policy:
@@ -26,22 +51,12 @@ def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection
     """
     if policy.first_end is None and not expired_roles:
         return policy
-    ended: list[str] = []
-    coming: dict[str, int] = {}
-
-    def is_over(until: object, source: str) -> bool:
-        if not isinstance(until, int):
-            return False
-        if until > now:
-            coming[source] = min(until, coming.get(source, until))
-            return False
-        ended.append(source)
-        return True
+    expiries = _Expiries(now)
 
     roles: dict[str, DesiredRole] = {}
     member_of = dict(policy.member_of)
     for name, role in policy.roles.items():
-        over = is_over(role.until, role.source)
+        over = expiries.check(role.until, role.source)
         roles[name] = role
         if over:
             known = state.roles.get(state.role_oid(name) or 0)
@@ -53,7 +68,7 @@ def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection
     edges: dict[tuple[str, str], DesiredEdge] = {}
     ended_edges: set[tuple[str, str]] = set()
     for key, edge in policy.edges.items():
-        if is_over(edge.until, edge.source) or edge.member in gone:
+        if expiries.check(edge.until, edge.source) or edge.member in gone:
             ended_edges.add(key)
         elif edge.until is not None and state.server.version >= 16:
             # After SET ROLE a member could make code that outlives the end.
@@ -61,23 +76,8 @@ def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection
         else:
             edges[key] = edge
 
-    def end_rule(rule: Rule) -> Iterator[Rule]:
-        if is_over(rule.until, rule.source):
-            yield replace(rule, ended=True, present=False)
-            return
-        leaving = tuple(role for role in rule.roles if role in gone and rule.present)
-        staying = tuple(role for role in rule.roles if role not in leaving)
-        if leaving:
-            yield replace(rule, roles=leaving, ended=True, present=False, with_grant_option=False)
-        if staying or not rule.roles:
-            yield replace(rule, roles=staying)
-
-    def end_exceptions(guarantee: Guarantee) -> Guarantee:
-        over = {name for name, until in guarantee.ends if is_over(until, guarantee.source)}
-        return replace(guarantee, only=tuple(name for name in guarantee.only if name not in over))
-
-    rules = tuple(part for rule in policy.rules for part in end_rule(rule))
-    guarantees = tuple(map(end_exceptions, policy.guarantees))
+    rules = tuple(part for rule in policy.rules for part in _expire_rule(rule, gone, expiries))
+    guarantees = tuple(_expire_exceptions(guarantee, expiries) for guarantee in policy.guarantees)
     warnings = [
         f'role "{name}" has expired, so the entries that name it grant nothing' for name in sorted(expired_roles)
     ]
@@ -90,7 +90,26 @@ def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection
         default_rules=tuple(rule for rule in policy.default_rules if rule.role not in gone),
         guarantees=guarantees,
         ended_edges=frozenset(ended_edges),
-        ended=tuple(dict.fromkeys(ended)),
+        ended=tuple(dict.fromkeys(expiries.passed)),
         warnings=(*policy.warnings, *warnings),
-        ends=coming,
+        ends=expiries.upcoming,
     )
+
+
+def _expire_rule(rule: Rule, gone: Collection[str], expiries: _Expiries) -> Iterator[Rule]:
+    """Yield the rule, as a revocation if it has expired. The part for expired roles (``gone``) always is one."""
+    if expiries.check(rule.until, rule.source):
+        yield replace(rule, ended=True, present=False)
+        return
+    leaving = tuple(role for role in rule.roles if role in gone and rule.present)
+    staying = tuple(role for role in rule.roles if role not in leaving)
+    if leaving:
+        yield replace(rule, roles=leaving, ended=True, present=False, with_grant_option=False)
+    if staying or not rule.roles:
+        yield replace(rule, roles=staying)
+
+
+def _expire_exceptions(guarantee: Guarantee, expiries: _Expiries) -> Guarantee:
+    """Return the assertion without the exceptions that have expired."""
+    over = {name for name, until in guarantee.ends if expiries.check(until, guarantee.source)}
+    return replace(guarantee, only=tuple(name for name in guarantee.only if name not in over))

@@ -98,15 +98,21 @@ def _keep_privileges(change: Revoke | RevokeDefault, context: Context) -> str | 
     if reserved is not None and grantee.name not in policy.roles:
         return reserved
     if isinstance(change, RevokeDefault):
-        if not change.claimed:
-            return "unmanaged_default"
-        if change.kind not in KINDS:
-            return "unknown_kind"
-    elif change.target.extension:
+        return _keep_default_privileges(change)
+    if change.target.extension:
         return "extension"
-    elif _is_shared(change.target, state.server.database) and grantee.name not in policy.roles:
+    if _is_shared(change.target, state.server.database) and grantee.name not in policy.roles:
         # All databases see the object, and the manifest of another one can declare the role.
         return "shared_object"
+    return None
+
+
+def _keep_default_privileges(change: RevokeDefault) -> str | None:
+    """Return why a default privilege is outside the manifest's scope, or None if it is not."""
+    if not change.claimed:
+        return "unmanaged_default"
+    if change.kind not in KINDS:
+        return "unknown_kind"
     return None
 
 

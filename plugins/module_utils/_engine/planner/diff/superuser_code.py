@@ -56,9 +56,16 @@ def find_superuser_code(
         if group.kind not in _KINDS or group.owner not in superusers or group.extension or group.column is not None:
             continue
         parent = state.schemas[group.schema or 0]
-        if parent.name in scope.schemas and parent.owner not in superusers:
-            if not is_predefined(state.ref(parent.owner).name):
-                add(group.kind, parent.name, group.members.objects(), group.owner, group.acl.grantees().keys())
+        untrusted_owner = parent.owner not in superusers and not is_predefined(state.ref(parent.owner).name)
+        if parent.name in scope.schemas and untrusted_owner:
+            add(group.kind, parent.name, group.members.objects(), group.owner, group.acl.grantees().keys())
+    return _without_revoked(users, changes)
+
+
+def _without_revoked(
+    users: Mapping[SuperuserCode, Set[int]], changes: Sequence[Change]
+) -> Mapping[SuperuserCode, Set[int]]:
+    """Return the users of each object, without those that the plan revokes privileges on it from."""
     revoked = {
         (change.target.kind, item.oid, change.grantee.oid)
         for change in changes

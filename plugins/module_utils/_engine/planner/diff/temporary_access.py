@@ -116,7 +116,6 @@ def judge_request(
     ``renewal``: whether the membership is active. ``first``: when the first of the loans began that it follows.
     ``owned``: how many objects roles own. ``lasting``: a privilege of each role that can leave access for good.
     """
-    now = state.server.clock or 0
     group, member = state.role_oid(request.group), state.role_oid(request.to)
     role = policy.roles.get(request.group)
     lending = role.lend if role is not None else None
@@ -141,15 +140,30 @@ def judge_request(
     if not renewal and any((row.group, row.member) == (group, member) for row in state.memberships):
         message = f"{request.to} is a member of {request.group} already"
         yield Problem(path="lend.to", role=request.to, message=message)
+    yield from _check_duration(request, lending.hours, first, state.server.clock or 0)
+    yield from _check_justification(request)
+    schemas = [schema.name for schema in state.schemas.values()]
+    if policy.guarantees and policy.schemas and not any(matches_any(name, [*policy.schemas]) for name in schemas):
+        message = f"{state.server.database} has none of the manifest's schemas, so its guarantees cannot be checked"
+        yield Problem(path="login_db", message=message, hint="Name the database that the manifest is about.")
+    yield from _find_ways_to_keep(request, state, reached.find_groups(group), owned, lasting)
+
+
+def _check_duration(request: LoanRequest, max_hours: int, first: int | None, now: int) -> Iterator[Problem]:
+    """Yield a problem if the access would exceed ``max_hours``, counted from the first grant that it extends."""
     began = now if first is None else first
-    left = (began + lending.hours * HOUR - now) // HOUR
+    left = (began + max_hours * HOUR - now) // HOUR
     if request.hours > left:
-        message = f"{request.group} can be lent for {lending.hours} hours at most"
+        message = f"{request.group} can be lent for {max_hours} hours at most"
         if first is not None:
             message += f", and {request.to} has had it since {instant(first)[:16]} UTC"
         most = f"{left} hours or less" if left > 1 else "1 hour"
         hint = f"Ask for {most}." if left > 0 else "Lend it again an hour after it was taken back."
         yield Problem(path="lend.hours", role=request.to, message=message, hint=hint)
+
+
+def _check_justification(request: LoanRequest) -> Iterator[Problem]:
+    """Yield a problem if the request has no reason, or if its approver benefits from it."""
     if not request.reason:
         yield Problem(path="lend.reason", message="is required", hint="Say why, for example with a ticket's number.")
     if request.approved_by and request.approved_by.lower() in {
@@ -157,11 +171,6 @@ def judge_request(
     }:
         message = f"{request.approved_by} cannot approve their own request"
         yield Problem(path="lend.approved_by", message=message, hint="Ask another person.")
-    schemas = [schema.name for schema in state.schemas.values()]
-    if policy.guarantees and policy.schemas and not any(matches_any(name, [*policy.schemas]) for name in schemas):
-        message = f"{state.server.database} has none of the manifest's schemas, so its guarantees cannot be checked"
-        yield Problem(path="login_db", message=message, hint="Name the database that the manifest is about.")
-    yield from _find_ways_to_keep(request, state, reached.find_groups(group), owned, lasting)
 
 
 def _find_ways_to_keep(

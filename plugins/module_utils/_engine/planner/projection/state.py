@@ -60,19 +60,8 @@ def apply_plan(before: State, decision: Decision) -> State:
     changed = {(group.kind, group.schema) for group in everything if is_changed(group)}
     moving = tuple(group for group in everything if (group.kind, group.schema) in changed)
     kept = [group for group in everything if (group.kind, group.schema) not in changed]
-    schemas: dict[int, Schema] = {}
-    databases: dict[int, Database] = {}
-    groups: list[Group] = []
     start = replace(before, schemas={**before.schemas, **new}, groups=moving, named=(), _schema_names={})
-    for group in work_out(start):
-        if group.kind == "schema":
-            for item in group.members.objects():
-                schemas[item.oid] = Schema(item.oid, item.name, group.owner, group.acl)
-        elif group.kind == "database":
-            for item in group.members.objects():
-                databases[item.oid] = Database(item.oid, item.name, group.owner, group.acl)
-        else:
-            groups.append(group)
+    schemas, databases, groups = _split_by_type(work_out(start))
     state = with_membership_changes(after, plan.changes)
     return replace(
         state,
@@ -87,6 +76,23 @@ def apply_plan(before: State, decision: Decision) -> State:
         _names={},
         _schema_names={},
     )
+
+
+def _split_by_type(resulting: Iterable[Group]) -> tuple[dict[int, Schema], dict[int, Database], list[Group]]:
+    """Return the schemas and the databases by OID, and the groups of all other objects."""
+    schemas: dict[int, Schema] = {}
+    databases: dict[int, Database] = {}
+    groups: list[Group] = []
+    for group in resulting:
+        if group.kind == "schema":
+            for item in group.members.objects():
+                schemas[item.oid] = Schema(item.oid, item.name, group.owner, group.acl)
+        elif group.kind == "database":
+            for item in group.members.objects():
+                databases[item.oid] = Database(item.oid, item.name, group.owner, group.acl)
+        else:
+            groups.append(group)
+    return schemas, databases, groups
 
 
 def assume_role_changes(state: State, changes: Sequence[Change]) -> State:

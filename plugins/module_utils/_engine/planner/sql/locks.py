@@ -107,14 +107,21 @@ def _count(
                     named = named.difference((entry.catalog, oid) for oid, _column in entry.objects)
         elif isinstance(change, DropOwned):
             destroyed += belongings.drop_locks.get(change.role.oid, 0) if change.destroyed_count else 0
-            # Beside the role's objects, only these are locked. Revoking its privileges locks nothing.
-            for entry in belongings.dependencies:
-                if (entry.role, entry.database) == (change.role.oid, database):
-                    if entry.catalog in ("pg_default_acl", "pg_user_mapping"):
-                        others += entry.count
-                    elif entry.deptype == POLICY:
-                        others += 2 * entry.count  # and the policy's table
+            others += _count_dependent_locks(change.role.oid, belongings, database)
     return Locks(len(named), moved, destroyed, others)
+
+
+def _count_dependent_locks(role: int, belongings: Belongings, database: str) -> int:
+    """Count the locks that DROP OWNED takes besides those on the role's objects. Revoking privileges takes none."""
+    count = 0
+    for entry in belongings.dependencies:
+        if (entry.role, entry.database) != (role, database):
+            continue
+        if entry.catalog in ("pg_default_acl", "pg_user_mapping"):
+            count += entry.count
+        elif entry.deptype == POLICY:
+            count += 2 * entry.count  # The policy's table is locked as well.
+    return count
 
 
 # ---- compared with the lock table ------------------------------------------------------------------------------------

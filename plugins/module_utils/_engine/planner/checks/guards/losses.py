@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
+from functools import partial
 from typing import Callable
 
 from ....access.differences import ATTRIBUTES, CONNECTION_LIMIT, AccessChange
@@ -55,11 +56,7 @@ class Losses:
         roles, state = access.before.roles, access.before.state
         self._database = state.server.database
 
-        def unite(oids: Iterable[int | None]) -> RoleSet:
-            found: RoleSet = 0
-            for oid in oids:
-                found |= roles.bits.get(oid or PUBLIC_OID, 0)
-            return found & ~EVERYBODY
+        unite = partial(_unite, access.before)
 
         self._connected, self._here = unite(sessions), unite(oid for oid, here in sessions.items() if here)
         self._undeclared = unite(role.oid for role in state.roles.values() if is_undeclared(role.ref, policy))
@@ -93,12 +90,24 @@ class Losses:
         self._meant: dict[Key, dict[RoleSet, dict[str, set[str]]]] = defaultdict(
             lambda: defaultdict(lambda: defaultdict(set))
         )
+        self._record_intended_losses(plan)
+        self._past_until = {name for name, role in policy.roles.items() if role.ended}
+        self._past_until.update(member for _group, member in policy.ended_edges)
+        self._past_until.update(name for rule in policy.rules if rule.ended for name in rule.roles)
+        #: What keeps LOGIN, by role.
+        self._login_keys = {change.role.name: change.login_key for change in select(plan.changes, AlterRole)}
+        self._used_by_sessions = sum(role for role, logins in self._switching.items() if logins & self._here)
+
+    def _record_intended_losses(self, plan: Plan) -> None:
+        """Record the privileges and attributes that the manifest removes explicitly."""
         for change in plan.changes:
             if change.ended:
                 continue  # A date can be mistyped, so it does not show that the loss is intended.
             if isinstance(change, Revoke) and change.explicit and not change.option_only:
                 for column in change.target.columns or (None,):
-                    meant = self._meant[change.target.kind, change.target.schema, column][unite([change.grantee.oid])]
+                    meant = self._meant[change.target.kind, change.target.schema, column][
+                        _unite(self._access.before, [change.grantee.oid])
+                    ]
                     for privilege in change.privileges:
                         meant[privilege].update(item.label for item in change.target.objects)
             elif isinstance(change, AlterRole):
@@ -107,13 +116,7 @@ class Losses:
                     named.add("login")  # This loss has its own guard: see find_omitted_logins.
                 for name in named:
                     attribute = CONNECTION_LIMIT if name == "connection_limit" else name.upper()
-                    self._meant[ATTRIBUTES][unite([change.role.oid])][attribute].add("")
-        self._past_until = {name for name, role in policy.roles.items() if role.ended}
-        self._past_until.update(member for _group, member in policy.ended_edges)
-        self._past_until.update(name for rule in policy.rules if rule.ended for name in rule.roles)
-        #: What keeps LOGIN, by role.
-        self._login_keys = {change.role.name: change.login_key for change in select(plan.changes, AlterRole)}
-        self._used_by_sessions = sum(role for role, logins in self._switching.items() if logins & self._here)
+                    self._meant[ATTRIBUTES][_unite(self._access.before, [change.role.oid])][attribute].add("")
 
     def get_marks(self) -> RoleMarks:
         """Return the facts about roles that the summary and the digest use."""
@@ -287,6 +290,14 @@ def _find_users(access: Access) -> RoleSet:
                 for roles in (alike.owner, *alike.holders.values()):
                     holders |= roles
     return access.roles.reach(AFTER_SET_ROLE, holders & ~EVERYBODY)
+
+
+def _unite(access: Access, oids: Iterable[int | None]) -> RoleSet:
+    """Return the roles with these OIDs as a set, without PUBLIC and roles that do not exist."""
+    found: RoleSet = 0
+    for oid in oids:
+        found |= access.roles.bits.get(oid or PUBLIC_OID, 0)
+    return found & ~EVERYBODY
 
 
 def _find_switching_logins(access: PlannedAccess, excluded: RoleSet) -> dict[RoleSet, RoleSet]:

@@ -105,8 +105,14 @@ def _find_problem(change: AddMember | RemoveMember, state: State, powers: Powers
         message = f"{(grantor or user).name} cannot grant membership in {group.name}: it does not inherit ADMIN OPTION"
     else:
         return None
-    if not hint:
-        hint = hints.admin_option(user, group, state.server.version, powers)
-        if before_16:
-            hint += f"; or {hints.attribute(user, 'createrole')}"
+    hint = hint or _suggest_admin_option(change, state, powers)
     return hints.problem(change.member, f"role {group.name}", message, hint, change.source)
+
+
+def _suggest_admin_option(change: AddMember | RemoveMember, state: State, powers: Powers) -> str:
+    """Return a hint on how to let the admin login manage the group's members."""
+    user = state.ref(state.server.current_user)
+    hint = hints.admin_option(user, change.group, state.server.version, powers)
+    if state.server.version < 16:
+        hint += f"; or {hints.attribute(user, 'createrole')}"
+    return hint

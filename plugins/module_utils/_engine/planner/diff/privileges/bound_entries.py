@@ -245,7 +245,6 @@ class _Binding:
                 self._problems.append(objects)
             return
         self._found.add((rule.source, rule.name))
-        schema = rule.schema or ""
         given = privileges_of(rule.privileges, rule.kind, version)
         number = self._add_line(
             Line(
@@ -259,6 +258,13 @@ class _Binding:
                 recorded=bool(rule.recorded_objects),
             )
         )
+        self._index_entry(number, rule, objects)
+        if rule.schema is not None and rule.present and not rule.alone:
+            self._add_needs(rule, grantees, objects)
+
+    def _index_entry(self, number: int, rule: Rule, objects: Mapping[str, Collection[Key] | None]) -> None:
+        """Index an entry's number by each object and column that the entry applies to."""
+        schema = rule.schema or ""
         by_pattern = KINDS[rule.kind].in_schema and is_pattern(rule.name)
         for kind, keys in objects.items():
             if rule.columns:
@@ -269,8 +275,6 @@ class _Binding:
                     self._everywhere[place].append(number)
                 for key in keys or ():
                     (self._matched if by_pattern else self._named)[place][key].append(number)
-        if rule.schema is not None and rule.present and not rule.alone:
-            self._add_needs(rule, grantees, objects)
 
     def _find_grantee(self, role: str) -> int | None:
         return PUBLIC_OID if role == PUBLIC else self._state.role_oid(role)

@@ -12,7 +12,7 @@ Only objects that a rule names are looked at one by one.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 from typing import (
     NamedTuple,
@@ -119,36 +119,56 @@ def privilege_changes(
             differences = list(
                 compare_acl(group.owner, group.acl, wanted, managed, allowed, kept, exclusive.keys(), only_adds)
             )
-            if group.extension:
-                # It keeps what it has, but for what a rule with its name asks for.
-                by_name = list(compare_acl(group.owner, group.acl, named, managed=False))
-                differences = [*by_name, *_leave_to_extension(differences, by_name)]
+            differences = _exempt_extension(group, named, differences)
             if group.kind == "schema" and managed and not only_adds:
                 differences += spared.keep_for_owners(group, differences, grantees)
             held = _hold_after(group, differences)
             for source, is_idle in _find_idle(group, grantees, held):
                 (idle if is_idle else effective).add(source)
             still_open.update(_find_others_with(state, memberships, group, grantees, held, ending))
-            if objects and named.get(group.owner, _NOTHING).absent:
-                label = objects[0].label if schema is None else f"{schema}.{objects[0].label}"
-                warnings.add(
-                    f"{state.ref(group.owner).name} owns {label}: an owner's own privileges are never revoked, "
-                    "so state: absent does nothing there"
-                )
+            warnings.update(_warn_about_owner(state, group, schema, objects, named))
             if not differences and not has_other_grantors:
                 continue
             found = tuple(group.members.objects() if objects is None else objects)
             target = Target(group.kind, schema, found, state.ref(group.owner), columns)
             for difference in differences:
-                if difference.exclusive:
-                    sources = dict.fromkeys(exclusive[name] for name in sorted(difference.privileges))
-                    difference = difference._replace(rules=tuple(sources))
-                changes.extend(_compose_changes(difference, target, claims, state, acls))
+                attributed = _attribute_to_exclusive(difference, exclusive)
+                changes.extend(_compose_changes(attributed, target, claims, state, acls))
             if has_other_grantors:
                 granted_by_others.append(Bucket(group, target, grantees, managed))
-    for source in idle - effective:
-        still_open.add(f"{source} gives what everybody has. To close it to others, write exclusive: true")
+    still_open.update(
+        f"{source} gives what everybody has. To close it to others, write exclusive: true"
+        for source in idle - effective
+    )
     return Compared(changes, granted_by_others, sorted(warnings), sorted(still_open))
+
+
+def _exempt_extension(group: Group, named: Grantees, differences: list[Difference]) -> list[Difference]:
+    """Return the differences. An extension member keeps its privileges, unless an entry names it."""
+    if not group.extension:
+        return differences
+    by_name = list(compare_acl(group.owner, group.acl, named, managed=False))
+    return [*by_name, *_leave_to_extension(differences, by_name)]
+
+
+def _warn_about_owner(
+    state: State, group: Group, schema: str | None, objects: Sequence[Object] | None, named: Grantees
+) -> Iterator[str]:
+    """Yield a warning if an entry names the objects and revokes privileges from their owner."""
+    if objects and named.get(group.owner, _NOTHING).absent:
+        label = objects[0].label if schema is None else f"{schema}.{objects[0].label}"
+        yield (
+            f"{state.ref(group.owner).name} owns {label}: an owner's own privileges are never revoked, "
+            "so state: absent does nothing there"
+        )
+
+
+def _attribute_to_exclusive(difference: Difference, exclusive: Mapping[str, str]) -> Difference:
+    """Return the difference with the ``exclusive`` entries that cause it, if any, as its source."""
+    if not difference.exclusive:
+        return difference
+    sources = dict.fromkeys(exclusive[name] for name in sorted(difference.privileges))
+    return difference._replace(rules=tuple(sources))
 
 
 def _hold_after(group: Group, differences: Iterable[Difference]) -> Mapping[int, set[str]]:

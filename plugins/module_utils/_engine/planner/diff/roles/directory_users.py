@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from dataclasses import replace
 from typing import Any
 
@@ -47,15 +47,11 @@ def manage_people(policy: Policy, state: State, users: Sequence[DirectoryUser]) 
     All else about these roles stays as it is. A role that the manifest declares or retires is left to that entry.
     Members who were never in the list may be something else (``strangers``).
     """
-    people: dict[str, DesiredRole] = {}
     leaving: set[str] = set()
     strangers: set[str] = set()
     warnings = list(policy.warnings)
     others = {*policy.roles, *policy.retirements}
-    for (group, name), edge in policy.edges.items():
-        if group in policy.people and name not in others and not (is_predefined(name) or is_provider(name)):
-            known = state.roles.get(state.role_oid(name) or 0)
-            people[name] = _make_person(name, edge.source, known, login=True)
+    people = _find_listed_users(policy, state, others)
     known_people = _find_recorded(state, users)
     members = {(row.group, row.member) for row in state.memberships if not row.automatic}
     for key in sorted(members | known_people):
@@ -90,6 +86,16 @@ def manage_people(policy: Policy, state: State, users: Sequence[DirectoryUser]) 
         strangers=policy.strangers | strangers,
         warnings=tuple(warnings),
     )
+
+
+def _find_listed_users(policy: Policy, state: State, others: Set[str]) -> dict[str, DesiredRole]:
+    """Return a login for each listed directory user, except the declared and retired roles (``others``)."""
+    people: dict[str, DesiredRole] = {}
+    for (group, name), edge in policy.edges.items():
+        if group in policy.people and name not in others and not (is_predefined(name) or is_provider(name)):
+            known = state.roles.get(state.role_oid(name) or 0)
+            people[name] = _make_person(name, edge.source, known, login=True)
+    return people
 
 
 def _find_recorded(state: State, users: Sequence[DirectoryUser]) -> set[tuple[int, int]]:

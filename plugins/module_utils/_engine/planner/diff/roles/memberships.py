@@ -22,7 +22,7 @@ from ....common.problems import Problem
 from ....model.changes import AddMember, Change, DropRole, MemberChange, RemoveMember
 from ....model.memberships import Memberships
 from ....model.policy import DesiredEdge, Lending, Policy
-from ....model.state import Membership, State
+from ....model.state import Membership, Role, State
 from .attributes import is_external
 
 #: Group and member.
@@ -156,6 +156,13 @@ def _remove(rows: Sequence[Membership], policy: Policy, state: State) -> Iterabl
         for row in rows:
             yield remove_row(row, state, ended=True, source=source)
         return
+    yield from _remove_undeclared(rows, group, member, policy, state)
+
+
+def _remove_undeclared(
+    rows: Sequence[Membership], group: Role, member: Role, policy: Policy, state: State
+) -> Iterable[MemberChange]:
+    """Yield the removal of a membership that has no expiry, if the manifest mentions the group or the member."""
     declared = policy.roles.get(group.name)
     by_group = group.name in policy.exclusive or (
         declared is not None and not (declared.person or is_external(declared, group.oid))

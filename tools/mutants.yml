@@ -174,11 +174,11 @@ common/problems.py:
     tests: tests/unit/plugins/module_utils/test_script.py::test_a_comment_stays_on_its_line
 
 common/read_file.py:
-  - fault: A pgroles bundle reads any file of the host
+  - fault: A symbolic link among the manifests reads any file on the controller
     in: is_inside
     replace: '!= os.pardir'
     with: '!= ""'
-    tests: tests/unit/plugins/module_utils/test_pgroles_files.py::test_a_bundle_reads_no_file_outside_of_its_folder
+    tests: tests/unit/plugins/module_utils/test_manifest_files.py::test_a_link_stays_in_its_folder
 
 common/failure.py:
   - fault: A failure shows the password that the server repeats in its hint

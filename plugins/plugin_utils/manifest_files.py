@@ -14,17 +14,11 @@ from __future__ import annotations
 
 import base64
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Callable
 
-import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.read_file import is_inside
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.foreign.recognize import (
-    BUNDLE,
-    format_of,
-    parts_of,
-)
 
 _SUFFIXES = (".yml", ".yaml")
 
@@ -79,7 +73,7 @@ def read_manifest_files(
         else:
             paths = [path]
         for file in paths:
-            parts += _read_file(file, read, roots)
+            parts.append(_read_file(file, read, roots))
     return parts
 
 
@@ -94,32 +88,15 @@ def _has_escaping_link(path: str, roots: Sequence[str]) -> bool:
     return False
 
 
-def _read_file(
-    path: str, read: Callable[[str], bytes], roots: Sequence[str], is_part: bool = False
-) -> Iterator[dict[str, str]]:
-    """Return a file, and those that it names if it is a bundle of pgroles."""
+def _read_file(path: str, read: Callable[[str], bytes], roots: Sequence[str]) -> dict[str, str]:
+    """Return a file's path with its content in base64, or with the reason why it cannot be read."""
     if _has_escaping_link(path, roots):
-        yield {"file": path, "error": _ESCAPING_LINK}
-        return
+        return {"file": path, "error": _ESCAPING_LINK}
     try:
         if not os.path.isfile(path):
             raise ValueError  # reading from a pipe could wait forever
         content = read(path)
     except Exception:
         # The error itself can quote lines of the file.
-        yield {"file": path, "error": "cannot be read or decrypted on the controller"}
-        return
-    yield {"file": path, "content": base64.b64encode(content).decode()}
-    if b"sources:" in content and not is_part:
-        for part in dict.fromkeys(part for part in _list_sources(content, path) if part != path):
-            yield from _read_file(part, read, roots, is_part=True)
-
-
-def _list_sources(content: bytes, path: str) -> list[str]:
-    """Return the paths of the files that a bundle of pgroles names."""
-    try:
-        # This loader makes text of every value, whatever its tag.
-        bundle = next(iter(yaml.load_all(content.decode("utf-8", "replace"), Loader=yaml.BaseLoader)), None)
-    except (yaml.YAMLError, RecursionError):
-        return []
-    return parts_of(bundle, path) if bundle and format_of(bundle) == BUNDLE else []
+        return {"file": path, "error": "cannot be read or decrypted on the controller"}
+    return {"file": path, "content": base64.b64encode(content).decode()}

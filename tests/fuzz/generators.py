@@ -411,10 +411,9 @@ ENCODINGS = ("utf-8", "utf-8", "utf-8", "utf-8", "utf-8", "utf-8-sig", "utf-16",
 
 @dataclass
 class File:
-    """A manifest file, and the option that belongs to it."""
+    """A manifest file."""
 
     content: bytes
-    passwords: Any = None
 
 
 def write_yaml(draw: Any, whole: dict[str, Any], secret: bool) -> str:
@@ -482,18 +481,11 @@ def files(draw: Any, secret: bool = False) -> File:
 
 @st.composite
 def foreign_files(draw: Any, secret: bool = False) -> list[File]:
-    """Generate broken files of other tools: a bundle with its parts, or several documents in one file."""
+    """Generate broken files of other tools: separate files, or several documents in one file."""
     seeds = copy.deepcopy(OTHERS)
-    chosen = draw(
-        st.sampled_from(
-            ([0], [0], [1], [1], [2, 3], [3], [1, 1], [0, 1], [1, 0], [4], [4], [4, 5], [4, 6], [5, 0], [1, 4], [4, 0])
-        )
-    )
+    chosen = draw(st.sampled_from(([0], [0], [0, 0], [1], [1], [1, 1], [1, 2], [1, 3], [2, 0], [1, 0])))
     wholes = [copy.deepcopy(seeds[number]) for number in chosen]
-    options: dict[str, str] = {}
     for whole in wholes:
-        passwords = whole.pop("passwords", None)
-        options = passwords or options
         for one in draw(changes(least=0)):
             apply_change(whole, *one)
         holder = whole.get("spec", whole)
@@ -505,6 +497,6 @@ def foreign_files(draw: Any, secret: bool = False) -> list[File]:
     texts = [write_yaml(draw, whole, secret) for whole in wholes]
     if not secret and draw(st.integers(0, 4)) == 0:
         texts = [damage_text(draw, text) for text in texts]
-    if chosen in ([1, 1], [4, 5], [1, 4]):
+    if chosen in ([1, 1], [1, 2]):
         texts = ["\n---\n".join(texts)]
-    return [File(text.encode("utf-8", "surrogatepass"), passwords=options) for text in texts]
+    return [File(text.encode("utf-8", "surrogatepass")) for text in texts]

@@ -113,7 +113,7 @@ _TEXTS = (
     """,
 )
 
-#: Files of other tools. The one that names ``m1.yml`` is read together with the next.
+#: Files of other tools.
 _OTHERS = (
     """
     auth_providers: [{type: rds_iam, region: eu-west-1}]
@@ -142,43 +142,6 @@ _OTHERS = (
       - {owner: app_owner, scope: {type: global}, grant: [{role: PUBLIC, privileges: [EXECUTE], on_type: function, ensure: absent}]}
       - {schema: other, grant: [{role: app, privileges: [USAGE], on_type: sequence}]}
     retirements: [{role: old, reassign_owned_to: app_owner, drop_owned: true, terminate_sessions: true}]
-    """,
-    """
-    apiVersion: pgroles.io/v1alpha1
-    kind: PostgresPolicy
-    metadata: {name: shop, namespace: default, labels: {team: a}}
-    spec:
-      connection: {params: {host: db, port: 5432, dbname: app, username: u, passwordSecret: {name: s, key: k}}}
-      interval: 5m
-      mode: apply
-      suspend: false
-      approval: auto
-      reconciliationMode: authoritative
-      allow_schema_owner_transfers: false
-      defaultOwner: app_owner
-      profiles: {reader: {grants: [{privileges: [USAGE], object: {type: schema}}]}}
-      schemas: [{name: inv, profiles: [reader], rolePattern: "{schema}_{profile}"}]
-      roles:
-        - {name: app_owner, connectionLimit: 5}
-        - {name: app, login: true, password: {secretRef: {name: s}, secretKey: app}}
-        - {name: batch, login: true, password: {generate: {length: 32, secretName: b, secretKey: k}}}
-        - {name: legacy, external: true, privilegeReconciliation: additive}
-      memberships: [{role: inv_reader, members: [{name: app}]}]
-    passwords: {batch: Pa55-word-of-batch}
-    """,
-    """
-    shared:
-      default_owner: app_owner
-      profiles: {reader: {grants: [{privileges: [USAGE], object: {type: schema}}]}}
-    sources: [{file: m1.yml}]
-    """,
-    """
-    policy: {name: app}
-    scope: {roles: [app_owner, app], schemas: [{name: inv, facets: [owner, bindings]}]}
-    role_pattern: "{profile}-of-{schema}"
-    roles: [{name: app_owner}, {name: app}]
-    schemas: [{name: inv, profiles: [reader]}]
-    grants: [{role: app, privileges: [USAGE], "on": {type: schema, name: inv}}]
     """,
     """
     apiVersion: postgresql.aboutbits.it/v1
@@ -230,7 +193,7 @@ _OTHERS = (
 
 
 def read_foreign_files() -> list[dict[str, Any]]:
-    """Return the files of other tools. A bundle comes before its part."""
+    """Return the files of other tools."""
     return [yaml.safe_load(text) for text in _OTHERS]
 
 

@@ -72,8 +72,6 @@ def _others(draw: Any) -> tuple[list[bytes], Call]:
     secret = draw(st.integers(0, 3)) == 0
     given_files = draw(foreign_files(secret))
     arguments: dict[str, Any] = {"login_db": "app", "fingerprint_key": "k-0123456789abcdef0123"}
-    if given_files[0].passwords:
-        arguments["passwords"] = given_files[0].passwords
     call = Call(arguments, secret="file" if secret else None)
     return [file.content for file in given_files], call
 

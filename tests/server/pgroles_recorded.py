@@ -84,7 +84,7 @@ def adapt_to_version(expected: dict[str, str | None], version: int) -> dict[str,
 def _apply(program: str, db: Any, path: Path, case: dict[str, Any]) -> None:
     address = db.cluster.address(db.name)
     url = f"postgres://postgres@localhost:{address['port']}/{db.name}?host={quote(address['host'], safe='')}"
-    command = [program, "apply", "--bundle" if path.name == "bundle.yml" else "--file", str(path)]
+    command = [program, "apply", "--file", str(path)]
     command += ["--mode", case.get("mode", "authoritative"), "--allow-schema-owner-transfers"]
     subprocess.run(command, check=True, env={**os.environ, "DATABASE_URL": url})
 

@@ -826,52 +826,6 @@ cases:
       membership team|analyst|postgres: '{"set_option": false, "admin_option": true, "inherit_option": false}'
       membership team|app|postgres: '{"set_option": true, "admin_option": false, "inherit_option": false}'
       membership team|batch|postgres: '{"set_option": true, "admin_option": false, "inherit_option": true}'
-  - name: bundle-no-default-owner
-    drift: |
-      REVOKE UPDATE ON shop.number FROM batch;
-      REVOKE EXECUTE ON FUNCTION shop.f(int) FROM batch;
-      REVOKE SELECT ON shop.items FROM batch;
-      ALTER TABLE shop.item OWNER TO postgres;
-      GRANT ALL ON SCHEMA hr TO app;
-    files:
-      bundle.yml: |
-        shared:
-          profiles:
-            reader:
-              grants:
-                - {privileges: [USAGE], object: {type: schema}}
-                - {privileges: [SELECT], object: {type: table, name: "*"}}
-        sources: [{file: parts/platform.yml}, {file: parts/app.yml}]
-      parts/platform.yml: |
-        policy: {name: platform}
-        scope: {roles: [owner_a, owner_b, batch], schemas: [{name: shop, facets: [owner]}, {name: stock, facets: [owner, bindings]}]}
-        roles: [{name: owner_a}, {name: owner_b, external: true}]
-        schemas: [{name: shop, owner: owner_b}, {name: stock, owner: owner_b, profiles: [reader], role_pattern: "{schema}.{profile}"}]
-        retirements: [{role: batch}]
-      parts/app.yml: |
-        policy: {name: app}
-        scope: {roles: [app, shop__reader], schemas: [{name: shop, facets: [bindings]}, {name: hr, facets: [bindings]}]}
-        role_pattern: "{schema}__{profile}"
-        roles: [{name: app, login: true}]
-        schemas: [{name: shop, profiles: [reader]}]
-        memberships: [{role: shop__reader, members: [{name: app}]}]
-        grants:
-          - {role: app, privileges: [SELECT], object: {type: table, schema: hr, name: person}}
-          - {role: app, privileges: [DELETE], object: {type: table, schema: shop, name: item}}
-    catalog:
-      membership shop__reader|app|postgres: '{"set_option": true, "admin_option": false, "inherit_option": true}'
-      relation shop.customer: owner_a r {owner_a=arwdDxtm/owner_a,shop__reader=r/owner_a}
-      relation shop.item: postgres r {app=d/postgres,postgres=arwdDxtm/postgres,shop__reader=r/postgres}
-      relation shop.line: postgres p {postgres=arwdDxtm/postgres,shop__reader=r/postgres}
-      relation shop.line_1: postgres r {postgres=arwdDxtm/postgres,shop__reader=r/postgres}
-      relation shop.line_2: postgres r {postgres=arwdDxtm/postgres,shop__reader=r/postgres}
-      relation stock.bin: owner_b r {"stock.reader"=r/owner_b,owner_b=arwdDxtm/owner_b}
-      role batch: null
-      role shop__reader: f|t|f|f|f|f|f|-1|never
-      role stock.reader: f|t|f|f|f|f|f|-1|never
-      schema hr: postgres {postgres=UC/postgres}
-      schema shop: owner_b {owner_b=UC/owner_b,shop__reader=U/owner_b}
-      schema stock: owner_b {"stock.reader"=U/owner_b,owner_b=UC/owner_b}
   - name: new-default-owner-new-schema
     files:
       manifest.yml: |

@@ -244,10 +244,10 @@ def test_secret_in_a_manifest_masks_no_line(db: Database, tmp_path: Path, secret
     resources = [
         {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}, "stringData": {"a": secret, "b": secret[2:]}},
         {
-            "apiVersion": "pgroles.io/v1alpha1",
-            "kind": "PostgresPolicy",
-            "metadata": {"name": "p"},
-            "spec": {"connection": {"secretRef": {"name": "s"}}, "roles": [{"name": "harmless"}]},
+            "apiVersion": "postgresql.aboutbits.it/v1",
+            "kind": "Role",
+            "metadata": {"name": "harmless"},
+            "spec": {"clusterRef": {"name": "main"}, "name": "harmless"},
         },
     ]
     (tmp_path / "b.yml").write_text(yaml.safe_dump_all(resources))

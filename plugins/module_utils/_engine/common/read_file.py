@@ -11,16 +11,15 @@ from __future__ import annotations
 import errno
 import os
 import stat
-from typing import Callable
 
 #: The most bytes of a file. A manifest with 100,000 rules has about half as many.
 LARGEST_FILE = 32 * 1024 * 1024
 
 
-def is_inside(path: str, folder: str, resolve: Callable[[str], str] = os.path.realpath) -> bool:
+def is_inside(path: str, folder: str) -> bool:
     """Return whether a path stays in a folder after links are resolved. A path that no file can have does."""
     try:
-        return os.path.relpath(resolve(path), resolve(folder)).split(os.sep)[0] != os.pardir
+        return os.path.relpath(os.path.realpath(path), os.path.realpath(folder)).split(os.sep)[0] != os.pardir
     except ValueError:
         return True
 

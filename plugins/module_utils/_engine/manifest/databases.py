@@ -26,14 +26,14 @@ from .policy_checks import check_memberships, check_retirements
 from .secrets import Secrets
 
 
-def read_policies(raw: Mapping[str, Any], secrets: Secrets, check: bool = False) -> dict[str, Policy]:
+def read_policies(raw: Mapping[str, Any], secrets: Secrets) -> dict[str, Policy]:
     """Return the policy of each database by name. Without the option ``databases``, the only name is empty.
 
-    Raises ManifestInvalid with all that is wrong. ``check``: nothing is going to be changed.
+    Raises ManifestInvalid with all that is wrong.
     """
     databases = raw.get("databases")
     if databases is None:
-        return {"": manifest_to_policy(raw, secrets, check)}
+        return {"": manifest_to_policy(raw, secrets)}
     if not isinstance(databases, Mapping) or not databases:
         message = (
             "is empty"
@@ -45,7 +45,7 @@ def read_policies(raw: Mapping[str, Any], secrets: Secrets, check: bool = False)
     if wrong:
         message = f"must be text, not {describe(wrong[0])}: quote it"
         raise ManifestInvalid([Problem(path=join("databases", wrong[0]), message=message)])
-    declared = {name: read_manifest(raw, secrets, check, name) for name in databases}
+    declared = {name: read_manifest(raw, secrets, name) for name in databases}
     policies = {name: expand(each) for name, each in declared.items()}
     _raise_problems(*declared.values())
 

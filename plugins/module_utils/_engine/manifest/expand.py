@@ -27,14 +27,13 @@ from .secrets import Secrets
 from .spec import DEFAULT_ROLE_PATTERN
 
 
-def manifest_to_policy(raw: Mapping[str, Any], secrets: Secrets | None = None, check: bool = False) -> Policy:
+def manifest_to_policy(raw: Mapping[str, Any], secrets: Secrets | None = None) -> Policy:
     """Return the policy that the module's raw arguments describe, or raise ManifestInvalid with all that is wrong.
 
-    Secrets that are found on the way go into ``secrets``. ``check``: a check run, in which files of other
-    tools may ask for things that a real run refuses.
+    Secrets that are found on the way go into ``secrets``.
     """
     known = Secrets() if secrets is None else secrets
-    declared = read_manifest(raw, known, check)
+    declared = read_manifest(raw, known)
     policy = expand(declared, raw.get("passwords"))
     if declared.report.problems:
         raise ManifestInvalid(declared.report.problems)

@@ -16,7 +16,6 @@ from typing import Any
 from . import yaml_documents
 from .declarations import Declarations
 from .document import Document
-from .foreign.recognize import BUNDLE, format_of, parts_of
 from .parts import is_file, list_parts
 from .secrets import Secrets
 
@@ -29,22 +28,18 @@ class Files:
         declared: Declarations,
         raw: Mapping[str, Any],
         secrets: Secrets,
-        check: bool,
         contents: Mapping[str, bytes],
     ) -> None:
         self.declared = declared
         self.raw = raw
         self.secrets = secrets
-        self.check = check
         self.contents = contents
         #: What the paths in each file begin with.
         self.paths: dict[str, str] = {}
         self._documents: dict[str, list[Document]] = {}
-        #: Handed over with a bundle that names them: they are read with it.
-        self._parts: set[str] = set()
 
     def read_all(self, files: Sequence[str]) -> dict[str, list[Document]]:
-        """Parse the files. Return the documents of each one that is not part of a bundle, by path."""
+        """Parse the files. Return the documents of each readable one, by path."""
         # A file has the same name in the messages about each database.
         given = [part for manifest in (self.raw.get("databases") or {}).values() for part in list_parts(manifest)]
         paths = {*files, *(part["file"] for part in given if is_file(part))}
@@ -52,33 +47,12 @@ class Files:
         for file in files:
             name = os.path.basename(file)
             self._read(file, name if names[name] == 1 else file)
-        # No bundle is a part of another one, nor of itself.
-        bundles = {
-            file: found[0].content for file, found in self._documents.items() if format_of(found[0].content) == BUNDLE
-        }
-        self._parts = {part for file, content in bundles.items() for part in parts_of(content, file)} - bundles.keys()
-        return {file: documents for file, documents in self._documents.items() if file not in self._parts}
-
-    def is_listed(self, file: str) -> bool:
-        """Return whether a file is read on its own, or was already read as a part of a bundle."""
-        return file in self.paths and file not in self._parts
-
-    def read_part(self, file: str) -> list[Document]:
-        """Return the documents of a file that a bundle names, none if they cannot be read."""
-        if file not in self.paths:
-            name = os.path.basename(file)
-            self._read(file, name if f"{name}: " not in self.declared.report.files else file)
-        self._parts.discard(file)
-        return self._documents.get(file, [])
+        return self._documents
 
     def _read(self, file: str, label: str) -> None:
         report, path = self.declared.report, f"{label}: "
         report.files[path], self.paths[file] = file, path
-        documents = None
-        if file in self.contents:
-            documents = yaml_documents.read_documents(report, path, self.contents[file])
-        else:
-            report.add(path, "is named by a bundle, and was not found in its folder")
+        documents = yaml_documents.read_documents(report, path, self.contents[file])
         if documents is None:
             self.declared.mark_incomplete()
         else:

@@ -37,7 +37,7 @@ _MANIFEST = {
 
 
 def add_files(
-    declared: Declarations, files: Sequence[Mapping[str, str]], raw: Mapping[str, Any], secrets: Secrets, check: bool
+    declared: Declarations, files: Sequence[Mapping[str, str]], raw: Mapping[str, Any], secrets: Secrets
 ) -> None:
     """Add what files declare. ``files``: the path of each, with its content in base64, or why there is none."""
     report = declared.report
@@ -63,7 +63,7 @@ def add_files(
                 contents[path] = base64.b64decode(file["content"])
             except (TypeError, ValueError):
                 report.add("manifest", "must be a path or a dict with sections")
-    file_set = Files(declared, raw, secrets, check, contents)
+    file_set = Files(declared, raw, secrets, contents)
     for path, documents in file_set.read_all(list(contents)).items():
         kind = format_of(documents[0].content)
         if kind == NATIVE:

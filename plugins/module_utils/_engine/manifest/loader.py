@@ -23,12 +23,10 @@ from .spec import SECTIONS
 from .validator import Report, Validator
 
 
-def read_manifest(
-    raw: Mapping[str, Any], secrets: Secrets, check: bool = False, database: str | None = None
-) -> Declarations:
+def read_manifest(raw: Mapping[str, Any], secrets: Secrets, database: str | None = None) -> Declarations:
     """Return what is declared, with a report of all that is wrong.
 
-    Secrets in files go into ``secrets`` before anything is judged. ``check``: nothing is going to be changed.
+    Secrets in files go into ``secrets`` before anything is judged.
     ``database``: whose manifest to read, if the option ``databases`` has several.
     """
     declared = Declarations()
@@ -52,7 +50,7 @@ def read_manifest(
             continue
         declared.mark_incomplete()
     if files:
-        add_files(declared, files, raw, secrets, check)
+        add_files(declared, files, raw, secrets)
     return declared
 
 

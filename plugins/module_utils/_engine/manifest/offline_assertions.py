@@ -44,7 +44,7 @@ def judge_manifest(files: Mapping[str, str]) -> list[str]:
         {"file": path, "content": base64.b64encode(text.encode("utf-8")).decode("ascii")}
         for path, text in files.items()
     ]
-    declared = read_manifest({"manifest": parts}, Secrets(), check=True)
+    declared = read_manifest({"manifest": parts}, Secrets())
     policy = expand(declared)
     if declared.report.problems:
         raise ManifestInvalid(declared.report.problems)

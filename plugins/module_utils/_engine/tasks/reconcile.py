@@ -61,7 +61,7 @@ def reconcile_access(task: Task, signals: Signals) -> dict[str, Any]:
     """Do what a task asks for, and return its result. Raises Failure and ManifestInvalid."""
     options, problems = read_options(task)
     try:
-        policies = read_policies(task.raw, task.secrets, task.check_mode)
+        policies = read_policies(task.raw, task.secrets)
     except ManifestInvalid as invalid:
         raise ManifestInvalid((*invalid.problems, *problems)) from None
     if task.params["lend"] is not None and task.raw.get("databases") is not None:

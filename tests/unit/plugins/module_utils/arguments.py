@@ -48,6 +48,6 @@ def _move_passwords(given: Mapping[str, Any]) -> Mapping[str, Any]:
     return {**given, "roles": moved, "passwords": passwords}
 
 
-def read_policy(given: Mapping[str, Any], secrets: Secrets | None = None, check: bool = False) -> Policy:
+def read_policy(given: Mapping[str, Any], secrets: Secrets | None = None) -> Policy:
     """Return the policy that the module makes of these arguments, or raise ManifestInvalid."""
-    return manifest_to_policy(as_arguments(given), secrets, check)
+    return manifest_to_policy(as_arguments(given), secrets)

@@ -82,8 +82,8 @@ _PROFILE: Options = {
     "default_privileges": _list({**_RULE, "on_type": _ON_TYPE}, refused=_NO_ROLE),
 }
 
-#: What the files of a bundle share.
-SHARED: Options = {
+#: The settings that apply to a whole manifest.
+_SETTINGS: Options = {
     "role_pattern": _PATTERN,
     "default_owner": _ROLE,
     "auth_providers": IGNORED,
@@ -91,7 +91,7 @@ SHARED: Options = {
 }
 
 #: The lists of a manifest.
-LISTS: Options = {
+_LISTS: Options = {
     "schemas": _list(
         {
             "name": {"type": "str", "required": True, "judge": "declared_schema"},
@@ -105,7 +105,11 @@ LISTS: Options = {
             "name": {"type": "str", "required": True, "judge": "declared_role"},
             "external": _FLAG,
             "preserve_undeclared_grants": _FLAG,
-            "privilege_reconciliation": {"type": "str", "choices": ["additive"]},
+            "privilege_reconciliation": {
+                "type": "str",
+                "choices": ["additive"],
+                "aliases": ["privilegeReconciliation"],
+            },
             **dict.fromkeys(_FLAGS, _FLAG),
             "connection_limit": ROLE_OPTIONS["connection_limit"],
             "comment": {"type": "str", "judge": "comment"},
@@ -160,7 +164,7 @@ LISTS: Options = {
     ),
 }
 
-MANIFEST: Options = {**SHARED, **LISTS}
+MANIFEST: Options = {**_SETTINGS, **_LISTS}
 
 #: Not even the default owner of another file is meant.
 _NO_OWNER = "is required where there is no default_owner: pgroles would take postgres, which is written nowhere"
@@ -176,10 +180,9 @@ class PgrolesBuilder(Builder):
     foreign = True
     covers = _COVERS
 
-    def __init__(self, declared: Declarations, shared: Fields) -> None:
-        """``shared`` has what the files of a bundle share: a manifest in one file has it itself."""
+    def __init__(self, declared: Declarations, manifest: Fields) -> None:
         super().__init__(declared)
-        self._shared = shared
+        self._manifest = manifest
 
     def add_profile(self, name: str, fields: Fields) -> None:
         """Add a profile. Settings that it does not give are reset."""
@@ -190,21 +193,17 @@ class PgrolesBuilder(Builder):
 
     def add_schema(self, fields: Fields) -> None:
         """Add a schema. Without an owner it is the default owner's, also if it exists."""
-        owner, profiles = self._shared["default_owner"], self._shared["profiles"] or {}
+        owner, profiles = self._manifest["default_owner"], self._manifest["profiles"] or {}
         bound = (profiles.get(name) for name in fields.texts("profiles"))
-        if fields.omitted("owner") and self.owns(fields["name"]):
+        if fields.omitted("owner") and fields["name"] is not None:
             if owner is not None:
-                fields.put("owner", owner, self._shared.path_of("default_owner"))
+                fields.put("owner", owner, self._manifest.path_of("default_owner"))
             elif any(profile is not None and profile.items("default_privileges") for profile in bound):
                 self._refuse_without_owner(fields)
         if fields.omitted("role_pattern"):
             # Another file's pattern is none of this one's business.
-            fields.values["role_pattern"] = self._shared["role_pattern"] or _ROLE_PATTERN
+            fields.values["role_pattern"] = self._manifest["role_pattern"] or _ROLE_PATTERN
         super().add_schema(fields)
-
-    def owns(self, schema: str | None) -> bool:
-        """Return whether the file manages a schema's owner."""
-        return schema is not None
 
     def _refuse_without_owner(self, fields: Fields) -> None:
         self._report.add(fields.path_of("owner"), _NO_OWNER)
@@ -246,7 +245,7 @@ class PgrolesBuilder(Builder):
 
     def add_default_privilege(self, fields: Fields) -> None:
         """Add default privileges. Their scope has to be said, in one of two ways."""
-        if fields.omitted("owner") and self._shared["default_owner"] is None:
+        if fields.omitted("owner") and self._manifest["default_owner"] is None:
             self._refuse_without_owner(fields)
         scope: Fields | None = fields.values.pop("scope", None)
         if scope is None:
@@ -286,4 +285,4 @@ def find_secrets(content: Mapping[Any, Any]) -> Iterator[str]:
     roles = content.get("roles")
     for role in roles if isinstance(roles, list) else [roles]:
         if isinstance(role, Mapping):
-            yield from find_misplaced(role, LISTS["roles"]["options"])
+            yield from find_misplaced(role, _LISTS["roles"]["options"])

@@ -12,21 +12,18 @@ nothing.
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ...common.read_file import is_inside
 from .pgroles import MANIFEST
 
 NATIVE = "native"
 #: Documents with ``apiVersion`` and ``kind``.
 RESOURCES = "Kubernetes resources"
 PGROLES = "a pgroles manifest"
-#: The root of a pgroles bundle, and one of the files that it is made of.
+#: The root of a pgroles bundle, or one of its parts. These are recognized only to give a clear error.
 BUNDLE = "a pgroles bundle"
-FRAGMENT = "a part of a pgroles bundle"
 
 #: Kinds of Kubernetes itself (``v1``) that stand beside other resources and say nothing on a database. Nothing is read
 #: from them: a password comes from the option ``passwords``.
@@ -58,16 +55,8 @@ def format_of(content: Any) -> str:
     scope = content.get("scope")
     facets = any("name" in item for item in _dicts(scope, "schemas"))
     if isinstance(content.get("policy"), Mapping) or facets:
-        return FRAGMENT
+        return BUNDLE
     return PGROLES if _has_marks(content) else NATIVE
-
-
-def parts_of(content: Mapping[Any, Any], path: str) -> list[str]:
-    """The paths of the files that a bundle's root names. One outside of its folder is no part of it."""
-    folder = os.path.dirname(path)
-    names = (item.get("file") for item in _dicts(content, "sources"))
-    paths = [os.path.normpath(os.path.join(folder, name)) for name in names if isinstance(name, str) and name]
-    return [path for path in paths if is_inside(path, folder)]
 
 
 def _has_marks(content: Mapping[Any, Any]) -> bool:

@@ -14,12 +14,10 @@ from ...common.text_checks import show
 from ..document import Document
 from ..file_set import Files
 from ..validator import Validator
-from .bundle import add_bundle
 from .operator import add_operator_resources
 from .operator_spec import GROUP
 from .pgroles import MANIFEST, PgrolesBuilder, find_secrets, refuse_merged
-from .policy_resource import add_policy, find_policy_secrets
-from .recognize import BESIDE, BUNDLE, FRAGMENT, RESOURCES, is_resource, title_of
+from .recognize import BESIDE, BUNDLE, RESOURCES, is_resource, title_of
 from .secrets import find_in_resource
 
 _POLICY = ("pgroles.io", "PostgresPolicy")
@@ -28,13 +26,12 @@ _POLICY = ("pgroles.io", "PostgresPolicy")
 def add_foreign(files: Files, file: str, documents: list[Document], kind: str) -> None:
     """Add what a file declares that is not native. ``kind``: its format."""
     report, root = files.declared.report, documents[0]
-    if kind == BUNDLE:
-        add_bundle(files, file, root)
-    elif kind == RESOURCES:
+    if kind == RESOURCES:
         items = [item for document in documents for item in _list_items(files, document)]
         _add_resources(files, files.paths[file], items)
-    elif kind == FRAGMENT:
-        report.add(root.path, "is a part of a pgroles bundle: list the bundle's own file, which names its parts")
+    elif kind == BUNDLE:
+        files.secrets.add_all(find_secrets(root.content))
+        report.add(root.path, "pgroles bundles are not supported", hint="Merge the bundle into one pgroles manifest.")
         files.declared.mark_incomplete()
     else:
         refuse_merged(report, root)
@@ -57,10 +54,12 @@ def _add_resources(files: Files, path: str, documents: list[Document]) -> None:
     for document in documents:
         group, kind = _read_kind(document)
         if (group, kind) == _POLICY:
-            add_policy(files, document)
+            hint = "Move the roles and privileges in its spec to a manifest file."
+            report.add(f"{document.path}kind", "PostgresPolicy resources are not supported", hint=hint)
+            files.declared.mark_incomplete()
         elif group != GROUP and not _is_beside(document):
             what = f"the kind {show(kind)} of {show(group)}" if group else f"the kind {show(kind)}"
-            known = f"{_POLICY[1]} of {_POLICY[0]}, and the resources of {GROUP}"
+            known = f"the resources of {GROUP}"
             report.add(f"{document.path}kind", f"nothing is read from {what}: leave it out; known are {known}")
     operators = [document for document in documents if _read_kind(document)[0] == GROUP]
     if operators:
@@ -81,9 +80,7 @@ def _is_beside(document: Document) -> bool:
 
 
 def _find_secrets(document: Document) -> Iterator[str]:
-    if _read_kind(document) == _POLICY:
-        yield from find_policy_secrets(document)
-    elif not _is_beside(document) or document.content["kind"] == "Secret":
+    if not _is_beside(document) or document.content["kind"] == "Secret":
         # What a ConfigMap says is no secret, and masked it would be missing in the result.
         yield from find_in_resource(document.content)
 

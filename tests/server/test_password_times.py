@@ -26,15 +26,9 @@ HOW = ("on_change", "on_drift", "on_create", "always")
 
 
 def imitate_restore(db: Database) -> None:
-    """Change the cluster's system identifier, as a restore or an upgrade does."""
-    db.sql(
-        "SET allow_system_table_mods = on",
-        "ALTER FUNCTION pg_catalog.pg_control_system() RENAME TO pg_control_system_before",
-        "CREATE FUNCTION pg_catalog.pg_control_system(OUT pg_control_version integer, OUT catalog_version_no integer,"
-        " OUT system_identifier bigint, OUT pg_control_last_modified timestamptz)"
-        " LANGUAGE sql AS 'SELECT 1300, 1, 4711::bigint, pg_catalog.now()'",
-        "RESET allow_system_table_mods",
-    )
+    """Make the fingerprints look like those of another cluster, as a restore or an upgrade does."""
+    with db.connect(dbname="postgres") as state:
+        state.execute("UPDATE role_reconcile.password_fingerprint SET system_identifier = '4711'")
 
 
 def set_password(db: Database, **options: Any) -> None:

@@ -198,6 +198,14 @@ def test_dropping_a_role_needs_createrole(old: Database) -> None:
     assert old.converge(retire(), login_user="adm").sql == ['DROP ROLE "old"']
 
 
+@pytest.mark.versions(min=16)
+def test_losing_admin_option_on_a_dropped_role_needs_no_approval(old: Database) -> None:
+    """The login that created a role has ADMIN OPTION on it, and has no use for that once the role is gone."""
+    old.create_admin("old")
+    result = old.converge(retire())
+    assert any("adm (undeclared) lost ADMIN OPTION on old" in line for line in result.summary), result.summary
+
+
 def test_only_a_superuser_drops_a_superuser(old: Database) -> None:
     options = old.create_admin("old", "new")
     old.sql("ALTER ROLE old SUPERUSER")

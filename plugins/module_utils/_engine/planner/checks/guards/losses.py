@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Mapping
 from functools import partial
 from typing import Callable
 
-from ....access.differences import ATTRIBUTES, CONNECTION_LIMIT, AccessChange
+from ....access.differences import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, AccessChange
 from ....access.effective import Access
 from ....access.grants import Key
 from ....access.role_sets import AFTER_SET_ROLE, EVERYBODY, RoleSet, list_bits
@@ -210,6 +210,8 @@ class Losses:
         for change in self._access.changes:
             if not change.lost or change.creator or change.grant_option:
                 continue  # No query depends on future objects or on a grant option.
+            if change.privileges == (ADMIN,) and all(after.state.role_oid(name) is None for name in change.names):
+                continue  # A dropped role needs no administrator.
             roles = find(change) & ~EVERYBODY
             if change.key[0] in KINDS:
                 roles &= logins if "CONNECT" in change.privileges else connecting

@@ -124,9 +124,8 @@ class Report:
 class Validator:
     """Reads the values of one source: the module's options, or one file.
 
-    ``native``: values have real types (a file), so that text is never taken for a boolean or a number. ``camel``: keys
-    may be written in camel case, as Kubernetes does. ``role``: whom all of it is about. ``secret``: passwords may stand
-    in it, in a wrong place.
+    ``native``: values have real types (a file), so that text is never taken for a boolean or a number. ``role``: whom
+    all of it is about. ``secret``: passwords may stand in it, in a wrong place.
     """
 
     def __init__(
@@ -134,13 +133,11 @@ class Validator:
         report: Report,
         *,
         native: bool = False,
-        camel: bool = False,
         role: str | None = None,
         secret: bool = False,
     ) -> None:
         self.report = report
         self._native = native
-        self._camel = camel
         self._role = role
         self._secret = secret
         self._suggesters: dict[tuple[str, ...], Suggester] = {}
@@ -211,9 +208,8 @@ class Validator:
         path = join(fields.path, key)
         aliases = {alias: name for name, option in options.items() for alias in option.get("aliases", ())}
         if isinstance(key, str):
-            for word in (key, snake(key)) if self._camel else (key,):
-                if word in options or word in aliases:
-                    return aliases.get(word, word)
+            if key in options or key in aliases:
+                return aliases.get(key, key)
             if key in holder.get("refused", {}):
                 if item is not None:
                     self._refuse(path, holder["refused"][key])
@@ -402,8 +398,3 @@ class Validator:
             return raw
         listed = ": write a list as one text, with commas" if isinstance(raw, (list, tuple)) else ""
         raise Refused(f"must be text, a number or a boolean, not {describe(raw, secret=self._secret)}{listed}")
-
-
-def snake(key: str) -> str:
-    """Return a key in camel case as it is written with underscores."""
-    return re.sub("(?<=[a-z0-9])([A-Z])", r"_\1", key).lower()

@@ -4,11 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Which tool's format a file has. What carries no mark of another tool is a native manifest.
-
-Every manifest file comes through here, so it costs a look at each role and default privilege, and loads
-nothing.
-"""
+"""Detect a file's format. A file without any key that is specific to another tool is a native manifest."""
 
 from __future__ import annotations
 

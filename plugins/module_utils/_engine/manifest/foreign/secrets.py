@@ -11,12 +11,12 @@ from __future__ import annotations
 import base64
 import binascii
 import json
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ..secrets import leaves
 from ..spec import Options
-from ..validator import snake
 
 #: What kubectl leaves of a resource's own text in its annotations.
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
@@ -33,7 +33,7 @@ def find_misplaced(raw: Any, options: Options) -> Iterator[str]:
         yield from find_texts(raw)
         return
     for key, value in raw.items():
-        option = options.get(key) or (options.get(snake(key)) if isinstance(key, str) else None)
+        option = options.get(key) or (options.get(_to_snake_case(key)) if isinstance(key, str) else None)
         if option is None:
             yield from find_texts(value)
         elif "options" in option:
@@ -65,3 +65,8 @@ def find_in_resource(content: Mapping[Any, Any]) -> Iterator[str]:
             return
         if isinstance(before, Mapping):
             yield from find_in_resource({**before, "metadata": {}})
+
+
+def _to_snake_case(key: str) -> str:
+    """Return a key in camel case as it is written with underscores."""
+    return re.sub("(?<=[a-z0-9])([A-Z])", r"_\1", key).lower()

@@ -59,8 +59,8 @@ def _add_resources(files: Files, path: str, documents: list[Document]) -> None:
             files.declared.mark_incomplete()
         elif group != GROUP and not _is_beside(document):
             what = f"the kind {show(kind)} of {show(group)}" if group else f"the kind {show(kind)}"
-            known = f"the resources of {GROUP}"
-            report.add(f"{document.path}kind", f"nothing is read from {what}: leave it out; known are {known}")
+            message = f"nothing is read from {what}: leave it out; known are the resources of {GROUP}"
+            report.add(f"{document.path}kind", message)
     operators = [document for document in documents if _read_kind(document)[0] == GROUP]
     if operators:
         add_operator_resources(files, operators)

@@ -104,19 +104,19 @@ class Losses:
             if change.ended:
                 continue  # A date can be mistyped, so it does not show that the loss is intended.
             if isinstance(change, Revoke) and change.explicit and not change.option_only:
+                grantee = _unite(self._access.before, [change.grantee.oid])
                 for column in change.target.columns or (None,):
-                    meant = self._meant[change.target.kind, change.target.schema, column][
-                        _unite(self._access.before, [change.grantee.oid])
-                    ]
+                    meant = self._meant[change.target.kind, change.target.schema, column][grantee]
                     for privilege in change.privileges:
                         meant[privilege].update(item.label for item in change.target.objects)
             elif isinstance(change, AlterRole):
                 named = change.attributes.keys() - change.omitted
                 if change.removes_login_by_omission:
                     named.add("login")  # This loss has its own guard: see find_omitted_logins.
+                role = _unite(self._access.before, [change.role.oid])
                 for name in named:
                     attribute = CONNECTION_LIMIT if name == "connection_limit" else name.upper()
-                    self._meant[ATTRIBUTES][_unite(self._access.before, [change.role.oid])][attribute].add("")
+                    self._meant[ATTRIBUTES][role][attribute].add("")
 
     def get_marks(self) -> RoleMarks:
         """Return the facts about roles that the summary and the digest use."""

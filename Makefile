@@ -18,7 +18,7 @@ export BENCH_PG BENCH_SIZES BENCH_ROUNDS BENCH_TOOLS
 	demo-server update-tools clean
 
 help:
-	@echo "make test          everything that CI runs, in a quarter of an hour"
+	@echo "make test          everything that CI runs, in about 20 minutes"
 	@echo "make lint units    linters, and the tests that need no server: two minutes"
 	@echo "make server-tests  tests against real servers (PG=16,18 K=expression)"
 	@echo "make playbooks     ansible-test integration (TARGETS=...)"

@@ -133,7 +133,7 @@ model/acl.py:
     with: role == holder
     tests: tests/unit/plugins/module_utils/test_acl.py::test_cascade_keeps_what_a_role_can_still_grant_as_a_member_of_another
 
-catalog/dependency_queries.py:
+catalog/dependencies.py:
   - fault: A policy that other roles need as well is said to be deleted with a role
     in: _POLICIES
     replace: p.polroles <@ %s::oid[]
@@ -321,21 +321,21 @@ planner/diff/warnings.py:
     with: if change.destroyed_count > 1
     tests: tests/unit/plugins/module_utils/test_drops.py::test_warning_names_a_single_destroyed_table
 
-planner/checks/guards/losses.py:
+planner/checks/guards/access_loss.py:
   - fault: An undeclared login loses its privileges without a question
-    in: Losses._find_undeclared
+    in: AccessLossGuard._find_undeclared
     replace: "& self._undeclared &"
     with: "& ~self._undeclared &"
     tests: tests/unit/plugins/module_utils/test_guards.py::test_an_undeclared_login_is_guarded_whether_connected_or_not
   - fault: A connected login loses what a group gives it without a question
-    in: Losses._find_connected
+    in: AccessLossGuard._find_connected
     replace: "self._here if change.key[0] in KINDS"
     with: "0 if change.key[0] in KINDS"
     tests: tests/unit/plugins/module_utils/test_guards.py::test_a_declared_login_is_guarded_while_it_is_connected
 
 planner/checks/new_owners.py:
   - fault: A superuser lends its rights to everybody who may call a function of a retired role
-    in: check_heirs
+    in: check_new_owners
     replace: if group.opens
     with: if not group.opens
     tests: tests/server/test_owners_rights.py::test_code_that_others_can_run_is_not_transferred_to_a_superuser
@@ -347,19 +347,19 @@ planner/checks/new_owners.py:
 
 planner/checks/guards/limits.py:
   - fault: max_revokes does not count default privileges
-    in: find_exceeded_limits
+    in: check_max_revokes
     replace: isinstance(change, (Revoke, RevokeDefault))
     with: isinstance(change, Revoke)
     tests: tests/unit/plugins/module_utils/test_guards.py::test_a_plan_beyond_its_limit_stops_the_apply
   - fault: An expiry on existing access bypasses max_revokes
-    in: find_exceeded_limits
+    in: check_max_revokes
     replace: (*plan.changes, *plan.scheduled_revokes)
     with: plan.changes
     tests: tests/unit/plugins/module_utils/test_expiry.py::test_an_expiry_on_existing_access_counts_as_a_revoke
 
 planner/checks/guards/self_protection.py:
   - fault: The last superuser who can log in is dropped
-    in: find_disarmed_roles
+    in: check_protected_roles
     replace: _able(after) - dropped
     with: _able(after)
     tests: tests/unit/plugins/module_utils/test_protection.py::test_the_last_superuser_who_can_log_in_is_not_dropped
@@ -411,12 +411,12 @@ planner/checks/permissions/retirements.py:
 
 planner/checks/other_databases.py:
   - fault: A role cannot be retired where a database allows no connections
-    in: roles_to_empty
+    in: find_databases_to_clean
     replace: ' - state.belongings.closed_databases'
     with: ''
     tests: tests/unit/plugins/module_utils/test_elsewhere.py::test_a_database_that_allows_no_connections_is_left_out
 
-planner/checks/password_checks.py:
+planner/checks/passwords.py:
   - fault: A password goes over the network in clear text
     in: _cleartext_problems
     replace: if not options.cleartext
@@ -480,12 +480,12 @@ planner/sql/memberships.py:
 
 planner/sql/digest.py:
   - fault: An approved plan is applied with other options than those it was made with
-    in: digest
+    in: compute_digest
     replace: ', options.adopt_schema_owners]'
     with: ']'
     tests: tests/unit/plugins/module_utils/test_report.py::test_a_digest_tells_servers_options_and_statements_apart
   - fault: The plan digest ignores state changes
-    in: digest
+    in: compute_digest
     replace: what += list_state_to_approve(state_changes)
     with: pass
     tests: tests/unit/plugins/module_utils/test_expiry.py::test_only_the_approved_expiry_is_accepted
@@ -530,7 +530,7 @@ planner/undo/compose.py:
 
 planner/undo/privileges.py:
   - fault: The undo file takes a schema away before what lies in it
-    in: privileges_back
+    in: restore_privileges
     replace: 0 if step.stage == _GRANT else 2
     with: '0'
     tests: tests/unit/plugins/module_utils/test_undo.py::test_a_schema_goes_after_what_lies_in_it
@@ -544,7 +544,7 @@ planner/undo/memberships.py:
 
 planner/undo/defaults.py:
   - fault: The undo file leaves default privileges that the plan gave
-    in: defaults_back
+    in: restore_defaults
     replace: find_missing(now, was)
     with: '()'
     tests: tests/unit/plugins/module_utils/test_undo.py::test_the_global_layer_is_what_it_was_built_in_parts_too

@@ -170,7 +170,7 @@ def test_membership_that_changes_how_a_role_logs_in(db: Database) -> None:
 
 def test_pg_hba_conf_is_read(db: Database) -> None:
     with db.connection.transaction():
-        rules = engine("catalog.login_rules").read_login_rules(db.connection)
+        rules = engine("catalog.hba_rules").read_hba_rules(db.connection)
     assert [(rule.where[0], rule.how) for rule in rules][:2] == [("local", ("trust",)), ("host", ("md5",))]
     assert rules[0].databases == rules[0].users == {"all"}
 

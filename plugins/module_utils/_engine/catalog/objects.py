@@ -171,7 +171,7 @@ WHERE t.relnamespace = ANY(%s::oid[])
 GROUP BY a.adrelid
 """
 
-UNTRUSTED = "SELECT lanname FROM pg_language WHERE NOT lanpltrusted"
+UNTRUSTED_LANGUAGES = "SELECT lanname FROM pg_language WHERE NOT lanpltrusted"
 
 # PostgreSQL refuses to look up a type in a schema that the login cannot use. There only its own spelling is found.
 _TYPE_OIDS = """
@@ -288,7 +288,9 @@ def read_objects(
     return groups, default_acls, strange
 
 
-def read_named(connection: Connection, names: Mapping[str, Sequence[str]]) -> tuple[tuple[Group, ...], set[str]]:
+def read_schemaless_objects(
+    connection: Connection, names: Mapping[str, Sequence[str]]
+) -> tuple[tuple[Group, ...], set[str]]:
     """Return objects outside schemas by kind and name, and the untrusted languages. This takes one round trip."""
     queries: list[Query] = []
     for kind, wanted in names.items():
@@ -300,11 +302,11 @@ def read_named(connection: Connection, names: Mapping[str, Sequence[str]]) -> tu
         queries.append((_named_query(kind, which), (list(wanted),)))
     if not queries:
         return (), set()
-    *families, untrusted = fetch(connection, [*queries, (UNTRUSTED, ())])
+    *families, untrusted = fetch(connection, [*queries, (UNTRUSTED_LANGUAGES, ())])
     return _named_groups(families), {row[0] for row in untrusted}
 
 
-def read_all_named(connection: Connection) -> tuple[Group, ...]:
+def read_all_schemaless_objects(connection: Connection) -> tuple[Group, ...]:
     """Return all objects outside schemas that can have grants, in one round trip. Large objects are left out, and
     parameters without a grant.
     """
@@ -312,7 +314,7 @@ def read_all_named(connection: Connection) -> tuple[Group, ...]:
     return _named_where(connection, {kind: "o.lanpltrusted" if kind == "language" else "true" for kind in kinds})
 
 
-def read_granted_named(connection: Connection) -> tuple[Group, ...]:
+def read_schemaless_objects_with_acl(connection: Connection) -> tuple[Group, ...]:
     """Return all objects outside schemas that have an ACL, large objects included. This takes one round trip."""
     return _named_where(connection, {kind: f"o.{acl} IS NOT NULL" for kind, (*_names, acl, _letter) in _NAMED.items()})
 
@@ -354,7 +356,7 @@ def count_columns(connection: Connection, tables: Iterable[int]) -> Mapping[int,
     return dict(map(tuple, rows))
 
 
-def read_attributes(
+def read_relations_by_column(
     connection: Connection, schemas: Sequence[int], names: Sequence[str]
 ) -> Mapping[str, frozenset[int]]:
     """Return the relations with each of these columns. This takes one round trip."""
@@ -382,7 +384,7 @@ def read_routine_types(
     )
 
 
-def read_serials(connection: Connection, schemas: Sequence[int]) -> Mapping[int, tuple[int, ...]]:
+def read_serial_sequences(connection: Connection, schemas: Sequence[int]) -> Mapping[int, tuple[int, ...]]:
     """Return the sequences that column defaults use, by table. This takes one round trip."""
     (rows,) = fetch(connection, [(_SERIALS, (schemas,))])
     return {table: tuple(sorted(set(json.loads(sequences)))) for table, sequences in rows}
@@ -394,7 +396,7 @@ def read_event_triggers(connection: Connection, statements: Sequence[str]) -> li
     return [name for name, tags in rows if tags is None or any(sql.startswith(tuple(tags)) for sql in statements)]
 
 
-def is_used(connection: Connection) -> bool:
+def has_user_objects(connection: Connection) -> bool:
     """Return whether the database has relations or routines, apart from those of PostgreSQL and extensions."""
     (rows,) = fetch(connection, [(_USED, ())])
     return bool(rows[0][0])

@@ -278,7 +278,7 @@ def code_query(owned: str, version: int) -> str:
     return query if version >= 16 else query.replace("s.subrunasowner", "true")
 
 
-def read_handed_code(connection: Connection, heirs: Iterable[str]) -> tuple[Code, ...]:
+def read_reassigned_code(connection: Connection, heirs: Iterable[str]) -> tuple[Code, ...]:
     """Return the code that these roles have come to own in this transaction, and theirs with changed privileges.
 
     One round trip.

@@ -69,7 +69,7 @@ SELECT pg_has_role('pg_signal_backend', 'USAGE'), current_setting('max_prepared_
 """
 
 
-def read_abilities(connection: Connection) -> tuple[bool, ...]:
+def read_revocation_support(connection: Connection) -> tuple[bool, ...]:
     """Return whether the admin login can terminate sessions, and whether prepared transactions are enabled."""
     ((row,),) = fetch(connection, [(_ABILITIES, ())])
     return tuple(row)
@@ -81,7 +81,7 @@ def read_databases(connection: Connection, roles: Sequence[int]) -> list[str]:
     return [name for (name,) in rows]
 
 
-def read_lasting(connection: Connection, roles: Sequence[int]) -> dict[int, str]:
+def read_persistent_privileges(connection: Connection, roles: Sequence[int]) -> dict[int, str]:
     """Return which roles have privileges in the connected database that can leave access for good, with one of them.
 
     This takes about 0.1 s with 10,000 tables.

@@ -25,7 +25,7 @@ from ..model.changes import Plan
 from ..model.memberships import Way
 from ..model.policy import Policy
 from ..model.state import PUBLIC_REF, Object, State
-from ..planner.checks.permissions.powers import Powers
+from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.diff.roles.retirements import Leaving
@@ -109,7 +109,7 @@ def explain_access(
     objects = {text: place for text in questions for place in [find_place(text)] if place and not after.role_oid(text)}
     asked, problems = find_asked_roles([text for text in questions if text not in objects], before, after, plan)
     # Each object is looked at once, however many roles are asked for.
-    found = compare_acls(before, after, plan, outcome.powers or Powers(after))
+    found = compare_acls(before, after, plan, outcome.authority or Authority(after))
     chosen = {text: _select(found, place) for text, place in objects.items()}
     for text in (text for text, matching in chosen.items() if not matching):
         kinds, _schema, name = objects[text]
@@ -235,7 +235,7 @@ def survey(policy: Policy, access: PlannedAccess, outcome: Decision, lookups: Lo
     names = sorted({role.name for state in (before, after) for role in state.roles.values()})
     asked, _problems = find_asked_roles([PUBLIC, *names], before, after, plan)
     made = _Explanation(policy, before, after, plan, lookups)
-    found = compare_acls(before, after, plan, outcome.powers or Powers(after))
+    found = compare_acls(before, after, plan, outcome.authority or Authority(after))
     made.farthest = _farthest(len(path) for role in asked for path in made.groups_of(role).values())
     held = made.of(asked, found, alone=True)
     left_out = {"held": made.left_out}
@@ -281,8 +281,8 @@ class _Explanation:
         self._before = before
         self._after = after
         self._reasons = Reasons(policy, after, plan, lookups)
-        self._old = Ways(before, Powers(before))
-        self._new = Ways(after, Powers(after, plan.changes))
+        self._old = Ways(before, Authority(before))
+        self._new = Ways(after, Authority(after, plan.changes))
         self._found: dict[Answer, list[Object]] = defaultdict(list)
         self._names = _Names(before, after)
         #: Answers about longer ways are only counted.

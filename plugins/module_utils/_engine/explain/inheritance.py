@@ -13,18 +13,18 @@ from collections.abc import Mapping
 from ..common.privileges import PUBLIC_OID
 from ..model.memberships import Way
 from ..model.state import State
-from ..planner.checks.permissions.powers import Powers
+from ..planner.checks.permissions.authority import Authority
 
 #: What a membership lets its member do, as GRANT and pg_has_role() call it. MEMBER: nothing of the others.
 WORDS = INHERITS, SETS, ADMINISTERS, IS_MEMBER = "INHERIT", "SET", "ADMIN", "MEMBER"
 
 
 class Ways:
-    """The ways of roles before or after a plan. ``state`` has their attributes, ``powers`` the memberships."""
+    """The ways of roles before or after a plan. ``state`` has their attributes, ``authority`` the memberships."""
 
-    def __init__(self, state: State, powers: Powers) -> None:
+    def __init__(self, state: State, authority: Authority) -> None:
         self._state = state
-        self._powers = powers
+        self._authority = authority
 
     def of(self, role: int | None) -> Mapping[int, Way]:
         """Return whose privileges a role has, itself included, with the shortest way to each. A superuser needs no SET
@@ -34,7 +34,7 @@ class Ways:
             return {}
         if role == PUBLIC_OID:
             return {PUBLIC_OID: Way()}
-        ways = self._powers.find_ways(role)
+        ways = self._authority.find_ways(role)
         if self.is_superuser(role):
             ways = {group: way for group, way in ways.items() if way.set_role is None}
         return {**ways, PUBLIC_OID: Way((PUBLIC_OID,))}
@@ -50,20 +50,22 @@ class Ways:
             return None
         if self.is_superuser(role):
             return Way()
-        able = [other for other in self._powers.find_settable(role) if self.is_superuser(other)]
-        return Way(self._powers.find_paths(role, "set")[able[0]], able[0]) if able else None
+        able = [other for other in self._authority.find_settable(role) if self.is_superuser(other)]
+        return Way(self._authority.find_paths(role, "set")[able[0]], able[0]) if able else None
 
     def memberships(self, role: int | None) -> Mapping[tuple[int, str], tuple[int, ...]]:
         """Return the shortest way to each group of a role, by what the role can do with the group."""
         if role is None or role == PUBLIC_OID:
             return {}
-        powers = self._powers
+        authority = self._authority
         found: dict[tuple[int, str], tuple[int, ...]] = {}
         for word, way in ((INHERITS, "inherit"), (SETS, "set")):
-            found.update(((group, word), path) for group, path in powers.find_paths(role, way).items() if group != role)
-        reached = powers.find_paths(role, "member")
+            found.update(
+                ((group, word), path) for group, path in authority.find_paths(role, way).items() if group != role
+            )
+        reached = authority.find_paths(role, "member")
         for member, path in reached.items():
-            for group in powers.find_administered(member):
+            for group in authority.find_administered(member):
                 found.setdefault((group, ADMINISTERS), (*path, group))
         for group, path in reached.items():
             if group != role and not any((group, word) in found for word in (INHERITS, SETS, ADMINISTERS)):
@@ -74,12 +76,12 @@ class Ways:
         """Return the groups of a role's own memberships, with the options of these memberships."""
         if role is None or role == PUBLIC_OID:
             return {}
-        powers = self._powers
+        authority = self._authority
         found: dict[int, set[str]] = {}
         for way, word in (("member", IS_MEMBER), ("inherit", INHERITS), ("set", SETS)):
-            for group in powers.find_direct_groups(role, way):
+            for group in authority.find_direct_groups(role, way):
                 found.setdefault(group, set()).add(word)
-        for group in powers.find_administered(role):
+        for group in authority.find_administered(role):
             found.setdefault(group, set()).add(ADMINISTERS)
         return {group: words - {IS_MEMBER} or words for group, words in found.items()}
 

@@ -16,15 +16,15 @@ from typing import Optional
 from ..common.privileges import SHARED_KINDS, is_system_schema
 from ..model.changes import CreateSchema, Plan, Revoke
 from ..model.state import Object, State
-from ..planner.checks.permissions.powers import Powers
+from ..planner.checks.permissions.authority import Authority
 from ..planner.diff.roles.retirements import Leaving
 from ..planner.projection.acls import (
     AclChange,
-    AlikeObjects,
+    AclProjector,
+    EquivalentObjects,
     ObjectEntries,
-    ResultingAcls,
-    find_alike,
-    is_here,
+    affects_connected_database,
+    group_equivalent_objects,
     order_as_statements,
 )
 
@@ -54,22 +54,22 @@ class ComparedObjects:
     objects: list[Object] = field(default_factory=list)
 
 
-def compare_acls(before: State, after: State, plan: Plan, powers: Powers) -> list[ComparedObjects]:
+def compare_acls(before: State, after: State, plan: Plan, authority: Authority) -> list[ComparedObjects]:
     """Return all objects in ``before``, and the schemas that the plan creates.
 
-    PostgreSQL's own objects are left out unless their ACL is changed, or was. ``powers``: who can act as whom when the
+    PostgreSQL's own objects are left out unless their ACL is changed, or was. ``authority``: who can act as whom when the
     plan grants.
     """
-    resulting = ResultingAcls(plan.changes, after, powers)
+    resulting = AclProjector(plan.changes, after, authority)
     destroyed = Leaving.of(plan.changes).destroyed
-    changes = [change for change in order_as_statements(plan.changes) if is_here(change)]
+    changes = [change for change in order_as_statements(plan.changes) if affects_connected_database(change)]
     held: list[Held] = [
         *((change, None) for change in plan.suppressed if isinstance(change, Revoke)),
         *((item.change, item.reason) for item in plan.withheld if isinstance(item.change, Revoke)),
     ]
     reasons = {id(change): reason for change, reason in held}
 
-    def compared(alike: AlikeObjects) -> ComparedObjects:
+    def compared(alike: EquivalentObjects) -> ComparedObjects:
         group, made = alike.group, [change for change in alike.changes if id(change) not in reasons]
         now: ObjectEntries = {column: dict(acl.entries) for column, acl in alike.acls.items()}
         heir: int | None
@@ -88,7 +88,7 @@ def compare_acls(before: State, after: State, plan: Plan, powers: Powers) -> lis
     about = [*changes, *(change for change, _reason in held)]
     found = [
         compared(alike)
-        for alike in find_alike(before, about, unchanged=True)
+        for alike in group_equivalent_objects(before, about, unchanged=True)
         # PostgreSQL's own objects are thousands.
         if alike.changes or alike.group.acl.explicit or not is_system_schema(alike.schema or "")
     ]
@@ -96,6 +96,6 @@ def compare_acls(before: State, after: State, plan: Plan, powers: Powers) -> lis
     if names:
         new = {schema.oid: schema for schema in after.schemas.values() if schema.name in names}
         created = replace(after, schemas=new, databases={}, groups=(), named=(), _schema_names={})
-        for alike in find_alike(created, changes, unchanged=True):
+        for alike in group_equivalent_objects(created, changes, unchanged=True):
             found += [replace(compared(alike), owner=None, before={}, objects=[item]) for item in alike.objects]
     return found

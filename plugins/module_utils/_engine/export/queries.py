@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Optional
 
-from ..catalog.objects import UNTRUSTED, read_serials
+from ..catalog.objects import UNTRUSTED_LANGUAGES, read_serial_sequences
 from ..common.driver import Connection
 from ..db.queries import EXPLODED, Acls, Query, fetch
 from ..model.acl import Acl
@@ -99,7 +99,7 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> Extras:
     queries: list[Query] = [
         (_INITIAL, ()),
         (_EXTENSION_SCHEMAS, ()),
-        (UNTRUSTED, ()),
+        (UNTRUSTED_LANGUAGES, ()),
         (_DATABASE_SETTINGS, ()),
         (_UNCOVERED, ()),
         (_TOAST, ()),
@@ -121,5 +121,5 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> Extras:
         uncovered=tuple((schema, name, what, owner, acls(acl)) for schema, name, what, owner, acl in uncovered),
         toast=tuple((name, column, owner, acls(acl)) for name, column, owner, acl in toast),
         untrusted=frozenset(row[0] for row in untrusted),
-        serials=read_serials(connection, schemas),
+        serials=read_serial_sequences(connection, schemas),
     )

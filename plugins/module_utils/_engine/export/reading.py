@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import Any
 
 from ..catalog.cluster import read_cluster, read_settings
-from ..catalog.objects import read_granted_named, read_objects
+from ..catalog.objects import read_objects, read_schemaless_objects_with_acl
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.problems import ManifestInvalid, Problem
@@ -36,7 +36,7 @@ def read(connection: Connection) -> tuple[State, Extras]:
     state = read_cluster(connection, [])
     extras = read_extras(connection, list(state.schemas))
     groups, default_acls, _triggers = read_objects(connection, list(state.schemas))
-    named = read_granted_named(connection)
+    named = read_schemaless_objects_with_acl(connection)
     asked = {fold(name) for role in state.roles.values() for name in role.config}
     settings = read_settings(connection, asked) if asked else {}
     state = replace(state, groups=groups, named=named, default_acls=default_acls, settings=settings)

@@ -7,7 +7,7 @@
 """Follow role memberships: which groups a role reaches, and who can grant them (acl.c in PostgreSQL).
 
 A superuser needs no membership for any of this. Callers must check for that themselves, as
-``planner/checks/permissions/powers.py`` does.
+``planner/checks/permissions/authority.py`` does.
 """
 
 from __future__ import annotations

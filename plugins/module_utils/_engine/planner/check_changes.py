@@ -15,9 +15,9 @@ from ..common.problems import Problem
 from ..model.changes import Change
 from ..model.options import PolicyOptions
 from ..model.policy import Policy
+from .checks.acl_size import make_room
 from .checks.feasibility import judge
-from .checks.full_acls import make_room
-from .checks.permissions.powers import Powers
+from .checks.permissions.authority import Authority
 from .checks.triggers import find_triggers_left
 from .decision import Differences
 from .diff.roles.membership_cycles import prevent_cycles
@@ -27,11 +27,11 @@ from .diff.warnings import few, may_be_crowded
 
 
 class Checked(NamedTuple):
-    """The changes in their final form, and what prevents them. ``powers`` is that of ``Decision``."""
+    """The changes in their final form, and what prevents them. ``authority`` is that of ``Decision``."""
 
     changes: tuple[Change, ...]
     problems: tuple[Problem, ...]
-    powers: Powers | None = None
+    authority: Authority | None = None
     warnings: tuple[str, ...] = ()
 
 

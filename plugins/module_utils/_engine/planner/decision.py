@@ -14,7 +14,7 @@ from ..common.problems import Problem
 from ..model.changes import AlterRole, Change, Plan, Revoke, RevokeDefault, RoleChange, Withheld
 from ..model.policy import Policy
 from ..model.state import State
-from .checks.permissions.powers import Powers
+from .checks.permissions.authority import Authority
 from .diff.privileges.objects import Bucket
 from .diff.roles.retirements import Leaving
 
@@ -66,7 +66,7 @@ class Differences:
 class Decision:
     """A plan, and the problems that stop it before its first statement.
 
-    ``after``: the state with the plan's roles and schemas. ``powers``: who can act as whom when the plan grants and
+    ``after``: the state with the plan's roles and schemas. ``authority``: who can act as whom when the plan grants and
     revokes; None if there were no rights to check. ``policy``: with what its lines mean for later objects.
     ``unended``: why some access stays that has ended, although the plan takes the rest.
     """
@@ -74,6 +74,6 @@ class Decision:
     plan: Plan
     problems: tuple[Problem, ...]
     after: State
-    powers: Powers | None
+    authority: Authority | None
     policy: Policy
     unended: tuple[Problem, ...] = ()

@@ -22,7 +22,7 @@ from ..model.options import EXPIRY_MODE, PasswordOptions, PolicyOptions
 from ..model.policy import Policy
 from ..model.state import State
 from .check_changes import check_changes
-from .checks.password_checks import password_problems
+from .checks.passwords import check_passwords
 from .decision import Decision, Differences
 from .diff import warnings as warn
 from .diff.databases import find_wrong_databases
@@ -57,11 +57,11 @@ def make_plan(
     differences = find_differences(policy, state, scope, lookups, options, passwords)
     after, withheld = differences.after, differences.withheld
     changes: tuple[Change, ...] = ()
-    problems, powers = differences.problems, None
+    problems, authority = differences.problems, None
     unended: tuple[Problem, ...] = ()
     warnings = few(differences.warnings, "objects with an owner for whom state: absent does nothing")
     if not differences.nothing_to_judge or after.triggers or warn.may_be_crowded((), after):
-        changes, problems, powers, others = check_changes(differences, policy, scope, options)
+        changes, problems, authority, others = check_changes(differences, policy, scope, options)
         if problems and (options.mode == EXPIRY_MODE or policy.people):
             # What this login cannot take does not hold up what it can take.
             left = {(problem.role, problem.object): problem for problem in problems if problem.code == MISSING_RIGHT}
@@ -73,7 +73,7 @@ def make_plan(
             if len(members) < len(differences.members):
                 unended = tuple(left.values())
                 possible = replace(differences, members=members)
-                changes, problems, powers, others = check_changes(possible, policy, scope, options)
+                changes, problems, authority, others = check_changes(possible, policy, scope, options)
         warnings += others
     warnings += [
         *few(warn.login_lost(changes), "roles lose LOGIN"),
@@ -95,7 +95,7 @@ def make_plan(
         managed=scope.summary(),
         ready=_find_unneeded_overrides(policy, differences),
     )
-    return Decision(plan, problems, after, powers, differences.policy, unended)
+    return Decision(plan, problems, after, authority, differences.policy, unended)
 
 
 def find_differences(
@@ -119,7 +119,7 @@ def find_differences(
     created = [change.role for change in wanted if isinstance(change, CreateRole)]
     wanted += find_password_changes(policy, state, passwords, created)
     roles, withheld = apply_filters(wanted, Context(policy, state, options))
-    wrong_roles += password_problems(roles, policy, state, passwords)
+    wrong_roles += check_passwords(roles, policy, state, passwords)
     with_roles = apply_role_changes(state, roles)
 
     # Roles to drop. They come last in the plan, but what ends with them needs no changes of its own.

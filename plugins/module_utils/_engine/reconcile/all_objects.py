@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ..catalog.code_use import read_code_use
-from ..catalog.objects import count_columns, read_all_named, read_objects
+from ..catalog.objects import count_columns, read_all_schemaless_objects, read_objects
 from ..catalog.uninspected import read_uninspected
 from ..common.driver import Connection
 from ..common.privileges import is_system_schema
@@ -38,7 +38,7 @@ def with_everything(
         if schema.name not in scope.inspected and not is_system_schema(schema.name)
     ]
     groups, *_rest = read_objects(connection, others)
-    named = read_all_named(connection)
+    named = read_all_schemaless_objects(connection)
     told = {(group.kind, item.name) for group in state.named for item in group.members.objects()}
     more = [group for group in named if (group.kind, group.members.objects()[0].name) not in told]
     everything = (*state.groups, *groups)

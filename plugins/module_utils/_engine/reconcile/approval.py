@@ -16,7 +16,7 @@ from ..common.problems import Problem, join_names, visible
 from ..model.options import RunOptions
 from ..model.state_changes import CreateStore
 from ..model.statement import Statement
-from ..planner.sql.digest import digest, list_state_to_approve, list_to_approve
+from ..planner.sql.digest import compute_digest, list_state_to_approve, list_to_approve
 from ..result.run_result import RunResult
 from ..result.summary import collect_lines
 from ..summary.lines import Action
@@ -49,7 +49,7 @@ def check_approval(
     # The plans of several databases can each include creating the store, which only the first apply then does.
     creation = CreateStore(run.records.status.database, run.records.status.publications)
     for candidate in (state_changes, (creation, *state_changes)):
-        actual = digest(run.server, options.policy_options, sql, statements, run.impact.digest, candidate)
+        actual = compute_digest(run.server, options.policy_options, sql, statements, run.impact.digest, candidate)
         prepared = {"sql": wanted, "state": list_state_to_approve(candidate)}
         if any(plan.get("digest") == actual or plan == prepared for plan in approved):
             return []

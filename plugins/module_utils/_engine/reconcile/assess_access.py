@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ..catalog.login_rules import Moved, find_login_changes, read_login_rules
+from ..catalog.hba_rules import AuthenticationChange, find_authentication_changes, read_hba_rules
 from ..catalog.objects import read_role_usage
 from ..common.driver import Connection
 from ..common.privileges import KINDS
@@ -20,9 +20,9 @@ from ..common.problems import Problem
 from ..model.changes import AddMember, Change, DropRole, Plan, RemoveMember
 from ..model.options import RunOptions
 from ..model.policy import Policy
-from ..planner.checks.guards.losses import Losses
+from ..planner.checks.guards.access_loss import AccessLossGuard
 from ..planner.checks.guards.omitted_login import find_omitted_logins
-from ..planner.checks.guards.self_protection import find_disarmed_roles, find_lockout, find_login_problem
+from ..planner.checks.guards.self_protection import check_admin_authentication, check_protected_roles, find_lockout
 from ..planner.decision import Decision
 from ..planner.diff.roles.attributes import apply_role_changes
 from ..planner.projection.access import PlannedAccess
@@ -44,7 +44,7 @@ class JudgedAccess(NamedTuple):
     problems: tuple[Problem, ...] = ()
     warnings: tuple[str, ...] = ()
     marks: RoleMarks = RoleMarks()
-    authentication: Mapping[str, Moved] = {}
+    authentication: Mapping[str, AuthenticationChange] = {}
 
 
 def judge_access(
@@ -53,16 +53,16 @@ def judge_access(
     """Assess a plan. The guards are evaluated even if the plan is approved, so that check mode can show them."""
     everything = access.before.state
     problems = find_lockout(access)
-    moved: Mapping[str, Moved] = {}
+    moved: Mapping[str, AuthenticationChange] = {}
     if any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes):
         after = access.after.state
         logins = [
             role.name for role in everything.roles.values() if role.login and after.role_oid(role.name) is not None
         ]
-        moved = find_login_changes(read_login_rules(connection), everything, after, logins)
-        problems += find_login_problem(moved, everything)
+        moved = find_authentication_changes(read_hba_rules(connection), everything, after, logins)
+        problems += check_admin_authentication(moved, everything)
     lost = any(change.lost for change in access.changes)
-    losses = Losses(access, plan, policy, *(read_role_usage(connection) if lost else ({}, {})))
+    losses = AccessLossGuard(access, plan, policy, *(read_role_usage(connection) if lost else ({}, {})))
     marks = losses.get_marks()
     if options.enforces_expiry:
         # The policy comes from the state store rather than from a manifest, so it does not declare other roles.
@@ -105,6 +105,6 @@ def assess_scheduled_revokes(
     guards = [
         at_expiry(guard, "Check the date, then approve the plan with the plan option.") for guard in assessed.guards
     ]
-    refused = [*find_disarmed_roles(scheduled.changes, (), before, after), *assessed.problems]
+    refused = [*check_protected_roles(scheduled.changes, (), before, after), *assessed.problems]
     problems = [at_expiry(problem, "Remove until, or connect as another role.") for problem in refused]
     return JudgedAccess(guards=tuple(guards), problems=tuple(problems))

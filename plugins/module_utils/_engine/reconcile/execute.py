@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 
-from ..catalog.objects import is_used
+from ..catalog.objects import has_user_objects
 from ..catalog.temporary_access import read_used_roles
 from ..common.driver import Connection
 from ..common.failure import as_failure
@@ -26,21 +26,21 @@ from ..model.options import RunOptions
 from ..model.policy import Policy
 from ..model.state import State
 from ..model.statement import Statement
-from ..planner.checks.full_acls import named_if_full
+from ..planner.checks.acl_size import explain_acl_overflow
 from ..planner.checks.guards.limits import (
+    check_max_revokes,
+    check_member_removals,
     find_adopted_roles,
-    find_exceeded_limits,
     find_joining_roles,
-    find_shrinking_groups,
-    find_strangers,
+    find_unlisted_members,
 )
 from ..planner.checks.permissions.hints import add_declarations
-from ..planner.checks.permissions.privileges import hidden_types
+from ..planner.checks.permissions.privileges import check_argument_types
 from ..planner.checks.store import find_publication_guards
 from ..planner.decision import Decision
 from ..planner.diff.warnings import empty_handed, few
-from ..planner.sql.digest import digest
-from ..planner.sql.locks import Locks, count_locks, explained, find_lock_problems, find_lock_warnings
+from ..planner.sql.digest import compute_digest
+from ..planner.sql.locks import Locks, count_locks, explain_lock_exhaustion, find_lock_problems, find_lock_warnings
 from ..planner.sql.order import compose_statements
 from ..planner.sql.privileges import count_inventory
 from ..rendering.files import Scripts
@@ -82,7 +82,7 @@ def execute(
     # What earlier attempts have committed in other databases belongs to the plan, too.
     plan = replace(run.plan, changes=(*progress.changes, *run.plan.changes))
     sql = progress.plan = [*progress.sql, *(statement.text for statement in statements)]
-    plan_digest = digest(state.server, policy_options, sql, statements, run.impact.digest, plan.state_changes)
+    plan_digest = compute_digest(state.server, policy_options, sql, statements, run.impact.digest, plan.state_changes)
     state_lines = describe_state_changes(plan.state_changes)
     scripts = Scripts(connection, options, decision, policy_options, state, statements, plan_digest, state_lines)
     has_work = bool(sql or state_lines)
@@ -163,7 +163,7 @@ def _evaluate_guards(
     overridable = list(run.guards)
     if options.guarded or (options.check_mode and not options.enforces_expiry):
         overridable += [*_find_changed_people(connection, plan, policy, state, options), *find_publication_guards(plan)]
-    guards = list(find_exceeded_limits(plan, options.max_revokes))
+    guards = list(check_max_revokes(plan, options.max_revokes))
     if options.guarded:
         guards, overridable = [*overridable, *guards], []
     if has_work and state.server.in_recovery:
@@ -221,14 +221,14 @@ def _apply(
     progress.start("elsewhere")
     warnings: list[str] = []
     for database in filter(None, texts):
-        with explained(locks, database, lock_table):
+        with explain_lock_exhaustion(locks, database, lock_table):
             warnings += empty_roles(connection, database, texts[database], policy, run, options, progress)
         options.resume()
 
     progress.start("apply")
     watched = watch_plan(connection, state.server, plan.changes, options)
     named = name_event_triggers(connection, options)
-    with named, explained(locks, None, lock_table), named_if_full(plan.changes, state), watched:
+    with named, explain_lock_exhaustion(locks, None, lock_table), explain_acl_overflow(plan.changes, state), watched:
         run_plan(connection, texts[None], hidden)
     verify_handed_code(connection, plan.changes, state)
 
@@ -258,8 +258,8 @@ def _find_problems(
         escaped = [statement.text for statement in statements if escape.search(statement.text)]
         problems += [Problem(message=message + text, code="not_supported") for text in escaped]
     problems += find_lock_problems(locks, state.server.lock_table)
-    if decision.powers is not None:
-        problems += hidden_types(statements, state, decision.powers)
+    if decision.authority is not None:
+        problems += check_argument_types(statements, state, decision.authority)
     missing = find_missing_characters(connection, statements)
     return [*problems, *(missing or find_refused_values(connection, decision.plan.changes, state))]
 
@@ -268,7 +268,7 @@ def _find_changed_people(
     connection: Connection, plan: Plan, policy: Policy, state: State, options: RunOptions
 ) -> list[Problem]:
     """Return problems with lists of members that may be wrong."""
-    problems = [*find_shrinking_groups(plan, state, policy, options.max_leaving), *find_strangers(plan, policy)]
+    problems = [*check_member_removals(plan, state, policy, options.max_leaving), *find_unlisted_members(plan, policy)]
     joining = find_joining_roles(plan, state, policy)
     if joining:
         problems += find_adopted_roles(joining, read_used_roles(connection, [role.oid for role in joining]), state)
@@ -302,7 +302,7 @@ def _check_secrets(plan: Plan, sql: Sequence[str], run: RunResult, options: RunO
 
 def _warn_about_database(connection: Connection, policy: Policy, plan: Plan, state: State) -> list[str]:
     schema = empty_handed(policy, plan.changes, state)
-    if schema is None or not (state.server.database == "postgres" or is_used(connection)):
+    if schema is None or not (state.server.database == "postgres" or has_user_objects(connection)):
         return []
     return [
         f"the run creates schema {schema} in database {state.server.database}, and no rule with * matches anything "

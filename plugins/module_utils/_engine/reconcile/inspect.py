@@ -13,8 +13,14 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ..catalog.cluster import read_cluster, read_settings
-from ..catalog.dependency_queries import read_belongings
-from ..catalog.objects import read_attributes, read_named, read_objects, read_routine_types, read_serials
+from ..catalog.dependencies import read_role_dependencies
+from ..catalog.objects import (
+    read_objects,
+    read_relations_by_column,
+    read_routine_types,
+    read_schemaless_objects,
+    read_serial_sequences,
+)
 from ..catalog.uninspected import read_uninspected
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure, as_failure
@@ -73,7 +79,7 @@ def inspect_objects(connection: Connection, policy: Policy, state: State, option
     scope = scope_of(policy, state.server.database)
     inspected = [schema.oid for schema in state.schemas.values() if schema.name in scope.inspected]
     groups, default_acls, triggers = read_objects(connection, inspected)
-    named, untrusted = read_named(connection, _names_outside_schemas(policy, state.server.version))
+    named, untrusted = read_schemaless_objects(connection, _names_outside_schemas(policy, state.server.version))
     settings = list_needed_settings(policy, state)
     state = replace(
         state,
@@ -86,7 +92,7 @@ def inspect_objects(connection: Connection, policy: Policy, state: State, option
     leaving = candidates(policy, state) if options.policy_options.mode == "authoritative" else {}
     if leaving:
         destroyed = [state.role_oid(entry.name) for entry in policy.retirements.values() if entry.destroys]
-        belongings = read_belongings(connection, leaving, [oid for oid in destroyed if oid is not None])
+        belongings = read_role_dependencies(connection, leaving, [oid for oid in destroyed if oid is not None])
         state = replace(state, belongings=belongings)
 
     lookups = _look_up_routines(connection, policy, state)
@@ -131,7 +137,7 @@ def _look_up_columns(connection: Connection, policy: Policy, state: State) -> Ma
     if not names:
         return {}
     schemas = _find_schemas(state, {rule.schema for rule in policy.rules if rule.columns})
-    return read_attributes(connection, schemas, sorted(names))
+    return read_relations_by_column(connection, schemas, sorted(names))
 
 
 def _look_up_serials(connection: Connection, policy: Policy, state: State) -> Mapping[int, tuple[int, ...]]:
@@ -141,7 +147,7 @@ def _look_up_serials(connection: Connection, policy: Policy, state: State) -> Ma
         for rule in policy.rules
         if rule.present and not rule.alone and "table" in rule.kinds and rule.privileges & {"INSERT", ALL}
     }
-    return read_serials(connection, _find_schemas(state, schemas)) if schemas else {}
+    return read_serial_sequences(connection, _find_schemas(state, schemas)) if schemas else {}
 
 
 def _find_schemas(state: State, names: Set[str | None]) -> list[int]:

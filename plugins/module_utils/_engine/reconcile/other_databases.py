@@ -18,7 +18,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 from ..catalog.cluster import read_cluster
-from ..catalog.dependency_queries import read_belongings
+from ..catalog.dependencies import read_role_dependencies
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.problems import Problem
@@ -30,7 +30,7 @@ from ..model.changes import DropOwned, DropRole, Plan, ReassignOwned
 from ..model.options import RunOptions
 from ..model.policy import Policy
 from ..model.state import RoleRef, State
-from ..planner.checks.other_databases import changes_to_empty, roles_to_empty, without_shared
+from ..planner.checks.other_databases import exclude_shared_objects, find_databases_to_clean, plan_database_cleanup
 from ..planner.diff.roles.retirements import candidates
 from ..result.run_result import Progress, RunResult
 from .sessions import watch_plan
@@ -47,7 +47,7 @@ def read_other_databases(connection: Connection, policy: Policy, state: State, o
     """
     elsewhere: dict[str, State] = {}
     unread: dict[str, str] = {}
-    for database, roles in roles_to_empty(policy, state, candidates(policy, state)).items():
+    for database, roles in find_databases_to_clean(policy, state, candidates(policy, state)).items():
         try:
             with _connect(connection, database, replace(options, check_mode=True, rehearse=False)) as other:
                 elsewhere[database] = _read(other, database, roles, policy)
@@ -71,13 +71,13 @@ def empty_roles(
     """
     changes = [change for change in run.plan.changes if getattr(change, "database", None) == database]
     planned = [change for change in changes if isinstance(change, (ReassignOwned, DropOwned))]
-    roles = roles_to_empty(policy, run.state, candidates(policy, run.state))[database]
+    roles = find_databases_to_clean(policy, run.state, candidates(policy, run.state))[database]
     try:
         with _connect(connection, database, options) as other:
             take_turn(other, options)
             state = _read(other, database, roles, policy)
             acls = run.state.elsewhere[database].belongings.acls
-            if changes_to_empty(database, state, run.plan.changes) != planned or state.belongings.acls != acls:
+            if plan_database_cleanup(database, state, run.plan.changes) != planned or state.belongings.acls != acls:
                 raise Failure("collision", "Another session changed what the plan is about, run again")
             with watch_plan(other, state.server, run.plan.changes, options):
                 run_plan(other, sql, {})
@@ -114,8 +114,8 @@ def _connect(main: Connection, database: str, options: RunOptions) -> Iterator[C
 def _read(connection: Connection, database: str, roles: Sequence[RoleRef], policy: Policy) -> State:
     destroyed = [role.oid for role in roles if policy.retirements[role.name].destroys]
     state = read_cluster(connection, [])
-    belongings = read_belongings(connection, [role.oid for role in roles], destroyed)
-    return replace(state, belongings=without_shared(belongings, database))
+    belongings = read_role_dependencies(connection, [role.oid for role in roles], destroyed)
+    return replace(state, belongings=exclude_shared_objects(belongings, database))
 
 
 def _verify(state: State, plan: Plan) -> None:

@@ -35,7 +35,7 @@ from ..model.policy import Policy
 from ..model.records import Records
 from ..model.state import State
 from ..planner.checks.drop_blockers import assume_expired
-from ..planner.checks.permissions.expiries import check_expiry_rights
+from ..planner.checks.permissions.expiries import check_expiry_permissions
 from ..planner.checks.store import check_store_use
 from ..planner.decision import Decision
 from ..planner.diff.roles.passwords import plan_fingerprints
@@ -236,7 +236,7 @@ def _complete_state_changes(
     if options.only_own:
         state_changes = [change for change in state_changes if not change.cluster_wide]
     decision = replace(decision, plan=replace(plan, state_changes=tuple(state_changes)))
-    decision = check_expiry_rights(decision)
+    decision = check_expiry_permissions(decision)
     return check_store_use(decision, records.status, options, needed=goal.needs_store(options))
 
 

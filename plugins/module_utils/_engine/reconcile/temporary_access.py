@@ -52,11 +52,11 @@ class GrantTemporaryAccess(Goal):
         group = state.role_oid(request.group)
         reached = sorted(Memberships(state).find_groups(group)) if group else []
         owned = catalog.count_owned(connection, reached)
-        lasting = catalog.read_lasting(connection, reached)
+        lasting = catalog.read_persistent_privileges(connection, reached)
         databases = catalog.read_databases(connection, reached)
         for database in databases:
             with self._options.connect_to(database) as other, read_only(other, self._options):
-                for role, privilege in catalog.read_lasting(other, reached).items():
+                for role, privilege in catalog.read_persistent_privileges(other, reached).items():
                     lasting.setdefault(role, f"{privilege} in {database}")
 
         history = _find_history(records, request)
@@ -130,7 +130,7 @@ def _find_series_start(history: list[TemporaryAccess], now: int) -> int | None:
 
 def _check_revocability(connection: Connection, state: State, reached: Collection[int]) -> Iterator[Problem]:
     """Report what would prevent revoking the membership later. ``reached`` holds the group and its own groups."""
-    can_terminate, has_prepared_transactions = catalog.read_abilities(connection)
+    can_terminate, has_prepared_transactions = catalog.read_revocation_support(connection)
     login = state.ref(state.server.current_user).name
     if not can_terminate:
         message = f'role "{login}" cannot terminate sessions that outlast temporary access'

@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 
 from ..catalog.objects import read_event_triggers
-from ..catalog.owner_code import read_handed_code
+from ..catalog.owner_code import read_reassigned_code
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.grouping import select
@@ -29,10 +29,10 @@ from ..model.state import State
 from ..model.state_changes import DeleteFingerprint
 from ..model.statement import Statement
 from ..planner.checks.guards.self_protection import CODE as SELF_PROTECTION
-from ..planner.checks.permissions.privileges import name_of
+from ..planner.checks.permissions.privileges import describe_target
 from ..planner.diff.roles.passwords import verifying
 from ..planner.plan import make_plan
-from ..planner.sql.digest import behind_schemas
+from ..planner.sql.digest import list_schema_wide_changes
 from ..planner.sql.order import compose_statements
 from .commit_plan import compute_fingerprints
 from .inspect import inspect_objects, read_roles
@@ -86,7 +86,7 @@ def _still_to_do(statement: Statement, hint: str) -> Problem:
     change = next((change for change in statement.changes if isinstance(change, (Grant, Revoke))), None)
     return Problem(
         role=change.grantee.name if change else None,
-        object=name_of(change.target) if change else None,
+        object=describe_target(change.target) if change else None,
         message=f"still to do: {statement.text}",
         hint=hint,
         code="not_converged",
@@ -95,7 +95,7 @@ def _still_to_do(statement: Statement, hint: str) -> Problem:
 
 def _check_reach(before: State, after: State, statements: Sequence[Statement]) -> None:
     """Raise Failure if ALL ... IN SCHEMA may have reached objects that the plan does not know."""
-    schemas = {change.target.schema for change in behind_schemas(statements)}
+    schemas = {change.target.schema for change in list_schema_wide_changes(statements)}
     if not schemas:
         return
     known = _object_oids(before)
@@ -147,7 +147,7 @@ def verify_handed_code(connection: Connection, changes: Sequence[Change], before
     heirs = {change.heir.oid for change in moved}
     known = [code for code in before.belongings.code if code.role in owners]
     owned = {oid for code in known for oid, _name, _body in code.objects}
-    handed = read_handed_code(connection, {change.heir.name for change in moved})
+    handed = read_reassigned_code(connection, {change.heir.name for change in moved})
     touched = _touched_oids(changes, before)
     written = {item for code in handed for item in code.objects} - {item for code in known for item in code.objects}
     granted = _uses(handed) - _uses(known)

@@ -138,7 +138,7 @@ class Scripts:
             return
         path = self.settings.undo_file.replace("{plan}", self.digest.partition(":")[2][:12])
         decision, role = self.decision, self.settings.session_role
-        undo = compose_undo(decision.plan, self.state, decision.after, decision.powers, session_role=role)
+        undo = compose_undo(decision.plan, self.state, decision.after, decision.authority, session_role=role)
         unchanged = [f"this change to the state store stays: {text}" for text in self.state_lines]
         undo = replace(undo, left=(*undo.left, *unchanged))
         script = write_undo_script(replace(self._frame(), leaks=self.settings.leaks), undo)

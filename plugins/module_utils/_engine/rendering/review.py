@@ -43,7 +43,7 @@ from ..explain.answers import (
 from ..explain.explain import Edge, Survey
 from ..model.changes import Change, RevokeDefault
 from ..model.state import State
-from ..planner.checks.permissions.powers import Powers
+from ..planner.checks.permissions.authority import Authority
 from ..result.lines import TYPES, in_order
 from ..usage.evidence import UsageReport, say_use
 
@@ -151,8 +151,8 @@ Reach = Callable[[str, Optional[str]], bool]
 
 def find_reach(state: State) -> Reach:
     """Return what tells who can use which schema."""
-    powers = Powers(state)
-    return lambda role, schema: powers.can_use_schema(state.role_oid(role) or PUBLIC_OID, schema)
+    authority = Authority(state)
+    return lambda role, schema: authority.can_use_schema(state.role_oid(role) or PUBLIC_OID, schema)
 
 
 def _describe(key: _Key, names: list[str], privileges: Iterable[str], whole: int | None, reach: Reach) -> Item:

@@ -26,7 +26,7 @@ from ..model.records import StoreStatus
 from ..model.state import State
 from ..model.state_changes import RecordUsage, SetExpiry
 from ..planner.diff.warnings import few
-from ..planner.sql.digest import digest
+from ..planner.sql.digest import compute_digest
 from ..summary.events import list_other_losses
 from ..summary.lines import PlanLine
 from ..summary.output import make_item, rank_importance, shorten_item
@@ -247,7 +247,7 @@ def result_of(
         "lent": list_loans(run.loans),
         "ended": list(run.ended),
         "next_end": _find_next_end(run),
-        "plan_digest": digest(run.server, options, run.sql, run.behind, run.impact.digest, plan.state_changes),
+        "plan_digest": compute_digest(run.server, options, run.sql, run.behind, run.impact.digest, plan.state_changes),
         "server": get_server_facts(run.state),
         "state_store": _describe_store(run.records.status),
         "timings": dict(run.timings),

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from ..catalog.login_rules import Moved
+from ..catalog.hba_rules import AuthenticationChange
 from ..common.grouping import group_by, select
 from ..common.problems import Problem
 from ..common.timestamps import instant
@@ -61,8 +61,8 @@ def list_other_losses(changes: Sequence[Change], state: State) -> list[EventLine
     ]
 
 
-def list_authentication_changes(moved: Mapping[str, Moved]) -> list[EventLine]:
-    """Return the lines about logins that ``pg_hba.conf`` will treat differently. See ``find_login_changes``."""
+def list_authentication_changes(moved: Mapping[str, AuthenticationChange]) -> list[EventLine]:
+    """Return the lines about logins that ``pg_hba.conf`` will treat differently."""
     lines = []
     for change, names in group_by(sorted(moved), moved.__getitem__).items():
         rules = f"the pg_hba.conf rules for members of {join_roles(change.groups)}"

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field, replace
 from ..access.differences import AccessChange
 from ..access.effective import Access
 from ..access.role_sets import RoleSet
-from ..catalog.login_rules import Moved
+from ..catalog.hba_rules import AuthenticationChange
 from ..common.privileges import KINDS
 from ..model.changes import Change
 from ..model.state import State
@@ -69,7 +69,7 @@ def assess_impact(
     sides: tuple[Access, Access],
     access_changes: Sequence[AccessChange],
     marks: RoleMarks,
-    authentication: Mapping[str, Moved],
+    authentication: Mapping[str, AuthenticationChange],
 ) -> Impact:
     """Return the privilege lines of a plan, and their digest.
 
@@ -163,7 +163,10 @@ def _is_about_new_group(change: AccessChange, before: Access) -> bool:
 
 
 def _compute_digest(
-    changes: Sequence[AccessChange], access: Access, marks: RoleMarks, authentication: Mapping[str, Moved]
+    changes: Sequence[AccessChange],
+    access: Access,
+    marks: RoleMarks,
+    authentication: Mapping[str, AuthenticationChange],
 ) -> str:
     """Hash the changes in effective access, regardless of sessions and of which short-lived logins exist right now."""
     patterns = marks.short_lived

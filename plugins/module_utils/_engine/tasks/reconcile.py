@@ -30,7 +30,7 @@ from ..model.options import AssumedChanges, LoanRequest, RunOptions
 from ..model.policy import Policy
 from ..model.records import Expiry
 from ..model.state_changes import CreateStore
-from ..planner.checks.password_checks import key_problem
+from ..planner.checks.passwords import check_fingerprint_key
 from ..planner.sql.digest import list_state_to_approve, list_to_approve
 from ..planner.sql.order import compose_statements
 from ..reconcile.expire import ExpiryPass, without_approval
@@ -71,7 +71,7 @@ def reconcile_access(task: Task, signals: Signals) -> dict[str, Any]:
     for policy in policies.values():
         task.allow_in_output(lambda names=policy.named_roles: names)  # type: ignore[misc]
     first = next(iter(policies.values()))
-    missing = key_problem(first, options.passwords, readable=options.passwords.update == "on_drift")
+    missing = check_fingerprint_key(first, options.passwords, readable=options.passwords.update == "on_drift")
     if missing is not None:
         raise as_failure([missing])
     require_psycopg()

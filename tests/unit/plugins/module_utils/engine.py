@@ -41,7 +41,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Setting,
     State,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.losses import Losses
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.access_loss import (
+    AccessLossGuard,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.decision import Decision
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
@@ -244,14 +246,14 @@ class World:
         *connected: str,
         elsewhere: Sequence[str] = (),
         code: dict[str, str] | None = None,
-    ) -> Losses:
+    ) -> AccessLossGuard:
         """Who loses access by a manifest. ``connected``: to this database, ``elsewhere``: only to another one."""
         outcome = self.outcome(raw)
         assert not outcome.problems, [problem.text for problem in outcome.problems]
         sessions = {**{self.oid(name): False for name in elsewhere}, **{self.oid(name): True for name in connected}}
         owned = {self.oid(name): routine for name, routine in (code or {}).items()}
         access = PlannedAccess(self.state, outcome)
-        return Losses(access, outcome.plan, self.policy(raw), sessions, owned)
+        return AccessLossGuard(access, outcome.plan, self.policy(raw), sessions, owned)
 
     def written(self, plan: Plan, **options: Any) -> list[str]:
         return statements(plan.changes, count_inventory(self.state), self.version, **options)

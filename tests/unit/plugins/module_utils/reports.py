@@ -11,7 +11,9 @@ from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.explain import survey
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.losses import Losses
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.access_loss import (
+    AccessLossGuard,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
 )
@@ -45,7 +47,7 @@ def data_of(world: World, raw: dict[str, Any], *, database: str = "", **options:
     assert not outcome.problems, [problem.text for problem in outcome.problems]
     composed = compose_statements(outcome.plan.changes, count_inventory(state), state.server.version, session_role=None)
     access = PlannedAccess(state, outcome)
-    losses = Losses(access, outcome.plan, policy, {}, {})
+    losses = AccessLossGuard(access, outcome.plan, policy, {}, {})
     run = RunResult(
         outcome.plan,
         tuple(statement.text for statement in composed),

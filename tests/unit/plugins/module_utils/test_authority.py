@@ -23,14 +23,14 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions import hints
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.authority import (
+    Authority,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.hints import (
     compose,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.memberships import (
     authorize_members,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.powers import (
-    Powers,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.roles import (
     check_roles,
@@ -53,7 +53,7 @@ def server(version: int = 18, **attributes: Any) -> World:
 
 
 def messages(world: World, *changes: Any, **options: Any) -> list[str]:
-    return [problem.message for problem in check_roles(changes, world.state, Powers(world.state), **options)]
+    return [problem.message for problem in check_roles(changes, world.state, Authority(world.state), **options)]
 
 
 # ---- roles -----------------------------------------------------------------------------------------------------------
@@ -111,7 +111,7 @@ def test_several_changes_of_a_role_are_one_problem() -> None:
 def test_no_hint_grants_a_role_to_itself() -> None:
     world = server(createrole=True)
     change = AlterRole(world.ref("adm"), {"connection_limit": 3}, {"connection_limit": -1}, frozenset(), "")
-    (problem,) = check_roles([change], world.state, Powers(world.state))
+    (problem,) = check_roles([change], world.state, Authority(world.state))
     assert "GRANT" not in str(problem.hint)
 
 
@@ -129,7 +129,7 @@ def remove(world: World, group: str, member: str, grantor: str | None, **flags: 
 
 def members(world: World, *changes: Any) -> tuple[list[Any], list[str]]:
     state = world.state
-    ordered, problems, _powers = authorize_members(changes, state, Powers(state))
+    ordered, problems, _authority = authorize_members(changes, state, Authority(state))
     return ordered, [problem.message for problem in problems]
 
 
@@ -192,7 +192,7 @@ def test_thousands_of_memberships_take_seconds() -> None:
     changes += [add(world, f"g{n % 300}", f"x{n}") for n in range(3000)]
     state = world.state
     start = time.monotonic()
-    ordered, problems, _powers = authorize_members(changes, state, Powers(state))
+    ordered, problems, _authority = authorize_members(changes, state, Authority(state))
     assert not problems
     assert len(ordered) == 6000
     assert time.monotonic() - start < 5
@@ -243,13 +243,15 @@ def test_createrole_self_grant_decides_what_a_creator_can_do(
 def test_hints_quote_names() -> None:
     world = World(18, admin_login='a "b"')
     admin_login, group = world.ref('a "b"'), world.ref("g; h")
-    powers = Powers(world.state)
-    assert hints.admin_option(admin_login, group, 14, powers) == 'GRANT "g; h" TO "a ""b""" WITH ADMIN OPTION'
+    authority = Authority(world.state)
+    assert hints.admin_option(admin_login, group, 14, authority) == 'GRANT "g; h" TO "a ""b""" WITH ADMIN OPTION'
     granted = 'GRANT "g; h" TO "a ""b""" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'
-    assert hints.admin_option(admin_login, group, 16, powers) == granted
-    assert hints.admin_option(admin_login, admin_login, 16, powers) == hints.SUPERUSER
+    assert hints.admin_option(admin_login, group, 16, authority) == granted
+    assert hints.admin_option(admin_login, admin_login, 16, authority) == hints.SUPERUSER
     assert hints.attribute(admin_login, "createrole") == 'ALTER ROLE "a ""b""" CREATEROLE'
-    assert hints.membership(admin_login, group, "set", world.state, powers) == 'GRANT "g; h" TO "a ""b""" WITH SET TRUE'
+    assert (
+        hints.membership(admin_login, group, "set", world.state, authority) == 'GRANT "g; h" TO "a ""b""" WITH SET TRUE'
+    )
 
 
 def test_a_hint_can_name_a_role_that_is_not_utf_8() -> None:

@@ -31,13 +31,13 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Role, RoleRef, State
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.drop_blockers import (
-    drop_problems,
+    find_drop_blockers,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.powers import (
-    Powers,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.authority import (
+    Authority,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.retirements import (
-    drop_authority,
+    check_retirement_permissions,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.warnings import swept_away
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
@@ -87,8 +87,11 @@ def texts(problems: Sequence[Problem]) -> list[str]:
 def test_plan_without_drops_has_no_problems() -> None:
     world = World()
     world.role("old")
-    assert drop_problems([], with_belongings(world.state, dependencies=(dependency(world, "o", "pg_class", 1),))) == []
-    assert drop_authority([], world.state, Powers(world.state)) == []
+    assert (
+        find_drop_blockers([], with_belongings(world.state, dependencies=(dependency(world, "o", "pg_class", 1),)))
+        == []
+    )
+    assert check_retirement_permissions([], world.state, Authority(world.state)) == []
 
 
 # ---- subscriptions ---------------------------------------------------------------------------------------------------
@@ -97,11 +100,11 @@ def test_plan_without_drops_has_no_problems() -> None:
 def test_subscription_needs_an_heir() -> None:
     world = World(19)
     state = with_belongings(world.state, dependencies=(dependency(world, "o", "pg_subscription", 1),))
-    assert drop_problems(drops(world, "old", heir="new"), state) == []
-    (problem,) = drop_problems(drops(world, "old", drop_owned=True), state)
+    assert find_drop_blockers(drops(world, "old", heir="new"), state) == []
+    (problem,) = find_drop_blockers(drops(world, "old", drop_owned=True), state)
     assert str(problem.hint).startswith("Retire the role with reassign_owned_to.")
     there = with_belongings(world.state, dependencies=(dependency(world, "o", "pg_subscription", 1, database="other"),))
-    (problem,) = drop_problems(drops(world, "old", heir="new", drop_owned=True), there)
+    (problem,) = find_drop_blockers(drops(world, "old", heir="new", drop_owned=True), there)
     assert "Retire the role with reassign_owned_to" in str(problem.hint)
 
 
@@ -109,7 +112,7 @@ def test_subscription_needs_an_heir() -> None:
 def test_subscription_through_a_server_needs_a_user_mapping_for_the_heir(mapped: str, blocked: bool) -> None:
     world = World(19)
     subscription = ServerSubscription(world.oid("old"), "sub", "srv", frozenset((world.oid(mapped),)))
-    problems = drop_problems(
+    problems = find_drop_blockers(
         drops(world, "old", heir="new"), with_belongings(world.state, server_subscriptions=(subscription,))
     )
     assert [problem.code for problem in problems] == ["drop_blocked"] * blocked
@@ -143,10 +146,10 @@ def test_only_revoking_all_privileges_unblocks_a_drop(privileges: Any, flags: An
         acls=(acl_group(world, "pg_class", "own", table.oid, ("old", "SELECT", "own"), ("old", "INSERT", "own")),),
     )
     revoke = world.revoke(world.target("table", "s", [table], "own"), "old", *privileges, **flags)
-    problems = drop_problems([revoke, *drops(world, "old")], state)
+    problems = find_drop_blockers([revoke, *drops(world, "old")], state)
     assert bool(problems) == stays
     # DROP OWNED does what is missing.
-    assert drop_problems([revoke, *drops(world, "old", drop_owned=True)], state) == []
+    assert find_drop_blockers([revoke, *drops(world, "old", drop_owned=True)], state) == []
 
 
 def test_revoke_on_a_table_includes_its_columns() -> None:
@@ -158,11 +161,11 @@ def test_revoke_on_a_table_includes_its_columns() -> None:
         acls=(acl_group(world, "pg_class", "own", table.oid, ("old", "SELECT", "own"), column="b"),),
     )
     target = world.target("table", "s", [table], "own")
-    assert drop_problems([world.revoke(target, "old", "SELECT"), *drops(world, "old")], state) == []
+    assert find_drop_blockers([world.revoke(target, "old", "SELECT"), *drops(world, "old")], state) == []
     column = world.target("table", "s", [table], "own", "b")
-    assert drop_problems([world.revoke(column, "old", "SELECT"), *drops(world, "old")], state) == []
+    assert find_drop_blockers([world.revoke(column, "old", "SELECT"), *drops(world, "old")], state) == []
     other = world.target("table", "s", [table], "own", "c")
-    (problem,) = drop_problems([world.revoke(other, "old", "SELECT"), *drops(world, "old")], state)
+    (problem,) = find_drop_blockers([world.revoke(other, "old", "SELECT"), *drops(world, "old")], state)
     assert problem.code == "drop_blocked"
     assert f"privileges for thing {table.oid}" in problem.message
 
@@ -175,7 +178,7 @@ def test_drop_owned_keeps_privileges_from_other_grantors() -> None:
         dependencies=(dependency(world, "a", "pg_class", 7),),
         acls=(acl_group(world, "pg_class", "own", 7, ("old", "SELECT", "lender")),),
     )
-    (problem,) = drop_problems(drops(world, "old", heir="heir", drop_owned=True), state)
+    (problem,) = find_drop_blockers(drops(world, "old", heir="heir", drop_owned=True), state)
     assert "another role than the object's owner" in str(problem.hint)
     assert "Retire" not in str(problem.hint)
 
@@ -188,10 +191,13 @@ def test_destroyed_objects_block_no_drop() -> None:
         dependencies=(dependency(world, "a", "pg_class", 7), dependency(world, "o", "pg_class", 7, role="other")),
         acls=(acl_group(world, "pg_class", "other", 7, ("old", "SELECT", "other")),),
     )
-    assert len(drop_problems(drops(world, "old"), state)) == 1
-    assert drop_problems([*drops(world, "old"), *drops(world, "other", drop_owned=True)], state) == []
+    assert len(find_drop_blockers(drops(world, "old"), state)) == 1
+    assert find_drop_blockers([*drops(world, "old"), *drops(world, "other", drop_owned=True)], state) == []
     # But not what goes on to an heir.
-    assert len(drop_problems([*drops(world, "old"), *drops(world, "other", heir="heir", drop_owned=True)], state)) == 1
+    assert (
+        len(find_drop_blockers([*drops(world, "old"), *drops(world, "other", heir="heir", drop_owned=True)], state))
+        == 1
+    )
 
 
 def test_new_owner_of_a_schema_replaces_the_old_one_in_its_acl() -> None:
@@ -200,8 +206,8 @@ def test_new_owner_of_a_schema_replaces_the_old_one_in_its_acl() -> None:
     schema = world.schema("s", "old")
     move = AlterSchemaOwner(schema.oid, "s", world.ref("new"), world.ref("old"), "schemas[0]")
     state = with_belongings(world.state, dependencies=(dependency(world, "o", "pg_namespace", schema.oid),))
-    assert len(drop_problems(drops(world, "old"), state)) == 1
-    assert drop_problems([move, *drops(world, "old")], state) == []
+    assert len(find_drop_blockers(drops(world, "old"), state)) == 1
+    assert find_drop_blockers([move, *drops(world, "old")], state) == []
     # Another retired role holds something there: by then from the new owner.
     state = with_belongings(
         world.state,
@@ -215,8 +221,8 @@ def test_new_owner_of_a_schema_replaces_the_old_one_in_its_acl() -> None:
         "schema", None, [world.objects("schema", None, ["x"], "new")[0]._replace(oid=schema.oid)], "new"
     )
     revoke = world.revoke(target, "user", "USAGE", by="new")
-    assert drop_problems([move, revoke, *drops(world, "old", "user")], state) == []
-    assert len(drop_problems([move, *drops(world, "old", "user")], state)) == 1
+    assert find_drop_blockers([move, revoke, *drops(world, "old", "user")], state) == []
+    assert len(find_drop_blockers([move, *drops(world, "old", "user")], state)) == 1
 
 
 def test_roles_that_would_lose_privileges_are_named() -> None:
@@ -232,7 +238,7 @@ def test_roles_that_would_lose_privileges_are_named() -> None:
             ),
         ),
     )
-    problems = drop_problems(drops(world, "old", drop_owned=True), state)
+    problems = find_drop_blockers(drops(world, "old", drop_owned=True), state)
     assert [problem.code for problem in problems] == ["dependent_privileges"] * 2
     assert sorted(str(problem.role) for problem in problems) == ["x", "y"]
     assert "SELECT on thing 7, UPDATE on thing 7" in texts(problems)[0]
@@ -254,15 +260,15 @@ def test_default_privileges_that_the_plan_revokes_block_no_drop(kind: str, schem
         default_acls={9: DefaultAclKey(world.oid("own"), "s", "table")},
     )
     change = RevokeDefault(world.ref("own"), schema, kind, world.ref("old"), frozenset({"SELECT"}))
-    blocked = bool(drop_problems([change, *drops(world, "old")], state))
+    blocked = bool(find_drop_blockers([change, *drops(world, "old")], state))
     assert blocked == ((kind, schema) != ("table", "s"))
     only = replace(change, kind="table", schema="s", option_only=True)
-    assert drop_problems([only, *drops(world, "old")], state)
-    assert drop_problems(drops(world, "old", drop_owned=True), state) == []
+    assert find_drop_blockers([only, *drops(world, "old")], state)
+    assert find_drop_blockers(drops(world, "old", drop_owned=True), state) == []
     # The row goes with its owner.
-    assert drop_problems([*drops(world, "old"), *drops(world, "own", heir="x", drop_owned=True)], state) == []
+    assert find_drop_blockers([*drops(world, "old"), *drops(world, "own", heir="x", drop_owned=True)], state) == []
     # Another session has just removed the row.
-    assert drop_problems(drops(world, "old"), replace(state, belongings=replace(state.belongings, acls=()))) == []
+    assert find_drop_blockers(drops(world, "old"), replace(state, belongings=replace(state.belongings, acls=()))) == []
 
 
 @pytest.mark.parametrize(("version", "stays"), [(15, False), (16, True)])
@@ -270,32 +276,32 @@ def test_granted_memberships_block_a_drop_from_16_on(version: int, stays: bool) 
     world = World(version)
     world.role("old")
     world.member("x", "g", by="old")
-    problems = drop_problems(drops(world, "old"), world.state)
+    problems = find_drop_blockers(drops(world, "old"), world.state)
     assert bool(problems) == stays
     removal = RemoveMember(world.ref("g"), world.ref("x"), world.ref("old"))
-    assert drop_problems([removal, *drops(world, "old")], world.state) == []
-    assert bool(drop_problems([replace(removal, option="admin"), *drops(world, "old")], world.state)) == stays
-    assert drop_problems(drops(world, "old", drop_owned=True), world.state) == []
+    assert find_drop_blockers([removal, *drops(world, "old")], world.state) == []
+    assert bool(find_drop_blockers([replace(removal, option="admin"), *drops(world, "old")], world.state)) == stays
+    assert find_drop_blockers(drops(world, "old", drop_owned=True), world.state) == []
     # Those of roles that go as well end with them.
-    assert drop_problems(drops(world, "old", "x"), world.state) == []
-    assert drop_problems(drops(world, "old", "g"), world.state) == []
+    assert find_drop_blockers(drops(world, "old", "x"), world.state) == []
+    assert find_drop_blockers(drops(world, "old", "g"), world.state) == []
 
 
 def test_unknown_dependency_type_blocks_a_drop() -> None:
     world = World()
     world.role("old")
     state = with_belongings(world.state, dependencies=(dependency(world, "z", "pg_new", 3),))
-    assert "z thing 3" in texts(drop_problems(drops(world, "old"), state))[0]
-    assert drop_problems(drops(world, "old", drop_owned=True), state) == []
+    assert "z thing 3" in texts(find_drop_blockers(drops(world, "old"), state))[0]
+    assert find_drop_blockers(drops(world, "old", drop_owned=True), state) == []
 
 
 def test_initial_privileges_block_a_drop_without_an_heir() -> None:
     world = World(18)
     world.role("old")
     state = with_belongings(world.state, dependencies=(dependency(world, "i", "pg_proc", 3),))
-    assert "initial privileges for thing 3" in texts(drop_problems(drops(world, "old"), state))[0]
-    assert drop_problems(drops(world, "old", heir="x"), state) == []
-    assert drop_problems(drops(world, "old", drop_owned=True), state) == []
+    assert "initial privileges for thing 3" in texts(find_drop_blockers(drops(world, "old"), state))[0]
+    assert find_drop_blockers(drops(world, "old", heir="x"), state) == []
+    assert find_drop_blockers(drops(world, "old", drop_owned=True), state) == []
 
 
 # ---- other databases -------------------------------------------------------------------------------------------------
@@ -304,9 +310,9 @@ def test_initial_privileges_block_a_drop_without_an_heir() -> None:
 def test_open_session_blocks_a_drop_unless_it_is_terminated() -> None:
     world = World()
     state = with_belongings(world.state, sessions={world.oid("old"): 1})
-    (text,) = texts(drop_problems(drops(world, "old"), state))
+    (text,) = texts(find_drop_blockers(drops(world, "old"), state))
     assert "role old has 1 open session" in text
-    assert drop_problems(drops(world, "old", terminate=True), state) == []
+    assert find_drop_blockers(drops(world, "old", terminate=True), state) == []
 
 
 def test_privileges_that_drop_owned_revokes_are_not_reported_as_kept() -> None:
@@ -332,16 +338,16 @@ def test_objects_in_other_databases_are_counted() -> None:
         dependency(world, "r", "pg_policy", 5, database="c"),
     )
     state = with_belongings(world.state, dependencies=dependencies)
-    first, second = drop_problems(drops(world, "old", heir="x", drop_owned=True), state)
+    first, second = find_drop_blockers(drops(world, "old", heir="x", drop_owned=True), state)
     assert [first.object, second.object] == ["b", "c"]
     kinds = "owner of default privileges 1, owner of objects 2, privileges for objects 1"
     assert first.message.endswith(f"4 objects in database b: {kinds}")
     assert second.message.endswith("1 object in database c: target of objects 1")
     # The run reads these databases, so their own checks count.
     read = replace(state, elsewhere={"b": world.state}, unread={"c": "permission denied"})
-    assert drop_problems(drops(world, "old", everywhere=True), read) == []
+    assert find_drop_blockers(drops(world, "old", everywhere=True), read) == []
     closed = replace(state, belongings=replace(state.belongings, closed_databases=frozenset({"b", "c"})))
-    first, second = drop_problems(drops(world, "old", everywhere=True), closed)
+    first, second = find_drop_blockers(drops(world, "old", everywhere=True), closed)
     assert "database b, which allows no connections" in first.message
     assert "Retire the role with reassign_owned_to. Without" in str(first.hint)
 
@@ -356,7 +362,7 @@ def test_hint_lists_twenty_objects_that_would_be_destroyed() -> None:
         world.state, dependencies=(many, schemas, dependency(world, "o", "pg_class", 40, database="b"))
     )
     moves = AlterSchemaOwner(30, "s", world.ref("own"), world.ref("old"), "schemas[0]")
-    here, there = drop_problems([moves, *drops(world, "old")], state)
+    here, there = find_drop_blockers([moves, *drops(world, "old")], state)
     for problem in (here, there):
         assert problem.hint is not None
         assert problem.hint.endswith("thing 20, 5 more, 1 object in database b.")
@@ -387,7 +393,7 @@ def test_hint_names_only_needed_options(ties: list[tuple[str, str]], hint: str) 
         dependency(world, how, catalog, 1, database=None if catalog == "pg_database" else "app")
         for how, catalog in ties
     )
-    (problem,) = drop_problems(drops(world, "old"), with_belongings(world.state, dependencies=dependencies))
+    (problem,) = find_drop_blockers(drops(world, "old"), with_belongings(world.state, dependencies=dependencies))
     assert problem.hint == hint
 
 
@@ -396,7 +402,7 @@ def test_hint_names_only_needed_options(ties: list[tuple[str, str]], hint: str) 
 
 def missing_rights(world: World, changes: list[Change], state: State | None = None) -> list[str]:
     state = state or world.state
-    return texts(drop_authority(changes, state, Powers(state)))
+    return texts(check_retirement_permissions(changes, state, Authority(state)))
 
 
 def admin(version: int = 16) -> World:
@@ -427,7 +433,9 @@ def test_minor_releases_of_november_2026_need_more_rights(release: str, asked: b
     }
     state = with_belongings(world.state, **dependencies)
     state = replace(state, server=replace(state.server, full_version=release))
-    said = " ".join(texts(drop_authority(drops(world, "old", heir="new", drop_owned=True), state, Powers(state))))
+    said = " ".join(
+        texts(check_retirement_permissions(drops(world, "old", heir="new", drop_owned=True), state, Authority(state)))
+    )
     assert "it cannot become new" in said  # for the database on any release
     assert ("thing 1" in said, "has no CREATEDB" in said, "policies on tables of own" in said) == (asked, asked, asked)
 
@@ -447,7 +455,7 @@ def test_new_heir_needs_createrole_self_grant() -> None:
     heir = RoleRef(-1, "fresh")
     changes: list[Change] = [ReassignOwned(world.ref("old"), heir, "retirements[0]"), *drops(world, "old")]
     after = state.with_roles([Role(-1, "fresh")])
-    problems = drop_authority(changes, after, Powers(after, first=state))
+    problems = check_retirement_permissions(changes, after, Authority(after, first=state))
     assert "privileges of fresh" in problems[0].message
     assert "createrole_self_grant" in str(problems[0].hint)
 
@@ -517,5 +525,5 @@ def test_hint_suggests_no_circular_membership() -> None:
     world.role("adm", createrole=True)
     world.role("old")
     world.member("old", "adm")
-    problems = drop_authority(drops(world, "old", drop_owned=True), world.state, Powers(world.state))
+    problems = check_retirement_permissions(drops(world, "old", drop_owned=True), world.state, Authority(world.state))
     assert {problem.hint for problem in problems} == {"Run as a superuser."}

@@ -47,15 +47,15 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.other_databases import (
     add_other_databases,
-    changes_to_empty,
-    problems_in_other_databases,
-    roles_to_empty,
+    check_other_databases,
+    find_databases_to_clean,
+    plan_database_cleanup,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.powers import (
-    Powers,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.authority import (
+    Authority,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.retirements import (
-    drop_authority,
+    check_retirement_permissions,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import Progress
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
@@ -97,7 +97,7 @@ def there(changes: Sequence[Change]) -> list[str]:
 def test_a_database_that_allows_no_connections_is_left_out() -> None:
     retired = {"role": "old", "drop_owned": True}
     belongings = Belongings(dependencies=(OWNS, replace(OWNS, database="shut")), closed_databases=frozenset({"shut"}))
-    found = roles_to_empty(
+    found = find_databases_to_clean(
         read_policy({"retirements": [retired]}), state(belongings=belongings), {OLD.oid: "retirements[0]"}
     )
     assert found == {"b": (OLD,)}
@@ -105,14 +105,14 @@ def test_a_database_that_allows_no_connections_is_left_out() -> None:
 
 def test_a_role_is_emptied_as_in_the_connected_database() -> None:
     found = Belongings(dependencies=(OWNS, HOLDS, DEFAULTS), policies={OLD.oid: ("p on t",)})
-    reassign, drop = changes_to_empty("b", state("b", belongings=found), RETIRED)
+    reassign, drop = plan_database_cleanup("b", state("b", belongings=found), RETIRED)
     assert reassign == ReassignOwned(OLD, HEIR, "retirements[0]", database="b")
     assert drop == DropOwned(OLD, "retirements[0]", policies=("p on t",), database="b")
 
 
 def test_nothing_is_reassigned_where_nothing_is_owned() -> None:
     def sorts(*dependencies: Dependency) -> list[type]:
-        found = changes_to_empty("b", state("b", belongings=Belongings(dependencies=dependencies)), RETIRED)
+        found = plan_database_cleanup("b", state("b", belongings=Belongings(dependencies=dependencies)), RETIRED)
         return [type(change) for change in found]
 
     assert sorts(HOLDS, DEFAULTS) == [DropOwned]
@@ -121,7 +121,7 @@ def test_nothing_is_reassigned_where_nothing_is_owned() -> None:
 
 
 def test_what_nobody_inherits_is_named_without_default_privileges() -> None:
-    (drop,) = changes_to_empty("b", state("b", belongings=Belongings(dependencies=(OWNS, DEFAULTS))), RETIRED[1:])
+    (drop,) = plan_database_cleanup("b", state("b", belongings=Belongings(dependencies=(OWNS, DEFAULTS))), RETIRED[1:])
     assert isinstance(drop, DropOwned)
     assert (drop.destroyed, drop.destroyed_count) == (("table t", "table u"), 2)
 
@@ -129,7 +129,7 @@ def test_what_nobody_inherits_is_named_without_default_privileges() -> None:
 def test_the_changes_of_other_databases_come_first() -> None:
     world = elsewhere(OWNS)
     changes = add_other_databases(RETIRED, world)
-    assert problems_in_other_databases(changes, world, world, ()) == []
+    assert check_other_databases(changes, world, world, ()) == []
     assert statements(changes, {}, 17) == [
         '/* in database "b" */ REASSIGN OWNED BY "old" TO "heir"',
         '/* in database "b" */ DROP OWNED BY "old"',
@@ -142,7 +142,7 @@ def test_the_changes_of_other_databases_come_first() -> None:
 def test_a_database_that_was_not_read_stops_the_plan() -> None:
     tied = state(belongings=Belongings(dependencies=(OWNS,)), unread={"b": "permission denied"})
     changes = add_other_databases(RETIRED, tied)
-    (problem,) = problems_in_other_databases(changes, tied, tied, ())
+    (problem,) = check_other_databases(changes, tied, tied, ())
     assert problem.code == "drop_blocked"
     assert problem.message == "database b has objects that depend on old, and cannot be read: permission denied"
     assert there(changes) == []
@@ -151,13 +151,10 @@ def test_a_database_that_was_not_read_stops_the_plan() -> None:
 def test_an_heir_that_does_not_exist_yet() -> None:
     changes = [ReassignOwned(OLD, NEW, "retirements[0]"), *RETIRED[1:]]
     after = elsewhere(OWNS, roles={**ROLES, -1: Role(-1, "new")})
-    (problem,) = problems_in_other_databases(add_other_databases(changes, after), after, elsewhere(OWNS), ())
+    (problem,) = check_other_databases(add_other_databases(changes, after), after, elsewhere(OWNS), ())
     assert (problem.code, problem.path) == ("object_missing", "retirements[0].reassign_owned_to")
     owns_nothing = elsewhere(HOLDS, roles=after.roles)
-    assert (
-        problems_in_other_databases(add_other_databases(changes, owns_nothing), owns_nothing, elsewhere(HOLDS), ())
-        == []
-    )
+    assert check_other_databases(add_other_databases(changes, owns_nothing), owns_nothing, elsewhere(HOLDS), ()) == []
 
 
 def test_what_the_executor_lacks_everywhere_is_told_once() -> None:
@@ -167,12 +164,12 @@ def test_what_the_executor_lacks_everywhere_is_told_once() -> None:
     there_ = replace(state("b", roles=roles, belongings=Belongings(dependencies=(OWNS,))), server=server)
     world = replace(state(roles=roles, elsewhere={"b": there_}), server=replace(server, database="app"))
     changes = add_other_databases(RETIRED, world)
-    known = drop_authority(changes, world, Powers(world))
+    known = check_retirement_permissions(changes, world, Authority(world))
     assert len(known) == 5
-    assert problems_in_other_databases(changes, world, world, known) == []
-    assert [
-        problem.message.split(",")[0] for problem in problems_in_other_databases(changes, world, world, known[1:])
-    ] == ["in database b"]
+    assert check_other_databases(changes, world, world, known) == []
+    assert [problem.message.split(",")[0] for problem in check_other_databases(changes, world, world, known[1:])] == [
+        "in database b"
+    ]
 
 
 # ---- shared objects --------------------------------------------------------------------------------------------------
@@ -189,7 +186,7 @@ def test_what_goes_with_drop_owned_is_granted_again_in_the_same_transaction() ->
     changes = [AddMember(TEAM, FRIEND, {}, "", exists=True), RemoveMember(TEAM, FRIEND, OLD), CONNECT, *RETIRED]
     world = elsewhere(HOLDS, memberships=rows, databases={1: APP})
     moved = add_other_databases(changes, world)
-    assert problems_in_other_databases(moved, world, world, ()) == []
+    assert check_other_databases(moved, world, world, ()) == []
     assert there(moved) == [
         '/* in database "b" */ GRANT "team" TO "friend"',
         '/* in database "b" */ GRANT CONNECT ON DATABASE "app" TO "friend"',

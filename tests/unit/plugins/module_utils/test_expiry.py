@@ -19,12 +19,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import SetExpiry
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.limits import (
-    find_exceeded_limits,
+    check_max_revokes,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.digest import digest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.digest import compute_digest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.approval import check_approval
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.goals import ApplyManifest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
@@ -46,8 +46,8 @@ def plan_expiry_of_existing_grant(mode: str) -> Plan:
 def test_an_expiry_on_existing_access_counts_as_a_revoke() -> None:
     plan = plan_expiry_of_existing_grant("authoritative")
     assert plan.state_changes and not plan.changes
-    assert [problem.code for problem in find_exceeded_limits(plan, 0)] == ["plan_too_large"]
-    assert not find_exceeded_limits(plan, 1)
+    assert [problem.code for problem in check_max_revokes(plan, 0)] == ["plan_too_large"]
+    assert not check_max_revokes(plan, 1)
 
 
 def test_additive_mode_adds_no_expiry_to_existing_access() -> None:
@@ -59,7 +59,7 @@ def test_additive_mode_adds_no_expiry_to_existing_access() -> None:
 def test_only_the_approved_expiry_is_accepted() -> None:
     state = World().state
     planned = SetExpiry(APP, until=2_000_000, before=1_000_000)
-    approval = {"digest": digest(state.server, PolicyOptions(), [], state_changes=[planned])}
+    approval = {"digest": compute_digest(state.server, PolicyOptions(), [], state_changes=[planned])}
 
     def check(change: SetExpiry, *approved: dict[str, str]) -> list[str]:
         run = RunResult(Plan(state_changes=(change,)), (), state.server, state)

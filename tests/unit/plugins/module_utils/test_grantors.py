@@ -16,12 +16,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     LendUsage,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Object
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.powers import (
-    Powers,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.authority import (
+    Authority,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.privileges import (
     authorize_privileges,
-    name_of,
+    describe_target,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.columns import (
     TableRevokes,
@@ -288,11 +288,11 @@ def test_changes_that_differ_only_in_the_column_become_one() -> None:
     assert (first.target.columns, second.target.columns) == (("b", "z"), ("b",))
 
 
-# ---- powers ----------------------------------------------------------------------------------------------------------
+# ---- authority -------------------------------------------------------------------------------------------------------
 
 
-def powers(world: World, *changes: Any) -> Powers:
-    return Powers(world.state, list(changes))
+def authority(world: World, *changes: Any) -> Authority:
+    return Authority(world.state, list(changes))
 
 
 def test_before_16_a_roles_own_inherit_decides_for_all_its_memberships() -> None:
@@ -301,9 +301,9 @@ def test_before_16_a_roles_own_inherit_decides_for_all_its_memberships() -> None
     world.role("shy", inherit=False)
     for member in ("eager", "shy"):
         world.member(member, "g")
-    assert world.oid("g") in powers(world).find_inherited(world.oid("eager"))
-    assert world.oid("g") not in powers(world).find_inherited(world.oid("shy"))
-    assert world.oid("g") in powers(world).find_settable(world.oid("shy"))
+    assert world.oid("g") in authority(world).find_inherited(world.oid("eager"))
+    assert world.oid("g") not in authority(world).find_inherited(world.oid("shy"))
+    assert world.oid("g") in authority(world).find_settable(world.oid("shy"))
 
 
 def test_from_16_on_each_membership_decides_for_itself() -> None:
@@ -313,8 +313,8 @@ def test_from_16_on_each_membership_decides_for_itself() -> None:
     world.member("m", "setter", inherit=False)
     world.member("heir", "above")
     member = world.oid("m")
-    assert powers(world).find_inherited(member) == {member, world.oid("heir"), world.oid("above")}
-    assert powers(world).find_settable(member) == {member, world.oid("setter")}
+    assert authority(world).find_inherited(member) == {member, world.oid("heir"), world.oid("above")}
+    assert authority(world).find_settable(member) == {member, world.oid("setter")}
 
 
 def test_the_connected_databases_owner_acts_as_pg_database_owner() -> None:
@@ -322,7 +322,7 @@ def test_the_connected_databases_owner_acts_as_pg_database_owner() -> None:
     world.role("pg_database_owner")
     world.database("other", "stranger")
     world.member("helper", "dba")
-    found = powers(world)
+    found = authority(world)
     for name, acts in (("dba", True), ("helper", True), ("stranger", False)):
         assert (world.oid("pg_database_owner") in found.find_inherited(world.oid(name))) is acts
 
@@ -330,15 +330,15 @@ def test_the_connected_databases_owner_acts_as_pg_database_owner() -> None:
 def test_a_membership_that_the_plan_adds_counts_already() -> None:
     world = World()
     change = AddMember(world.ref("g"), world.ref("m"), {"admin": False, "inherit": True, "set": False}, "")
-    assert world.oid("g") in powers(world, change).find_inherited(world.oid("m"))
-    assert world.oid("g") not in powers(world, change).find_settable(world.oid("m"))
+    assert world.oid("g") in authority(world, change).find_inherited(world.oid("m"))
+    assert world.oid("g") not in authority(world, change).find_settable(world.oid("m"))
 
 
 def test_a_superuser_owns_everything_but_only_the_login_can_become_anybody() -> None:
     world = World(admin_login="deploy", login="postgres")
-    assert powers(world).can_become(world.oid("x"))
-    assert not powers(world).has_privileges_of(world.oid("deploy"), world.oid("x"))
-    assert powers(world).has_privileges_of(world.oid("postgres"), world.oid("x"))
+    assert authority(world).can_become(world.oid("x"))
+    assert not authority(world).has_privileges_of(world.oid("deploy"), world.oid("x"))
+    assert authority(world).has_privileges_of(world.oid("postgres"), world.oid("x"))
 
 
 def test_usage_comes_from_public_from_a_group_and_from_the_plan() -> None:
@@ -346,13 +346,13 @@ def test_usage_comes_from_public_from_a_group_and_from_the_plan() -> None:
     world.schema("open", "o", ("PUBLIC", "USAGE", "o"))
     shut = world.schema("shut", "o", ("g", "USAGE", "o"))
     world.member("m", "g")
-    found = powers(world)
+    found = authority(world)
     assert found.can_use_schema(world.oid("x"), "open")
     assert found.can_use_schema(world.oid("m"), "shut")
     assert not found.can_use_schema(world.oid("x"), "shut")
     assert found.can_use_schema(world.oid("x"), None)
     target = world.target("schema", None, [Object(shut.oid, "shut")], "o")
-    assert powers(world, world.grant(target, "x", "USAGE")).can_use_schema(world.oid("x"), "shut")
+    assert authority(world, world.grant(target, "x", "USAGE")).can_use_schema(world.oid("x"), "shut")
 
 
 @pytest.mark.parametrize("group", ["pg_read_all_data", "pg_write_all_data"])
@@ -360,8 +360,8 @@ def test_the_roles_that_reach_all_data_use_every_schema(group: str) -> None:
     world = World()
     world.schema("shut", "o")
     world.member("m", group)
-    assert powers(world).can_use_schema(world.oid("m"), "shut")
-    assert not powers(world).can_use_schema(world.oid("x"), "shut")
+    assert authority(world).can_use_schema(world.oid("m"), "shut")
+    assert not authority(world).can_use_schema(world.oid("x"), "shut")
 
 
 # ---- in whose name statements run ------------------------------------------------------------------------------------
@@ -371,7 +371,7 @@ def authorized(world: World, grantee: str = "b", *, revoke: bool = False) -> tup
     table = world.state.groups[0].members.objects()[0]
     target = world.target("table", "s", [table], "o")
     change = world.revoke(target, grantee, "SELECT") if revoke else world.grant(target, grantee, "SELECT")
-    return authorize_privileges([change], world.state, powers(world, change))
+    return authorize_privileges([change], world.state, authority(world, change))
 
 
 def test_a_superuser_and_the_owner_run_as_themselves() -> None:
@@ -423,7 +423,7 @@ def test_a_grant_option_on_the_columns_is_enough() -> None:
     world.column("s", table, "c", "o", ("deploy", "SELECT*", "o"))
     for columns, enough in ((("c",), True), (("c", "d"), False), ((), False)):
         change = world.grant(world.target("table", "s", [table], "o", *columns), "b", "SELECT")
-        _changes, problems = authorize_privileges([change], world.state, powers(world, change))
+        _changes, problems = authorize_privileges([change], world.state, authority(world, change))
         assert (problems == []) is enough, columns
 
 
@@ -456,4 +456,4 @@ def test_an_admin_login_without_usage_on_the_schema_is_a_problem() -> None:
 def test_a_label_is_short(names: list[str], columns: tuple[str, ...], label: str) -> None:
     world = server()
     objects = [Object(number, name) for number, name in enumerate(names)]
-    assert name_of(world.target("table", "s", objects, "o", *columns)) == label
+    assert describe_target(world.target("table", "s", objects, "o", *columns)) == label

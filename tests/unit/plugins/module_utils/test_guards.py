@@ -10,7 +10,7 @@ from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import RevokeDefault
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.limits import (
-    find_exceeded_limits,
+    check_max_revokes,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.verify import only_known
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import (
@@ -154,8 +154,8 @@ def test_a_plan_beyond_its_limit_stops_the_apply() -> None:
         world.revoke(target, "app", "SELECT", "INSERT"),
         RevokeDefault(own, "s", "table", member, frozenset({"SELECT"})),
     )
-    assert find_exceeded_limits(Plan(changes), 3) == []
-    (problem,) = find_exceeded_limits(Plan(changes), 2)
+    assert check_max_revokes(Plan(changes), 3) == []
+    (problem,) = check_max_revokes(Plan(changes), 2)
     assert problem.message == "the plan revokes 3 privileges, and max_revokes is 2"
 
 

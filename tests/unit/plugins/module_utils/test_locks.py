@@ -46,7 +46,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.locks import (
     Locks,
     count_locks,
-    explained,
+    explain_lock_exhaustion,
     find_lock_problems,
     find_lock_warnings,
 )
@@ -224,7 +224,7 @@ def test_the_servers_own_refusal_is_explained() -> None:
     own = 'You might need to increase "max_locks_per_transaction".'
 
     def refused(code: str, hint: str, locks: Mapping[str | None, Locks]) -> Failure:
-        with pytest.raises(Failure) as caught, explained(locks, None, TABLE):
+        with pytest.raises(Failure) as caught, explain_lock_exhaustion(locks, None, TABLE):
             raise Failure(
                 code, "no", problems=[Problem(message="no", hint=hint, code=code)], hint=hint, sqlstate="53200"
             )

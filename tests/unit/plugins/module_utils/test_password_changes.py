@@ -37,9 +37,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     DeleteFingerprint,
     SetFingerprint,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.password_checks import (
-    key_problem,
-    password_problems,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.passwords import (
+    check_fingerprint_key,
+    check_passwords,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.store import check_store_use
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.decision import Decision
@@ -380,28 +380,28 @@ def test_the_bootstrap_superusers_password_is_nobodys_to_set_here() -> None:
 )
 def test_fingerprints_need_a_key(options: PasswordOptions, readable: bool, needed: bool) -> None:
     case = Case()
-    found = key_problem(case.policy, options, readable=readable)
+    found = check_fingerprint_key(case.policy, options, readable=readable)
     assert (found is not None) is needed
     if found is not None:
         assert (found.code, found.role, found.path) == ("fingerprint_key_missing", "app", "passwords.app")
         assert "fingerprint_key: \"{{ lookup('ansible.builtin.password'" in str(found.hint)
     if readable:
         case.stores(scram(HUSH))
-    assert (found in password_problems([], case.policy, case.state, options)) is needed
+    assert (found in check_passwords([], case.policy, case.state, options)) is needed
 
 
 def test_the_problem_of_a_missing_key_counts_the_roles() -> None:
     policy = read_policy({"roles": [{**APP, "name": name} for name in "abc"]}, Secrets())
-    found = key_problem(policy, PasswordOptions(), readable=False)
+    found = check_fingerprint_key(policy, PasswordOptions(), readable=False)
     assert found is not None
     assert found.message.endswith("the passwords of role a and 2 more have changed")
-    alone = key_problem(Case().policy, PasswordOptions(), readable=False)
+    alone = check_fingerprint_key(Case().policy, PasswordOptions(), readable=False)
     assert alone is not None
     assert alone.message.endswith("the password of role app has changed")
 
 
 def test_without_passwords_no_key_is_missed() -> None:
-    assert key_problem(Case(BARE).policy, PasswordOptions(), readable=False) is None
+    assert check_fingerprint_key(Case(BARE).policy, PasswordOptions(), readable=False) is None
 
 
 # ---- clear text ------------------------------------------------------------------------------------------------------
@@ -418,18 +418,18 @@ def test_without_passwords_no_key_is_missed() -> None:
 )
 def test_clear_text_goes_over_no_open_network(entry: dict[str, Any], cleartext: bool, refused: bool) -> None:
     case = Case({**APP, **entry})
-    found = password_problems(case.changes(), case.policy, case.state, replace(KEYED, cleartext=cleartext))
+    found = check_passwords(case.changes(), case.policy, case.state, replace(KEYED, cleartext=cleartext))
     assert [item.role for item in found] == ["app"] * refused
     if refused:
         assert "allow_cleartext" in str(found[0].hint)
         assert HUSH not in found[0].text
     # Only where it would be sent.
-    assert password_problems([], case.policy, case.state, replace(KEYED, cleartext=cleartext)) == []
+    assert check_passwords([], case.policy, case.state, replace(KEYED, cleartext=cleartext)) == []
 
 
 def test_taking_a_password_away_shows_none() -> None:
     case = Case(BARE).records(b"x" * 32)
-    assert password_problems(case.changes(), case.policy, case.state, PasswordOptions(cleartext=False)) == []
+    assert check_passwords(case.changes(), case.policy, case.state, PasswordOptions(cleartext=False)) == []
 
 
 # ---- the state store -------------------------------------------------------------------------------------------------
@@ -568,7 +568,7 @@ def test_a_run_that_did_its_work_finds_nothing_to_do(update: str, key: bytes | N
         case.stores(scram(HUSH))
     if key is not None:
         case.remembers()
-    if key_problem(case.policy, used, readable=readable and update == "on_drift"):
+    if check_fingerprint_key(case.policy, used, readable=readable and update == "on_drift"):
         return  # it would not have begun
     assert not case.sent(verifying(used))
 

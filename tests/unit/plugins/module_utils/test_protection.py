@@ -21,7 +21,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Object
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.self_protection import (
-    find_disarmed_roles,
+    check_protected_roles,
     find_lockout,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.decision import Decision
@@ -43,7 +43,7 @@ def refused(world: World, *changes: AlterRole, external: Any = ()) -> dict[str, 
     """Each role that the plan would disarm, with the last words of the message."""
     world.clock = NOW
     withheld = [Withheld(change, "external") for change in external]
-    problems = find_disarmed_roles(changes, withheld, world.state, apply_role_changes(world.state, changes))
+    problems = check_protected_roles(changes, withheld, world.state, apply_role_changes(world.state, changes))
     assert {problem.code for problem in problems} <= {"self_protection"}
     return {str(problem.role): problem.message.rpartition(", would ")[2] for problem in problems}
 
@@ -84,9 +84,9 @@ def test_the_last_superuser_who_can_log_in_is_not_dropped() -> None:
     world.role("admin", superuser=True, login=True)
     drops = [DropRole(world.ref("admin"), "retirements[0]")]
     both = world.state
-    assert find_disarmed_roles([], [], both, both, drops) == []
+    assert check_protected_roles([], [], both, both, drops) == []
     alone = both.with_roles([replace(both.roles[BOOTSTRAP_OID], login=False)])
-    (problem,) = find_disarmed_roles([], [], alone, alone, drops)
+    (problem,) = check_protected_roles([], [], alone, alone, drops)
     assert "no superuser could log in any more" in problem.message
 
 

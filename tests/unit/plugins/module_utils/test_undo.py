@@ -30,7 +30,7 @@ def way_back(world: World, manifest: dict[str, Any], *more: Any, **options: Any)
     outcome = world.outcome(manifest, **options)
     assert not outcome.problems, [problem.text for problem in outcome.problems]
     plan = replace(outcome.plan, changes=(*outcome.plan.changes, *more))
-    return compose_undo(plan, world.state, outcome.after, outcome.powers)
+    return compose_undo(plan, world.state, outcome.after, outcome.authority)
 
 
 def written(undo: Undo) -> list[str]:
@@ -228,7 +228,7 @@ def test_a_membership_whose_grantor_is_out_of_reach_comes_back_from_the_executor
     g, m = world.ref("g"), world.ref("m")
     # As DROP OWNED would do it, say: no plan of a login takes what it may not give.
     plan = Plan(changes=(RemoveMember(g, m, world.ref("x")),))
-    undo = compose_undo(plan, world.state, outcome.after, outcome.powers)
+    undo = compose_undo(plan, world.state, outcome.after, outcome.authority)
     assert written(undo) == ['GRANT "g" TO "m" WITH ADMIN OPTION']
     assert undo.left == ("the membership of m in g was granted by x; it comes back as granted by cr",)
 
@@ -276,7 +276,7 @@ def test_passwords_are_not_restored() -> None:
 def test_nothing_to_do_leaves_nothing_to_undo() -> None:
     world = World()
     outcome = world.outcome({})
-    assert compose_undo(Plan(), world.state, outcome.after, outcome.powers) == Undo()
+    assert compose_undo(Plan(), world.state, outcome.after, outcome.authority) == Undo()
 
 
 @pytest.mark.parametrize("count", [1, 1200])

@@ -50,7 +50,7 @@ _DESCRIPTIONS = {OWNER: "owner of", ACL: "privileges for", INITIAL_ACL: "initial
 REASSIGN, DROP_OWNED = "reassign_owned_to", "drop_owned: true"
 
 
-def drop_problems(changes: Sequence[Change], state: State) -> list[Problem]:
+def find_drop_blockers(changes: Sequence[Change], state: State) -> list[Problem]:
     """Return everything that would make a DROP ROLE of the plan fail, and the drops that no run makes.
 
     ``state`` has the roles as the plan will have made them, and the dependencies as they were read.

@@ -23,17 +23,17 @@ from ..decision import Differences
 from ..diff.filters import Context, names_ignored_role
 from ..diff.privileges.columns import keep_columns, merge_columns
 from ..diff.warnings import few
-from .drop_blockers import drop_problems
-from .guards.self_protection import find_disarmed_roles, find_unusable_settings
-from .new_owners import add_handed_code, check_heirs
-from .other_databases import add_other_databases, problems_in_other_databases
+from .drop_blockers import find_drop_blockers
+from .guards.self_protection import check_protected_roles, find_unusable_settings
+from .new_owners import annotate_reassignments, check_new_owners
+from .other_databases import add_other_databases, check_other_databases
+from .permissions.authority import Authority
 from .permissions.defaults import authorize_defaults
 from .permissions.grantors import settle
 from .permissions.hints import reconcile_hints
 from .permissions.memberships import authorize_members
-from .permissions.powers import Powers
-from .permissions.privileges import authorize_privileges, name_of
-from .permissions.retirements import drop_authority
+from .permissions.privileges import authorize_privileges, describe_target
+from .permissions.retirements import check_retirement_permissions
 from .permissions.roles import check_roles
 from .permissions.schemas import authorize_schemas
 from .permissions.settings import check_settings
@@ -41,7 +41,7 @@ from .permissions.settings import check_settings
 
 def judge(
     found: Differences, policy: Policy, options: PolicyOptions
-) -> tuple[tuple[Change, ...], tuple[Problem, ...], Powers, tuple[str, ...]]:
+) -> tuple[tuple[Change, ...], tuple[Problem, ...], Authority, tuple[str, ...]]:
     """Return the changes that remove the differences, with all that they need; the problems that prevent them; who can
     act as whom when the plan grants and revokes; and warnings.
     """
@@ -49,35 +49,39 @@ def judge(
     drops = select(found.retired, DropRole)
     # The first problem gives the failure its code, and the others can follow from this one.
     withheld = () if options.mode == "additive" else found.withheld
-    arms = find_disarmed_roles(roles, withheld, found.before, found.with_roles, drops)
+    arms = check_protected_roles(roles, withheld, found.before, found.with_roles, drops)
     problems = [*arms, *found.wrong_roles]
-    powers = Powers(found.with_roles, first=found.before)
-    forbidden = check_roles(roles, found.before, powers)
+    authority = Authority(found.with_roles, first=found.before)
+    forbidden = check_roles(roles, found.before, authority)
     # A role that the plan disarms lacks the rights only because of that.
     problems += [problem for problem in forbidden if problem.role not in {arm.role for arm in arms}]
     problems += found.wrong_members
     problems += _find_ignored_roles(found.members, Context(policy, found.with_roles, options))
-    members, forbidden, powers = authorize_members(found.members, found.with_roles, powers)
+    members, forbidden, authority = authorize_members(found.members, found.with_roles, authority)
     problems += forbidden
-    schemas, forbidden = authorize_schemas(found.schemas, found.with_roles, powers)
+    schemas, forbidden = authorize_schemas(found.schemas, found.with_roles, authority)
     problems += [*forbidden, *found.wrong_objects]
 
-    powers = powers.after(found.privileges, after)
-    privileges, stuck = settle(found.privileges, found.onward, after, powers)
+    authority = authority.after(found.privileges, after)
+    privileges, stuck = settle(found.privileges, found.onward, after, authority)
     problems += stuck or _find_ignored_roles(privileges, Context(policy, after, options))
-    privileges, forbidden = authorize_privileges(keep_columns(privileges, after), after, powers)
+    privileges, forbidden = authorize_privileges(keep_columns(privileges, after), after, authority)
     problems += forbidden
-    privileges, forbidden, left_out = authorize_defaults(privileges, after, powers)
+    privileges, forbidden, left_out = authorize_defaults(privileges, after, authority)
     problems += forbidden
     problems += check_settings(roles, found.before)
     problems += find_unusable_settings(roles, after)
 
     changes = (*roles, *members, *schemas, *merge_columns(privileges), *found.retired)
-    changes = add_other_databases(add_handed_code(changes, after, powers), after)
-    blocked = [*drop_problems(changes, after), *drop_authority(changes, after, powers), *check_heirs(changes)]
-    problems += [*blocked, *problems_in_other_databases(changes, after, found.before, blocked)]
+    changes = add_other_databases(annotate_reassignments(changes, after, authority), after)
+    blocked = [
+        *find_drop_blockers(changes, after),
+        *check_retirement_permissions(changes, after, authority),
+        *check_new_owners(changes),
+    ]
+    problems += [*blocked, *check_other_databases(changes, after, found.before, blocked)]
     problems += _find_invalid_names(changes)
-    return changes, tuple(reconcile_hints(problems)), powers, _describe_left_out(left_out, after)
+    return changes, tuple(reconcile_hints(problems)), authority, _describe_left_out(left_out, after)
 
 
 def _describe_left_out(owners: Iterable[RoleRef], state: State) -> tuple[str, ...]:
@@ -123,7 +127,7 @@ def _find_ignored_roles(changes: Iterable[Change], context: Context) -> list[Pro
         if not names_ignored_role(change, context):
             continue
         if isinstance(change, (Grant, Revoke)):
-            role, label = change.grantee.name, name_of(change.target)
+            role, label = change.grantee.name, describe_target(change.target)
             privileges = ", ".join(sorted(change.privileges))
             message = f"{role} got {privileges} on {label} from a role that loses the grant option"
             hint = "Declare the grant option of that role"

@@ -26,7 +26,7 @@ from ...model.memberships import Memberships
 from ...model.quoting import quote, to_text
 from ...model.state import State
 from .drop_blockers import CATALOGS, Revoked
-from .permissions.powers import Powers
+from .permissions.authority import Authority
 
 #: Groups whose members can read or change everything, or run programs on the server.
 _STRONG = frozenset(
@@ -64,10 +64,10 @@ _REMEDIES = {
 }
 
 
-def add_handed_code(changes: Sequence[Change], state: State, powers: Powers) -> tuple[Change, ...]:
+def annotate_reassignments(changes: Sequence[Change], state: State, authority: Authority) -> tuple[Change, ...]:
     """Return the changes. Those that hand something over say which code is in it, and what the heir can do more."""
     return tuple(
-        add_code(replace(change, stronger=_compare_strength(change, state, powers)), state, changes)
+        add_code(replace(change, stronger=_compare_strength(change, state, authority)), state, changes)
         if isinstance(change, ReassignOwned)
         else change
         for change in changes
@@ -136,7 +136,7 @@ def _find_table_creators(state: State, trusted: Set[int]) -> Set[int]:
     return {group for reached in groups if reached & able for group in reached}
 
 
-def check_heirs(changes: Sequence[Change]) -> list[Problem]:
+def check_new_owners(changes: Sequence[Change]) -> list[Problem]:
     """Return a problem for each heir whose rights others would get through code that it did not write."""
     problems: list[Problem] = []
     for change in changes:
@@ -172,23 +172,23 @@ def find_granted_rows(changes: Sequence[Change]) -> Mapping[tuple[str, int], set
     return granted
 
 
-def _compare_strength(change: ReassignOwned, state: State, powers: Powers) -> str | None:
+def _compare_strength(change: ReassignOwned, state: State, authority: Authority) -> str | None:
     """Return what makes the heir stronger than the role, in words, or None."""
-    before = _describe_strength(change.role.oid, state, powers)
-    if powers.is_superuser(change.role.oid):
+    before = _describe_strength(change.role.oid, state, authority)
+    if authority.is_superuser(change.role.oid):
         return None
-    return next((words for words in _describe_strength(change.heir.oid, state, powers) if words not in before), None)
+    return next((words for words in _describe_strength(change.heir.oid, state, authority) if words not in before), None)
 
 
-def _describe_strength(role: int, state: State, powers: Powers) -> list[str]:
+def _describe_strength(role: int, state: State, authority: Authority) -> list[str]:
     """Return what lets a role do more than its privileges on objects, in words."""
-    strength = ["is a superuser"] if powers.is_superuser(role) else []
+    strength = ["is a superuser"] if authority.is_superuser(role) else []
     attributes = ["bypassrls", "replication"]
     if state.server.version < 16:
         attributes.append("createrole")  # It can grant itself every group.
-    strength += [f"has {attribute.upper()}" for attribute in attributes if powers.has(role, attribute)]
-    reached = {group for taken in (role, *powers.find_takeable(role)) for group in powers.find_reached(taken)[1]}
+    strength += [f"has {attribute.upper()}" for attribute in attributes if authority.has(role, attribute)]
+    reached = {group for taken in (role, *authority.find_takeable(role)) for group in authority.find_reached(taken)[1]}
     groups = sorted(state.ref(group).name for group in reached - {role})
-    superusers = [name for name in groups if powers.is_superuser(state.role_oid(name) or 0)]
+    superusers = [name for name in groups if authority.is_superuser(state.role_oid(name) or 0)]
     strong = [name for name in groups if name in _STRONG]
     return strength + [f"has the privileges of {name}" for name in (*superusers, *strong)]

@@ -21,16 +21,18 @@ from ...model.dependencies import Belongings, by_role, destroyed_objects
 from ...model.policy import Policy
 from ...model.state import RoleRef, State
 from ..diff.roles.retirements import Leaving
-from .drop_blockers import drop_problems
+from .drop_blockers import find_drop_blockers
 from .new_owners import add_code
-from .permissions.powers import Powers
-from .permissions.retirements import drop_authority
+from .permissions.authority import Authority
+from .permissions.retirements import check_retirement_permissions
 
 #: Dependencies on these catalogs are checked with the connected database.
 _SHARED = frozenset({"pg_database", "pg_tablespace", "pg_parameter_acl", "pg_auth_members"})
 
 
-def roles_to_empty(policy: Policy, state: State, candidates: Mapping[int, str]) -> Mapping[str, tuple[RoleRef, ...]]:
+def find_databases_to_clean(
+    policy: Policy, state: State, candidates: Mapping[int, str]
+) -> Mapping[str, tuple[RoleRef, ...]]:
     """Return the other databases with dependencies on roles that are retired everywhere, with these roles.
 
     Databases that allow no connections are left out.
@@ -47,7 +49,7 @@ def roles_to_empty(policy: Policy, state: State, candidates: Mapping[int, str]) 
     return {name: tuple(refs) for name, refs in sorted(roles.items())}
 
 
-def without_shared(belongings: Belongings, database: str) -> Belongings:
+def exclude_shared_objects(belongings: Belongings, database: str) -> Belongings:
     """Return what was read in a database without what all databases share."""
     return replace(
         belongings,
@@ -59,7 +61,7 @@ def without_shared(belongings: Belongings, database: str) -> Belongings:
     )
 
 
-def changes_to_empty(database: str, other: State, changes: Sequence[Change]) -> list[Change]:
+def plan_database_cleanup(database: str, other: State, changes: Sequence[Change]) -> list[Change]:
     """Return the changes that empty another database as the plan empties the connected one."""
     reassigned: list[Change] = []
     dropped: list[Change] = []
@@ -84,7 +86,9 @@ def add_other_databases(changes: Sequence[Change], state: State) -> tuple[Change
     The first DROP OWNED of a role, in whichever database, also removes what the role has or granted on shared objects,
     and memberships that it granted (PostgreSQL 16). The plan's changes of these have to come first, so they move there.
     """
-    added = [change for name, other in state.elsewhere.items() for change in changes_to_empty(name, other, changes)]
+    added = [
+        change for name, other in state.elsewhere.items() for change in plan_database_cleanup(name, other, changes)
+    ]
     emptying = [change for change in added if isinstance(change, (ReassignOwned, DropOwned))]
     if not emptying:
         return (*changes, *added)
@@ -127,7 +131,7 @@ def _comes_first(
 # ---- problems --------------------------------------------------------------------------------------------------------
 
 
-def problems_in_other_databases(
+def check_other_databases(
     changes: Sequence[Change], state: State, first: State, known: Sequence[Problem]
 ) -> list[Problem]:
     """Return everything that would fail in other databases, without problems that are ``known`` from the connected one.
@@ -148,7 +152,7 @@ def problems_in_other_databases(
             message = f"{heir} does not exist yet, so it cannot take over what {change.role.name} owns in {database}"
             hint, code = "Create the role in a separate run first.", "object_missing"
             problems.append(Problem(path=path, role=heir, object=database, message=message, hint=hint, code=code))
-    powers = Powers(first)
+    authority = Authority(first)
     for name, other in state.elsewhere.items():
         dependent = {dependency.role for dependency in other.belongings.dependencies}
         emptying = [
@@ -159,7 +163,10 @@ def problems_in_other_databases(
         drops = [change for change in changes if isinstance(change, DropRole) and change.role.oid in dependent]
         # The connected database's check covers memberships that a role granted.
         other = replace(other, roles=state.roles, memberships=())
-        found = [*drop_problems([*emptying, *drops], other), *drop_authority([*emptying, *drops], other, powers)]
+        found = [
+            *find_drop_blockers([*emptying, *drops], other),
+            *check_retirement_permissions([*emptying, *drops], other, authority),
+        ]
         # A problem about a role is the same in every database.
         problems += [
             _name_database(name, problem)

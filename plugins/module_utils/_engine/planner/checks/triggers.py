@@ -22,7 +22,7 @@ from ...model.state import State
 from ..diff.scope import Scope
 from .drop_blockers import Revoked
 from .new_owners import find_granted_rows
-from .permissions.powers import Powers
+from .permissions.authority import Authority
 
 
 def find_triggers_left(state: State, scope: Scope, changes: Sequence[Change]) -> list[str]:
@@ -30,18 +30,18 @@ def find_triggers_left(state: State, scope: Scope, changes: Sequence[Change]) ->
 
     Functions that no login can replace do not count.
     """
-    powers, revoked, granted = Powers(state, changes), Revoked(changes), find_granted_rows(changes)
+    authority, revoked, granted = Authority(state, changes), Revoked(changes), find_granted_rows(changes)
     replaceable = {role.oid for role in state.roles.values() if role.login} | {row.group for row in state.memberships}
     replaceable -= {change.role.oid for change in changes if isinstance(change, DropRole)}
     drops: dict[tuple[str, str], list[str]] = defaultdict(list)
     for trigger in state.triggers:
         author = trigger.author
-        if author not in replaceable or powers.is_superuser(author):
+        if author not in replaceable or authority.is_superuser(author):
             continue
         rows = (trigger.rows - revoked.of("pg_class", trigger.table, None)) | granted["pg_class", trigger.table]
         holders = {grantee for grantee, privilege, _grantor in rows if privilege == "TRIGGER"} | {trigger.owner}
         managed = state.schemas[trigger.schema].name in scope.schemas
-        if managed and holders.isdisjoint({PUBLIC_OID, *powers.find_groups(author)}):
+        if managed and holders.isdisjoint({PUBLIC_OID, *authority.find_groups(author)}):
             drops[state.ref(author).name, trigger.function].append(trigger.drop)
     return [
         f"function {function} of {author} runs when others write to tables on which {author} holds no TRIGGER. "

@@ -19,7 +19,7 @@ from ...model.acl import Acl, MutableEntries
 from ...model.acl_lookup import shared_groups
 from ...model.changes import AlterSchemaOwner, Change, Grant, Revoke
 from ...model.state import Group, Object, State
-from ..checks.permissions.powers import Powers
+from ..checks.permissions.authority import Authority
 from ..diff.privileges.acl_changes import list_entries
 from ..diff.roles.retirements import Leaving
 
@@ -30,7 +30,7 @@ ObjectEntries = dict[Optional[str], MutableEntries]
 AclChange = Union[AlterSchemaOwner, Grant, Revoke]
 
 
-class AlikeObjects(NamedTuple):
+class EquivalentObjects(NamedTuple):
     """Objects with the same owner and equal ACLs, on their columns too, and the changes that are about each of them."""
 
     group: Group
@@ -54,12 +54,14 @@ def order_as_statements(changes: Iterable[Change]) -> list[AclChange]:
     ]
 
 
-def is_here(change: AclChange) -> bool:
+def affects_connected_database(change: AclChange) -> bool:
     """Return whether a change is about the connected database or what all databases share."""
     return isinstance(change, AlterSchemaOwner) or change.database is None or change.target.kind in SHARED_KINDS
 
 
-def find_alike(state: State, changes: Sequence[AclChange], *, unchanged: bool = False) -> Iterable[AlikeObjects]:
+def group_equivalent_objects(
+    state: State, changes: Sequence[AclChange], *, unchanged: bool = False
+) -> Iterable[EquivalentObjects]:
     """Group the objects by their ACLs and by the changes that are about them, so that each group is looked at once.
 
     ``unchanged``: also return objects that no change is about.
@@ -74,7 +76,7 @@ def find_alike(state: State, changes: Sequence[AclChange], *, unchanged: bool = 
         if group.column is not None:
             for item in group.members.objects():
                 columns[group.kind, item][group.column] = acls[id(group)]
-    alike: dict[Any, AlikeObjects] = {}
+    alike: dict[Any, EquivalentObjects] = {}
     for group in groups:
         schema = None if group.schema is None else state.schemas[group.schema].name
         same = (group.kind, schema, group.owner, group.extension, group.acl.explicit, id(acls[id(group)]))
@@ -85,7 +87,7 @@ def find_alike(state: State, changes: Sequence[AclChange], *, unchanged: bool = 
                 key = (same, about, frozenset((column, id(one)) for column, one in on_columns.items()))
                 if key not in alike:
                     found = {None: group.acl, **on_columns}
-                    alike[key] = AlikeObjects(group, schema, found, [changes[number] for number in about], [])
+                    alike[key] = EquivalentObjects(group, schema, found, [changes[number] for number in about], [])
                 alike[key].objects.append(item)
     return alike.values()
 
@@ -102,16 +104,16 @@ def _number_changes(changes: Sequence[AclChange]) -> dict[tuple[str, Object], li
     return numbers
 
 
-class ResultingAcls:
+class AclProjector:
     """Applies a plan's statements to ACLs, as PostgreSQL does.
 
-    ``after`` is the state with the plan's roles and schemas, ``powers`` who can act as whom when it grants.
+    ``after`` is the state with the plan's roles and schemas, ``authority`` who can act as whom when it grants.
     """
 
-    def __init__(self, changes: Sequence[Change], after: State, powers: Powers) -> None:
+    def __init__(self, changes: Sequence[Change], after: State, authority: Authority) -> None:
         self._leaving = Leaving.of(changes)
         self._current_user = after.server.current_user
-        self._powers = powers
+        self._authority = authority
 
     def is_affected(self, group: Group) -> bool:
         """Return whether dropped roles change a group that no statement is about."""
@@ -120,7 +122,7 @@ class ResultingAcls:
         roles = {group.owner, *(oid for entry in group.acl.entries for oid in (entry.grantee, entry.grantor))}
         return not (self._leaving.roles | self._leaving.heirs.keys()).isdisjoint(roles)
 
-    def of(self, alike: AlikeObjects, changes: Iterable[AclChange]) -> tuple[int, ObjectEntries]:
+    def of(self, alike: EquivalentObjects, changes: Iterable[AclChange]) -> tuple[int, ObjectEntries]:
         """Return the owner of the objects and their entries after these changes, and after roles are dropped.
 
         ``changes`` are in the order of their statements.
@@ -142,7 +144,7 @@ class ResultingAcls:
 
     def _grant(self, found: ObjectEntries, owner: int, change: Grant) -> None:
         role = change.run_as.oid if change.run_as is not None else self._current_user
-        inherited = (owner,) if self._powers.is_superuser(role) else self._powers.find_inherited(role)
+        inherited = (owner,) if self._authority.is_superuser(role) else self._authority.find_inherited(role)
         for column in change.target.columns or (None,):
             entries = found.setdefault(column, {})
             options = acl.find_grant_options(found[None]) | acl.find_grant_options(entries)
@@ -158,4 +160,4 @@ class ResultingAcls:
             for entry in list_entries(change):
                 lost_option = acl.revoke(entries, entry, option_only=change.option_only)
                 if lost_option and change.cascade:
-                    acl.cascade(entries, entry.gives, owner, self._powers.has_privileges_of)
+                    acl.cascade(entries, entry.gives, owner, self._authority.has_privileges_of)

@@ -16,13 +16,13 @@ from ...model.acl import Acl, drop_roles
 from ...model.changes import AlterSchemaOwner, Change, CreateSchema, Grant, Plan, Revoke
 from ...model.policy import Policy
 from ...model.state import Database, DefaultAcl, Group, Members, Schema, State
-from ..checks.permissions.powers import Powers
+from ..checks.permissions.authority import Authority
 from ..decision import Decision
 from ..diff.privileges.defaults import change_layers, read_layers
 from ..diff.roles.attributes import apply_role_changes
 from ..diff.roles.memberships import with_membership_changes
 from ..diff.roles.retirements import Leaving
-from .acls import ResultingAcls, find_alike, is_here, order_as_statements
+from .acls import AclProjector, affects_connected_database, group_equivalent_objects, order_as_statements
 
 
 def apply_plan(before: State, decision: Decision) -> State:
@@ -33,8 +33,8 @@ def apply_plan(before: State, decision: Decision) -> State:
     """
     plan, after = decision.plan, decision.after
     leaving = Leaving.of(plan.changes)
-    changes = [change for change in order_as_statements(plan.changes) if is_here(change)]
-    resulting = ResultingAcls(plan.changes, after, decision.powers or Powers(after))
+    changes = [change for change in order_as_statements(plan.changes) if affects_connected_database(change)]
+    resulting = AclProjector(plan.changes, after, decision.authority or Authority(after))
     created = {change.name for change in plan.changes if isinstance(change, CreateSchema)}
     new = {schema.oid: schema for schema in after.schemas.values() if schema.name in created}
     touched: set[tuple[str, object]] = {
@@ -46,7 +46,7 @@ def apply_plan(before: State, decision: Decision) -> State:
         return (group.kind, place) in touched or resulting.is_affected(group)
 
     def work_out(start: State) -> Iterator[Group]:
-        for alike in find_alike(start, changes, unchanged=True):
+        for alike in group_equivalent_objects(start, changes, unchanged=True):
             group = alike.group
             owner, acls = resulting.of(alike, alike.changes)
             members = Members.of(alike.objects)

@@ -22,7 +22,7 @@ from ...model.statement import Statement
 DIGEST_VERSION = "1"
 
 
-def digest(
+def compute_digest(
     server: Server,
     options: PolicyOptions,
     sql: Sequence[str],
@@ -38,7 +38,7 @@ def digest(
     statements = list(statements)
     reached = {
         (change.target.kind, change.target.schema, item.label)
-        for change in behind_schemas(statements)
+        for change in list_schema_wide_changes(statements)
         for item in change.target.objects
     }
     where = [DIGEST_VERSION, server.system_identifier, server.database]
@@ -70,7 +70,7 @@ def _sets_passwords(statement: Statement) -> bool:
     )
 
 
-def behind_schemas(statements: Iterable[Statement]) -> Iterator[PrivilegeChange]:
+def list_schema_wide_changes(statements: Iterable[Statement]) -> Iterator[PrivilegeChange]:
     """Return the changes that statements with ALL ... IN SCHEMA make."""
     for statement in statements:
         if statement.whole:

@@ -153,7 +153,9 @@ def find_lock_warnings(counts: Mapping[str | None, Locks], table: LockTable) -> 
 
 
 @contextmanager
-def explained(counts: Mapping[str | None, Locks], database: str | None, table: LockTable) -> Iterator[None]:
+def explain_lock_exhaustion(
+    counts: Mapping[str | None, Locks], database: str | None, table: LockTable
+) -> Iterator[None]:
     """Add the plan's locks to the hint of a failure, if the server fails because its lock table is full."""
     try:
         yield

@@ -22,14 +22,14 @@ from ...model.changes import BATCH, AlterSchemaOwner, Change, CreateRole, Create
 from ...model.quoting import compose
 from ...model.state import RoleRef, State
 from ...model.statement import Section, Statement
+from ..checks.permissions.authority import Authority
 from ..checks.permissions.defaults import authorize_defaults
-from ..checks.permissions.powers import Powers
 from ..checks.permissions.schemas import authorize_schemas
 from ..diff.roles.retirements import Leaving
 from ..sql.order import compose_statements, switch_roles
-from .defaults import defaults_back
+from .defaults import restore_defaults
 from .memberships import restore_memberships
-from .privileges import privileges_back
+from .privileges import restore_privileges
 
 #: The heading of the last block.
 DROP_ROLES = "drop new roles"
@@ -46,11 +46,11 @@ class Undo:
 
 
 def compose_undo(
-    plan: Plan, before: State, after: State, powers: Powers | None, *, session_role: str | None = None
+    plan: Plan, before: State, after: State, authority: Authority | None, *, session_role: str | None = None
 ) -> Undo:
     """Return what undoes a plan.
 
-    ``before``: the state that the plan was made for. ``after``: the same with the plan's roles and schemas. ``powers``:
+    ``before``: the state that the plan was made for. ``after``: the same with the plan's roles and schemas. ``authority``:
     who can act as whom when the plan grants and revokes; None if it had no rights to check.
     """
 
@@ -58,7 +58,7 @@ def compose_undo(
         # Without an inventory they name each object, and leave alone what others have created since.
         return compose_statements(changes, {}, before.server.version, session_role=session_role)
 
-    powers = powers or Powers(after)
+    authority = authority or Authority(after)
     # A role that the plan created is dropped with all that belongs to it.
     lasting = [change.describe_rest() for change in plan.changes if not change.created]
     reversible = []
@@ -70,12 +70,12 @@ def compose_undo(
             reversible.append(change)
     plan = replace(plan, changes=tuple(reversible))
     first_members, last_members, notes = restore_memberships(plan, before, after)
-    owners, refused = _restore_schema_owners(plan, after, powers)
+    owners, refused = _restore_schema_owners(plan, after, authority)
     # Until its privileges are restored, a role can use a schema by those from before the plan and by those from after
     # it.
-    powers = powers.after([], replace(after, schemas={**after.schemas, **before.schemas}, _schema_names={}))
-    privileges, more_notes, problems = privileges_back(plan, before, after, powers)
-    defaults, more_problems, _left_out = authorize_defaults(defaults_back(plan, before), after, powers)
+    authority = authority.after([], replace(after, schemas={**after.schemas, **before.schemas}, _schema_names={}))
+    privileges, more_notes, problems = restore_privileges(plan, before, after, authority)
+    defaults, more_problems, _left_out = authorize_defaults(restore_defaults(plan, before), after, authority)
     restored = [change.undo() for change in plan.changes if not change.created]
     created = [change.role.name for change in select(plan.changes, CreateRole)]
     blocks = (
@@ -83,7 +83,7 @@ def compose_undo(
         ("restore the owners of schemas", statements(owners)),
         *(("restore privileges", statements(stage)) for stage in privileges),
         ("restore default privileges", statements(defaults)),
-        ("drop new schemas", list(switch_roles(_drop_schemas(plan, before, powers), session_role))),
+        ("drop new schemas", list(switch_roles(_drop_schemas(plan, before, authority), session_role))),
         ("remove new memberships", statements(last_members)),
         ("restore roles", statements(change for change in restored if change is not None)),
         (DROP_ROLES, _drop("ROLE", created)),
@@ -105,24 +105,26 @@ def _drop(keyword: str, names: Sequence[str]) -> list[Statement]:
     return [Statement.of(compose(f"DROP {keyword} {{}}", part)) for part in parts]
 
 
-def _drop_schemas(plan: Plan, before: State, powers: Powers) -> list[Section]:
+def _drop_schemas(plan: Plan, before: State, authority: Authority) -> list[Section]:
     """Drop the schemas that the plan created. If one is no longer empty, this fails, and with it the whole undo."""
     current_user = before.server.current_user
 
     def doer(change: CreateSchema) -> RoleRef | None:
         return (
-            None if change.owner is None or powers.has_privileges_of(current_user, change.owner.oid) else change.owner
+            None
+            if change.owner is None or authority.has_privileges_of(current_user, change.owner.oid)
+            else change.owner
         )
 
     by_role = group_by(select(plan.changes, CreateSchema), doer)
     return [Section(role, _drop("SCHEMA", [change.name for change in same])) for role, same in by_role.items()]
 
 
-def _restore_schema_owners(plan: Plan, after: State, powers: Powers) -> tuple[list[Change], list[Problem]]:
+def _restore_schema_owners(plan: Plan, after: State, authority: Authority) -> tuple[list[Change], list[Problem]]:
     leaving = Leaving.of(plan.changes)
     restored: list[Change] = []
     for change in reversed(select(plan.changes, AlterSchemaOwner)):
         if change.before.oid not in leaving.roles:
             owner = after.ref(leaving.owner(change.owner.oid))
             restored.append(replace(change, owner=change.before, before=owner, run_as=None))
-    return authorize_schemas(restored, after, powers)
+    return authorize_schemas(restored, after, authority)

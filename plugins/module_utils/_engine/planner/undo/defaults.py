@@ -17,7 +17,7 @@ from ..diff.privileges.defaults import change_layers, read_layers
 from ..diff.roles.retirements import Leaving
 
 
-def defaults_back(plan: Plan, before: State) -> list[Change]:
+def restore_defaults(plan: Plan, before: State) -> list[Change]:
     """Return the changes that make the default privileges what they were before the plan."""
     created = {change.name for change in select(plan.changes, CreateSchema)}
     dropped = Leaving.of(plan.changes).roles

@@ -26,12 +26,18 @@ from ...model import acl
 from ...model.acl import Acl, Entries, Entry, GrantOption, MutableEntries
 from ...model.changes import Change, Grant, Plan, Revoke, Target
 from ...model.state import RoleRef, State
-from ..checks.permissions.powers import Powers
-from ..checks.permissions.privileges import authorize_privileges, name_of
+from ..checks.permissions.authority import Authority
+from ..checks.permissions.privileges import authorize_privileges, describe_target
 from ..diff.privileges.acl_changes import make_grants, make_revokes
 from ..diff.privileges.columns import merge_columns
 from ..diff.roles.retirements import Leaving
-from ..projection.acls import AlikeObjects, ObjectEntries, ResultingAcls, find_alike, order_as_statements
+from ..projection.acls import (
+    AclProjector,
+    EquivalentObjects,
+    ObjectEntries,
+    group_equivalent_objects,
+    order_as_statements,
+)
 
 #: The stages of the undo. Columns come after their table, because a REVOKE there reaches them.
 _GRANT, _FREE_COLUMNS, _REVOKE, _GRANT_COLUMNS, _REVOKE_COLUMNS = range(5)
@@ -47,22 +53,22 @@ class _Step(NamedTuple):
     option_only: bool = False
 
 
-def privileges_back(
-    plan: Plan, before: State, after: State, powers: Powers
+def restore_privileges(
+    plan: Plan, before: State, after: State, authority: Authority
 ) -> tuple[list[list[Change]], list[str], list[Problem]]:
     """Return the changes in stages, what comes back otherwise than it was, and what this login cannot do."""
-    resulting = ResultingAcls(plan.changes, after, powers)
+    resulting = AclProjector(plan.changes, after, authority)
     dropped = Leaving.of(plan.changes).roles
     steps: dict[tuple[int, int, int], list[Grant | Revoke]] = defaultdict(list)
     notes: dict[tuple[str, ...], list[str]] = defaultdict(list)
-    for alike in find_alike(before, order_as_statements(plan.changes)):
+    for alike in group_equivalent_objects(before, order_as_statements(plan.changes)):
         owner, now = resulting.of(alike, alike.changes)
         if alike.group.owner not in dropped:
             now = {column: acl.change_owner(found, owner, alike.group.owner) for column, found in now.items()}
             owner = alike.group.owner
         if owner in dropped:
             continue  # the objects go with it
-        undo = _Undo(alike, after.ref(owner), now, dropped, after, powers)
+        undo = _Undo(alike, after.ref(owner), now, dropped, after, authority)
         for step, change in undo.changes():
             # A schema's USAGE comes first and goes last, because what lies in the schema is named through it.
             place = 1 if alike.group.kind != "schema" else 0 if step.stage == _GRANT else 2
@@ -72,7 +78,7 @@ def privileges_back(
     stages: list[list[Change]] = []
     problems: list[Problem] = []
     for _key, found in sorted(steps.items()):
-        changes, refused = authorize_privileges(merge_columns(found), after, powers, given=plan.changes)
+        changes, refused = authorize_privileges(merge_columns(found), after, authority, given=plan.changes)
         stages.append(changes)
         problems += refused
     return stages, [note for found in notes.values() for note in found[:3]], problems
@@ -86,12 +92,12 @@ class _Undo:
     grantor; of those with an equal key a few are enough.
     """
 
-    alike: AlikeObjects
+    alike: EquivalentObjects
     owner: RoleRef
     now: ObjectEntries
     dropped: Set[int]
     after: State
-    powers: Powers
+    authority: Authority
     notes: list[tuple[tuple[str, ...], str]] = field(default_factory=list)
     steps: dict[_Step, MutableEntries] = field(default_factory=lambda: defaultdict(dict))
 
@@ -106,7 +112,7 @@ class _Undo:
             flags: dict[str, Any] = {}
             # Whether the admin login acts as an owner that it inherits is found out later.
             if step.grantor != owner or (
-                self.powers.can_become(owner) and not self.powers.has_privileges_of(current_user, owner)
+                self.authority.can_become(owner) and not self.authority.has_privileges_of(current_user, owner)
             ):
                 flags["run_as"] = self.after.ref(step.grantor)
             target = self._target(step.column)
@@ -170,15 +176,15 @@ class _Undo:
 
     def _is_ready(self, entry: Entry, option: bool, now: Entries, options: Set[GrantOption]) -> bool:
         """Return whether an entry can be granted already, and in its grantor's name."""
-        grantor, powers = entry.grantor, self.powers
+        grantor, authority = entry.grantor, self.authority
         if grantor == self.owner.oid:
             return True
         if entry.needs not in options or grantor not in self.after.roles or grantor in self.dropped:
             return False
         # A superuser's GRANT is the owner's.
-        if powers.is_superuser(grantor) or not powers.can_become(grantor):
+        if authority.is_superuser(grantor) or not authority.can_become(grantor):
             return False
-        return not (option and acl.is_circular(now, entry, self.owner.oid, powers.has_privileges_of))
+        return not (option and acl.is_circular(now, entry, self.owner.oid, authority.has_privileges_of))
 
     def _free_columns(self, surplus: Mapping[Entry, bool]) -> None:
         """Revoke on columns what depends on grant options that the table loses. What was there comes back later."""
@@ -192,7 +198,7 @@ class _Undo:
                 # PostgreSQL takes the column's entry along, and asks only for options on the column.
                 goes_along = acl.revoke(left, entry, option_only=option_only)
                 if goes_along or entry.gives not in by_table:
-                    acl.cascade(left, entry.gives, owner, self.powers.has_privileges_of)
+                    acl.cascade(left, entry.gives, owner, self.authority.has_privileges_of)
             depths = acl.measure_depths(entries, owner, acl.find_grant_options(table))
             for entry in sorted(entries.keys() - left.keys() - surplus.keys()):
                 self.steps[_Step(_FREE_COLUMNS, -depths.get(entry.needs, 0), column, entry.grantor)][entry] = True
@@ -200,7 +206,7 @@ class _Undo:
 
     def _note(self, column: str | None, entry: Entry) -> None:
         grantee, grantor = self.after.ref(entry.grantee).name, self.after.ref(entry.grantor).name
-        label, owner = name_of(self._target(column)), self.owner.name
+        label, owner = describe_target(self._target(column)), self.owner.name
         note = (
             f"{entry.privilege} on {label} was granted to {grantee} by {grantor}; it comes back as granted by {owner}"
         )

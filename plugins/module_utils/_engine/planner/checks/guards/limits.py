@@ -21,7 +21,7 @@ from ....model.state import Membership, Role, State
 MOST_LEAVING, _FEW = 10, 2
 
 
-def find_exceeded_limits(plan: Plan, max_revokes: int | None) -> list[Problem]:
+def check_max_revokes(plan: Plan, max_revokes: int | None) -> list[Problem]:
     """Return a problem if the plan revokes too many privileges. A new or earlier expiry counts as a revoke."""
     changes = (*plan.changes, *plan.scheduled_revokes)
     revoked = [change for change in changes if isinstance(change, (Revoke, RevokeDefault)) and not change.again]
@@ -35,7 +35,7 @@ def find_exceeded_limits(plan: Plan, max_revokes: int | None) -> list[Problem]:
     return [Problem(path="max_revokes", message=message, hint=hint, code="plan_too_large")]
 
 
-def find_shrinking_groups(plan: Plan, state: State, policy: Policy, most: int | None) -> list[Problem]:
+def check_member_removals(plan: Plan, state: State, policy: Policy, most: int | None) -> list[Problem]:
     """Return a problem for each group that loses too many members.
 
     ``most``: the limit that the task gives. Without one, a group of three or more cannot lose all of them either, and
@@ -98,7 +98,7 @@ def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: St
     return [Problem(role=roles[0].name if len(roles) == 1 else None, message=message, hint=hint, code="guard")]
 
 
-def find_strangers(plan: Plan, policy: Policy) -> list[Problem]:
+def find_unlisted_members(plan: Plan, policy: Policy) -> list[Problem]:
     """Return a problem if the plan locks members of a list of people who were never in it."""
     strangers = policy.strangers & {change.role.name for change in select(plan.changes, AlterRole)}
     if not strangers:

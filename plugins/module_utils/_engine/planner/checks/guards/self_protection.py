@@ -15,7 +15,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence, Set
 
 from ....access.role_sets import AFTER_SET_ROLE
-from ....catalog.login_rules import Moved
+from ....catalog.hba_rules import AuthenticationChange
 from ....common.grouping import select
 from ....common.privileges import BOOTSTRAP_OID
 from ....common.problems import Problem
@@ -41,7 +41,7 @@ _SECONDS: Mapping[str, float] = {"us": 1e-6, "": 1e-3, "ms": 1e-3, "min": 60, "h
 _LAST = "without whom no superuser could log in any more"
 
 
-def find_disarmed_roles(
+def check_protected_roles(
     changes: Iterable[Change], withheld: Iterable[Withheld], before: State, after: State, drops: Sequence[DropRole] = ()
 ) -> list[Problem]:
     """Return a problem for each role that would be disarmed.
@@ -195,8 +195,8 @@ def find_lockout(access: PlannedAccess) -> list[Problem]:
     return problems
 
 
-def find_login_problem(moved: Mapping[str, Moved], state: State) -> list[Problem]:
-    """Return a problem if pg_hba.conf would treat the login differently. ``moved``: see ``find_login_changes``."""
+def check_admin_authentication(moved: Mapping[str, AuthenticationChange], state: State) -> list[Problem]:
+    """Return a problem if pg_hba.conf would treat the login differently. ``moved``: see ``find_authentication_changes``."""
     login = state.ref(state.server.session_user)
     if login.name not in moved:
         return []

@@ -20,7 +20,7 @@ from ....common.problems import Problem
 from ....model.changes import Change, GrantDefault, RevokeDefault
 from ....model.state import RoleRef, State
 from . import hints
-from .powers import Powers
+from .authority import Authority
 
 
 class Authorized(NamedTuple):
@@ -33,7 +33,7 @@ class Authorized(NamedTuple):
     left_out: list[RoleRef]
 
 
-def authorize_defaults(changes: Sequence[Change], state: State, powers: Powers) -> Authorized:
+def authorize_defaults(changes: Sequence[Change], state: State, authority: Authority) -> Authorized:
     """Find out whether the admin login may change the default privileges that a plan changes."""
     current_user = state.ref(state.server.current_user)
     result: list[Change] = []
@@ -43,11 +43,11 @@ def authorize_defaults(changes: Sequence[Change], state: State, powers: Powers) 
         if isinstance(change, (GrantDefault, RevokeDefault)):
             owner = change.owner
             if state.server.version >= 16:
-                direct = powers.has_privileges_of(current_user.oid, owner.oid)
+                direct = authority.has_privileges_of(current_user.oid, owner.oid)
             else:
-                direct = powers.can_set_role(current_user.oid, owner.oid)
+                direct = authority.can_set_role(current_user.oid, owner.oid)
             if not direct:
-                if powers.can_become(owner.oid):
+                if authority.can_become(owner.oid):
                     change = replace(change, run_as=owner)
                 elif change.optional:
                     left_out[owner] = None
@@ -58,7 +58,7 @@ def authorize_defaults(changes: Sequence[Change], state: State, powers: Powers) 
                         f"default privileges of {owner.name}",
                         f"{current_user.name} may not change default privileges of {owner.name}, "
                         "whose privileges it does not have",
-                        hints.membership(current_user, owner, "inherit", state, powers),
+                        hints.membership(current_user, owner, "inherit", state, authority),
                     )
         result.append(change)
     return Authorized(result, list(problems.values()), list(left_out))

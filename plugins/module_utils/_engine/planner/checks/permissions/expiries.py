@@ -18,37 +18,37 @@ from ....model.state_changes import SetExpiry
 from ...decision import Decision
 from ...diff.roles.memberships import with_membership_changes
 from . import hints
+from .authority import Authority
 from .memberships import authorize_members
-from .powers import Powers
 from .privileges import authorize_privileges
 
 
-def check_expiry_rights(decision: Decision) -> Decision:
+def check_expiry_permissions(decision: Decision) -> Decision:
     """Return the decision with a problem for each scheduled revoke that would fail, and a warning about sessions."""
     plan = decision.plan
     if not select(plan.state_changes, SetExpiry) and not plan.scheduled_revokes:
         return decision
     state = with_membership_changes(decision.after, plan.changes)
-    powers = Powers(state)
+    authority = Authority(state)
     members = list(dict.fromkeys(select(plan.scheduled_revokes, RemoveMember)))
     privileges = [replace(change, run_as=None) for change in select(plan.scheduled_revokes, Revoke)]
-    refused = [*authorize_members(members, state, powers)[1], *authorize_privileges(privileges, state, powers)[1]]
+    refused = [*authorize_members(members, state, authority)[1], *authorize_privileges(privileges, state, authority)[1]]
     problems = [replace(problem, message=f"the expiry could not be enforced: {problem.message}") for problem in refused]
-    plan = replace(plan, warnings=(*plan.warnings, *_warn_about_sessions(plan, state, powers)))
+    plan = replace(plan, warnings=(*plan.warnings, *_warn_about_sessions(plan, state, authority)))
     return replace(decision, plan=plan, problems=(*decision.problems, *problems))
 
 
-def _warn_about_sessions(plan: Plan, state: State, powers: Powers) -> list[str]:
+def _warn_about_sessions(plan: Plan, state: State, authority: Authority) -> list[str]:
     admin = state.ref(state.server.current_user)
     signal_backend = state.role_oid("pg_signal_backend")
-    if signal_backend is None or powers.has_privileges_of(admin.oid, signal_backend):
+    if signal_backend is None or authority.has_privileges_of(admin.oid, signal_backend):
         return []
     logins = set()
     for change in select(plan.state_changes, SetExpiry):
         oid = state.role_oid(change.subject.role)
         if change.until is None or change.subject.is_privilege or oid is None:
             continue
-        if state.roles[oid].login and not powers.has_privileges_of(admin.oid, oid):
+        if state.roles[oid].login and not authority.has_privileges_of(admin.oid, oid):
             logins.add(change.subject.role)
     if not logins:
         return []

@@ -35,13 +35,13 @@ from ....model.state import RoleRef, State
 from ...diff.privileges.acl_changes import apply_change, list_entries, make_grants, make_revokes
 from ...diff.privileges.columns import TableRevokes
 from ...diff.privileges.objects import Bucket
+from .authority import Authority
 from .hints import membership
-from .powers import Powers
-from .privileges import name_of
+from .privileges import describe_target
 
 
 def settle(
-    changes: Sequence[Change], buckets: Sequence[Bucket], state: State, powers: Powers
+    changes: Sequence[Change], buckets: Sequence[Bucket], state: State, authority: Authority
 ) -> tuple[list[Change], list[Problem]]:
     """Return the changes so that they also work on what other roles than the owner granted.
 
@@ -65,7 +65,7 @@ def settle(
         for bucket in buckets:
             if bool(bucket.target.columns) is on_columns:
                 found = by_bucket.pop(_key(bucket.target), [])
-                settlement = _Settlement(bucket, found, table_revokes, acls, state, powers)
+                settlement = _Settlement(bucket, found, table_revokes, acls, state, authority)
                 result.extend(settlement.changes())
                 problems.extend(settlement.problems)
     return [*result, *(change for found in by_bucket.values() for change in found)], problems
@@ -86,14 +86,14 @@ class _Settlement:
         table_revokes: TableRevokes,
         acls: AclLookup,
         state: State,
-        powers: Powers,
+        authority: Authority,
     ) -> None:
         self.problems: list[Problem] = []
         self._bucket = bucket
         self._changes = changes
         self._acls = acls
         self._state = state
-        self._powers = powers
+        self._authority = authority
         self._target = bucket.target
         self._owner = bucket.group.owner
         self._entries = bucket.group.acl.entries
@@ -209,7 +209,7 @@ class _Settlement:
             if any(entry in left for entry in entries):
                 # In each grantor's name it works: what the owner granted still holds the others up.
                 login = self._state.ref(self._state.server.session_user)
-                hint = membership(login, change.grantor, "set", self._state, self._powers)
+                hint = membership(login, change.grantor, "set", self._state, self._authority)
                 why = "the roles that granted it have their grant option from each other"
                 self.problems.append(_report_out_of_reach(change, why, hint))
                 continue
@@ -222,16 +222,16 @@ class _Settlement:
     def _can_become_grantor(self, change: Revoke) -> bool:
         """Return whether the login can act as the grantor, which still has the grant option."""
         grantor = change.grantor.oid
-        if grantor not in self._state.roles or self._powers.is_superuser(grantor):
+        if grantor not in self._state.roles or self._authority.is_superuser(grantor):
             return False  # a superuser's REVOKE acts as the owner
-        return self._powers.can_become(grantor) and all(e.needs in self._options for e in list_entries(change))
+        return self._authority.can_become(grantor) and all(e.needs in self._options for e in list_entries(change))
 
     def _find_obstacle(self, options: Iterable[GrantOption]) -> str | None:
         """Return a role that can grant the privilege even without its grant option, where CASCADE stops."""
         for option in sorted(options):
             others = acl.remove_grantee(self._entries, option[0])
             if option[0] not in self._state.roles or acl.can_grant(
-                others, option, self._owner, self._powers.has_privileges_of
+                others, option, self._owner, self._authority.has_privileges_of
             ):
                 return self._state.ref(option[0]).name
         return None
@@ -255,7 +255,7 @@ class _Settlement:
         for entry in revoked:
             acl.revoke(entries, entry, option_only=True)
         for entry in revoked:
-            acl.cascade(entries, entry.gives, self._owner, self._powers.has_privileges_of)
+            acl.cascade(entries, entry.gives, self._owner, self._authority.has_privileges_of)
         left = {entry: option for entry, option in entries.items() if entry in self._planned}
         again = acl.find_missing(acl.merge_grantors(self._owner, self._planned), acl.merge_grantors(self._owner, left))
         target, state = self._target, self._state
@@ -274,7 +274,7 @@ class _Settlement:
     def _report_undecided(self, entry: Entry) -> Problem:
         grantee, grantor = self._state.ref(entry.grantee), self._state.ref(entry.grantor).name
         message = (
-            f"{entry.privilege} on {name_of(self._target)} cannot be revoked from {grantor}, who granted it to "
+            f"{entry.privilege} on {describe_target(self._target)} cannot be revoked from {grantor}, who granted it to "
             f"{grantee.name}: the manifest does not say whether {grantee.name} keeps it"
         )
         hint = f"Add a grant for {grantee.name}, or one with state: absent."
@@ -284,11 +284,13 @@ class _Settlement:
 def _report_out_of_reach(change: Revoke, why: str, hint: str) -> Problem:
     privileges, grantee = ", ".join(sorted(change.privileges)), change.grantee
     message = (
-        f"{privileges} on {name_of(change.target)}, granted to {grantee.name} by {change.grantor.name}, cannot be "
+        f"{privileges} on {describe_target(change.target)}, granted to {grantee.name} by {change.grantor.name}, cannot be "
         f"revoked: {why}"
     )
     return _report_dependent(grantee, change.target, message, hint)
 
 
 def _report_dependent(grantee: RoleRef, target: Target, message: str, hint: str) -> Problem:
-    return Problem(role=grantee.name, object=name_of(target), message=message, hint=hint, code="dependent_privileges")
+    return Problem(
+        role=grantee.name, object=describe_target(target), message=message, hint=hint, code="dependent_privileges"
+    )

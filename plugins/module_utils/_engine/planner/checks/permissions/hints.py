@@ -23,7 +23,7 @@ from ....model.options import PolicyOptions
 from ....model.policy import Policy
 from ....model.state import RoleRef, State
 from ...diff.roles.retirements import find_owners
-from .powers import Powers
+from .authority import Authority
 
 SUPERUSER = "Run as a superuser."
 
@@ -61,21 +61,21 @@ def attribute(current_user: RoleRef, name: str) -> str:
     return compose(f"ALTER ROLE {{}} {name.upper()}", current_user)
 
 
-def admin_option(current_user: RoleRef, group: RoleRef, version: int, powers: Powers) -> str:
+def admin_option(current_user: RoleRef, group: RoleRef, version: int, authority: Authority) -> str:
     """Return how the admin login gets ADMIN OPTION on a group.
 
     From PostgreSQL 16 on the new membership looks like that of the role's creator, so that no run revokes it. An
     existing membership keeps its other options.
     """
-    if current_user.oid in powers.find_groups(group.oid):
+    if current_user.oid in authority.find_groups(group.oid):
         return SUPERUSER  # No role can become a member of itself.
     if version < 16:
         return compose("GRANT {} TO {} WITH ADMIN OPTION", group, current_user)
-    is_member = group.oid in powers.find_direct_groups(current_user.oid, "member")
+    is_member = group.oid in authority.find_direct_groups(current_user.oid, "member")
     return compose("GRANT {} TO {}", group, current_user) + _WITH_ADMIN + ("" if is_member else _NOTHING_ELSE)
 
 
-def membership(current_user: RoleRef, group: RoleRef, option: str, state: State, powers: Powers) -> str:
+def membership(current_user: RoleRef, group: RoleRef, option: str, state: State, authority: Authority) -> str:
     """Return how the admin login becomes a member of a group with an option, ``inherit`` or ``set``.
 
     No hint makes it a member of a superuser, which would make it one as well.
@@ -84,13 +84,13 @@ def membership(current_user: RoleRef, group: RoleRef, option: str, state: State,
     if group.name == DATABASE_OWNER:
         # No other role can become a member of it.
         group = state.ref(state.database.owner)
-    if powers.is_superuser(group.oid) or current_user.oid in powers.find_groups(group.oid):
+    if authority.is_superuser(group.oid) or current_user.oid in authority.find_groups(group.oid):
         return SUPERUSER
     if group.oid > 0:
         grant = compose("GRANT {} TO {}", group, current_user)
         if not before_16:
             return f"{grant} WITH {option.upper()} TRUE"
-        inherits = option != "inherit" or powers.has(current_user.oid, "inherit")
+        inherits = option != "inherit" or authority.has(current_user.oid, "inherit")
         return grant if inherits else f"{grant}; {attribute(current_user, 'inherit')}"
     # The run creates the group, so it cannot be granted before.
     entry = f"{current_user.name} as a member of {group.name} in memberships"

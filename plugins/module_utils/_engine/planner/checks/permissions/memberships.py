@@ -20,59 +20,61 @@ from ....model.changes import AddMember, Change, RemoveMember
 from ....model.state import State
 from ...sql.memberships import sort_into_steps
 from . import hints
-from .powers import Powers
+from .authority import Authority
 
 
 def authorize_members(
-    changes: Sequence[Change], state: State, powers: Powers
-) -> tuple[list[Change], list[Problem], Powers]:
+    changes: Sequence[Change], state: State, authority: Authority
+) -> tuple[list[Change], list[Problem], Authority]:
     """Return the changes in an order in which the admin login can make them, and a problem for each that it cannot.
 
-    The powers are those once all members are added, before the late removals.
+    The authority are those once all members are added, before the late removals.
     """
     additions = select(changes, AddMember)
     removals = select(changes, RemoveMember)
     ahead, early, others, late = sort_into_steps(additions, removals)
-    if powers.is_superuser(state.server.current_user):
-        return list(changes), [], powers.after([*ahead, *early, *others])
-    ahead, problems, powers = _add(ahead, state, powers)
-    early_problems, powers = _remove(early, state, powers)
-    others, other_problems, powers = _add(others, state, powers)
-    late_problems, _after = _remove(late, state, powers)
+    if authority.is_superuser(state.server.current_user):
+        return list(changes), [], authority.after([*ahead, *early, *others])
+    ahead, problems, authority = _add(ahead, state, authority)
+    early_problems, authority = _remove(early, state, authority)
+    others, other_problems, authority = _add(others, state, authority)
+    late_problems, _after = _remove(late, state, authority)
     problems += [*early_problems, *other_problems, *late_problems]
-    return [*ahead, *early, *others, *late], problems, powers
+    return [*ahead, *early, *others, *late], problems, authority
 
 
-def _add(changes: list[AddMember], state: State, powers: Powers) -> tuple[list[AddMember], list[Problem], Powers]:
+def _add(
+    changes: list[AddMember], state: State, authority: Authority
+) -> tuple[list[AddMember], list[Problem], Authority]:
     """Put additions in order, because one can give the admin login the right to make another."""
     ordered: list[AddMember] = []
     while changes:
-        judged = [(change, _find_problem(change, state, powers)) for change in changes]
+        judged = [(change, _find_problem(change, state, authority)) for change in changes]
         allowed = [change for change, problem in judged if problem is None]
         if not allowed:
-            return [*ordered, *changes], [problem for _change, problem in judged if problem], powers
+            return [*ordered, *changes], [problem for _change, problem in judged if problem], authority
         ordered += allowed
-        powers = powers.after(allowed)
+        authority = authority.after(allowed)
         changes = [change for change, problem in judged if problem]
-    return ordered, [], powers
+    return ordered, [], authority
 
 
-def _remove(changes: Sequence[RemoveMember], state: State, powers: Powers) -> tuple[list[Problem], Powers]:
+def _remove(changes: Sequence[RemoveMember], state: State, authority: Authority) -> tuple[list[Problem], Authority]:
     """Check removals in their order, because one can cost the admin login the right to make another."""
     problems: list[Problem] = []
     allowed: list[RemoveMember] = []
     for change in changes:
-        problem = _find_problem(change, state, powers)
+        problem = _find_problem(change, state, authority)
         if problem:
             problems.append(problem)
             continue
         allowed.append(change)
-        if change.member.oid in powers.find_groups(state.server.current_user):
-            powers = powers.after([change])
-    return problems, powers.after(allowed)
+        if change.member.oid in authority.find_groups(state.server.current_user):
+            authority = authority.after([change])
+    return problems, authority.after(allowed)
 
 
-def _find_problem(change: AddMember | RemoveMember, state: State, powers: Powers) -> Problem | None:
+def _find_problem(change: AddMember | RemoveMember, state: State, authority: Authority) -> Problem | None:
     """Return why the admin login cannot make the change, or None if it can."""
     group, member, grantor = change.group, change.member.name, change.grantor
     user, before_16 = state.ref(state.server.current_user), state.server.version < 16
@@ -80,17 +82,17 @@ def _find_problem(change: AddMember | RemoveMember, state: State, powers: Powers
     hint = ""
     if group.oid < 0:
         return None  # The role that creates a group can do all this.
-    if grantor and not powers.has_privileges_of(user.oid, grantor.oid):
+    if grantor and not authority.has_privileges_of(user.oid, grantor.oid):
         message = (
             f"only {grantor.name} can {verb} the membership of {member} in {group.name}, "
             f"and {user.name} does not have its privileges"
         )
-        hint = hints.membership(user, grantor, "inherit", state, powers)
+        hint = hints.membership(user, grantor, "inherit", state, authority)
         if hint == hints.SUPERUSER and isinstance(change, RemoveMember):
             hint += f" Or declare {f'{change.option}: true' if change.option else 'the membership'} to keep it."
-    elif powers.is_superuser(group.oid):
+    elif authority.is_superuser(group.oid):
         message, hint = f"only a superuser can {verb} membership in {group.name}, which is one", hints.SUPERUSER
-    elif not powers.can_add_members(user.oid, group.oid):
+    elif not authority.can_add_members(user.oid, group.oid):
         needed = "CREATEROLE or ADMIN OPTION" if before_16 else "ADMIN OPTION"
         message = f"{user.name} cannot {verb} membership in {group.name} without {needed} on it"
     elif before_16 or isinstance(change, RemoveMember):
@@ -101,18 +103,18 @@ def _find_problem(change: AddMember | RemoveMember, state: State, powers: Powers
             f"{user.name} has ADMIN OPTION on {group.name} only through {through} and the plan ends that, "
             f"so it cannot grant the membership of {member} again"
         )
-    elif powers.find_best_admin((grantor or user).oid, group.oid) is None:
+    elif authority.find_best_admin((grantor or user).oid, group.oid) is None:
         message = f"{(grantor or user).name} cannot grant membership in {group.name}: it does not inherit ADMIN OPTION"
     else:
         return None
-    hint = hint or _suggest_admin_option(change, state, powers)
+    hint = hint or _suggest_admin_option(change, state, authority)
     return hints.problem(change.member, f"role {group.name}", message, hint, change.source)
 
 
-def _suggest_admin_option(change: AddMember | RemoveMember, state: State, powers: Powers) -> str:
+def _suggest_admin_option(change: AddMember | RemoveMember, state: State, authority: Authority) -> str:
     """Return a hint on how to let the admin login manage the group's members."""
     user = state.ref(state.server.current_user)
-    hint = hints.admin_option(user, change.group, state.server.version, powers)
+    hint = hints.admin_option(user, change.group, state.server.version, authority)
     if state.server.version < 16:
         hint += f"; or {hints.attribute(user, 'createrole')}"
     return hint

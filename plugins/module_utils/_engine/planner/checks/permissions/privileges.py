@@ -23,8 +23,8 @@ from ....model.changes import Change, Grant, Revoke, Target
 from ....model.state import RoleRef, State
 from ....model.statement import Statement
 from ...diff.privileges.acl_changes import list_entries
+from .authority import Authority
 from .hints import SUPERUSER, compose, membership, problem
-from .powers import Powers
 
 #: A word in a list of types, and the dot after a schema.
 _WORD = re.compile(r'("(?:[^"]|"")*"|[^\s",.]+)(\.)?')
@@ -33,7 +33,7 @@ _USAGE = "GRANT USAGE ON SCHEMA {} TO {}"
 
 
 def authorize_privileges(
-    changes: Sequence[Change], state: State, powers: Powers, *, given: Sequence[Change] = ()
+    changes: Sequence[Change], state: State, authority: Authority, *, given: Sequence[Change] = ()
 ) -> tuple[list[Change], list[Problem]]:
     """Return the changes, each with the role in whose name it runs, and a problem for each that cannot be made.
 
@@ -41,19 +41,19 @@ def authorize_privileges(
     ``state`` were read.
     """
     current_user = state.ref(state.server.current_user)
-    rights = _Rights(state, powers, changes, given)
+    rights = _Rights(state, authority, changes, given)
     result: list[Change] = []
     problems: list[Problem] = []
     for change in changes:
         if isinstance(change, (Grant, Revoke)):
             role, wrong = (change.run_as, None) if change.run_as else rights.find_role(change)
             schema = change.target.schema
-            if wrong is None and schema is not None and not powers.can_use_schema(role.oid, schema):
-                lending = None if role == current_user else powers.lend_usage(role, schema)
+            if wrong is None and schema is not None and not authority.can_use_schema(role.oid, schema):
+                lending = None if role == current_user else authority.lend_usage(role, schema)
                 if lending is not None:
                     result.append(lending)
                 else:
-                    wrong = _report_no_usage(role, schema, change.grantee, name_of(change.target))
+                    wrong = _report_no_usage(role, schema, change.grantee, describe_target(change.target))
             if wrong is not None:
                 problems.append(wrong)
             change = replace(change, run_as=None if role == current_user else role)
@@ -64,11 +64,11 @@ def authorize_privileges(
 class _Rights:
     """What the admin login can do. It may inherit the owner of an object, and roles that can grant something there."""
 
-    def __init__(self, state: State, powers: Powers, changes: Sequence[Change], given: Sequence[Change]) -> None:
+    def __init__(self, state: State, authority: Authority, changes: Sequence[Change], given: Sequence[Change]) -> None:
         self._state = state
-        self._powers = powers
+        self._authority = authority
         self._current_user = state.ref(state.server.current_user)
-        self._inherited = powers.find_inherited(self._current_user.oid)
+        self._inherited = authority.find_inherited(self._current_user.oid)
         self._acls = AclLookup(state)
         self._grants = [c for c in (*changes, *given) if isinstance(c, Grant) and c.with_grant_option]
         #: What the plan revokes from these roles, by kind, object and column; perhaps only the grant option.
@@ -85,16 +85,16 @@ class _Rights:
     def find_role(self, change: Grant | Revoke) -> tuple[RoleRef, Problem | None]:
         """Return the role that the statement runs as, or the admin login and a problem if there is none."""
         owner, current_user = change.target.owner, self._current_user
-        is_owner = self._powers.has_privileges_of(current_user.oid, owner.oid)
+        is_owner = self._authority.has_privileges_of(current_user.oid, owner.oid)
         if (is_owner and not self._may_act_as_other(change)) or (not is_owner and self._can_pass_on(change)):
             return current_user, None
-        if self._powers.can_become(owner.oid):
+        if self._authority.can_become(owner.oid):
             return owner, None
         if not is_owner:
             return current_user, self._report_not_owner(change)
         if isinstance(change, Grant):
             return current_user, None  # it works in whichever name it runs
-        label = name_of(change.target)
+        label = describe_target(change.target)
         message = (
             f"{current_user.name} inherits {owner.name}, who owns {label}, and also a role that holds the grant option "
             f"there: its REVOKE may not act as {owner.name}"
@@ -109,7 +109,7 @@ class _Rights:
         then does not reach what the owner granted.
         """
         owner = change.target.owner.oid
-        if self._current_user.oid == owner or self._powers.is_superuser(self._current_user.oid):
+        if self._current_user.oid == owner or self._authority.is_superuser(self._current_user.oid):
             return False
         options = self._find_options(change.target.kind)
         return any(
@@ -159,14 +159,14 @@ class _Rights:
         )
 
     def _report_not_owner(self, change: Grant | Revoke) -> Problem:
-        current_user, powers = self._current_user, self._powers
-        label, owner, schema = name_of(change.target), change.target.owner, change.target.schema
-        hint = membership(current_user, owner, "set", self._state, powers)
+        current_user, authority = self._current_user, self._authority
+        label, owner, schema = describe_target(change.target), change.target.owner, change.target.schema
+        hint = membership(current_user, owner, "set", self._state, authority)
         if hint == SUPERUSER:
             hint = f"Run as {owner.name} or a superuser."
-        elif schema is not None and not powers.can_use_schema(owner.oid, schema):
+        elif schema is not None and not authority.can_use_schema(owner.oid, schema):
             # The statement is going to run in the owner's name, and the next run would ask for this.
-            if owner.oid > 0 and powers.lend_usage(owner, schema) is None:
+            if owner.oid > 0 and authority.lend_usage(owner, schema) is None:
                 hint += f"; {compose(_USAGE, schema, owner)}"
         verb = "grant" if isinstance(change, Grant) else "revoke"
         privileges = ", ".join(sorted(change.privileges))
@@ -181,10 +181,10 @@ def _report_no_usage(role: RoleRef, schema: str, grantee: RoleRef, label: str) -
     return problem(grantee, label, message, compose(_USAGE, schema, role))
 
 
-def hidden_types(statements: Iterable[Statement], state: State, powers: Powers) -> list[Problem]:
+def check_argument_types(statements: Iterable[Statement], state: State, authority: Authority) -> list[Problem]:
     """Return a problem for each overloaded routine that the role can only name by types of a schema it cannot use."""
     current_user = state.ref(state.server.current_user)
-    if powers.is_superuser(current_user.oid):
+    if authority.is_superuser(current_user.oid):
         return []
     problems: dict[tuple[int, str], Problem] = {}
     for change in (change for statement in statements if not statement.whole for change in statement.changes):
@@ -192,7 +192,7 @@ def hidden_types(statements: Iterable[Statement], state: State, powers: Powers) 
             role = change.run_as or current_user
             for item in change.target.objects:
                 for schema in _find_schemas(item.arguments or "") if item.overloaded else ():
-                    if not powers.can_use_schema(role.oid, schema):
+                    if not authority.can_use_schema(role.oid, schema):
                         label = f"function {change.target.schema}.{item.label}"
                         problems.setdefault((item.oid, schema), _report_no_usage(role, schema, change.grantee, label))
     return list(problems.values())
@@ -204,7 +204,7 @@ def _find_schemas(types: str) -> list[str]:
     return [word[1:-1].replace('""', '"') if word[0] == '"' else word for word in words]
 
 
-def name_of(target: Target) -> str:
+def describe_target(target: Target) -> str:
     """Return a short description of the target."""
     first = target.objects[0].label
     label = f"{target.schema}.{first}" if target.schema else first

@@ -30,7 +30,7 @@ from ....model.state import Database, RoleRef, Schema, State
 from ...diff.roles.retirements import Leaving
 from ..drop_blockers import never_dropped, remaining_entries
 from . import hints
-from .powers import Powers
+from .authority import Authority
 
 #: Its members can end the sessions of roles that are not superusers.
 SIGNAL = "pg_signal_backend"
@@ -41,16 +41,16 @@ _Target = Union[Schema, Database, Wrapper]
 _WITHOUT_CHECKS = ("pg_class", "pg_type", "pg_user_mapping", "pg_default_acl")
 
 
-def drop_authority(changes: Sequence[Change], state: State, powers: Powers) -> list[Problem]:
+def check_retirement_permissions(changes: Sequence[Change], state: State, authority: Authority) -> list[Problem]:
     """Return all rights that the admin login is missing for the plan's drops.
 
-    ``state`` and ``powers`` are those with the plan's roles, schemas and memberships, but before its late removals of
+    ``state`` and ``authority`` are those with the plan's roles, schemas and memberships, but before its late removals of
     memberships, which run before the drops.
     """
-    if powers.is_superuser(state.server.current_user) or not any(isinstance(change, DropRole) for change in changes):
+    if authority.is_superuser(state.server.current_user) or not any(isinstance(change, DropRole) for change in changes):
         return []
     late = [change for change in changes if isinstance(change, RemoveMember) and not change.early]
-    rights = _DropRights(changes, state, powers.after(late))
+    rights = _DropRights(changes, state, authority.after(late))
     problems: list[Problem] = []
     for change in changes:
         if not isinstance(change, (ReassignOwned, DropOwned, DropRole)) or never_dropped(change.role, state):
@@ -69,10 +69,10 @@ class _DropRights:
     database.
     """
 
-    def __init__(self, changes: Sequence[Change], state: State, powers: Powers) -> None:
+    def __init__(self, changes: Sequence[Change], state: State, authority: Authority) -> None:
         self._changes = changes
         self._state = state
-        self._powers = powers
+        self._authority = authority
         self._admin = state.ref(state.server.current_user)
         self._dependencies = by_role(state.belongings.dependencies)
 
@@ -81,7 +81,7 @@ class _DropRights:
         role, heir, admin = change.role, change.heir, self._admin
         action = f"{admin.name} cannot reassign what {role.name} owns to {heir.name}"
         for other in (role, heir):
-            if not self._powers.has_privileges_of(admin.oid, other.oid):
+            if not self._authority.has_privileges_of(admin.oid, other.oid):
                 message = f"{action}: it does not have the privileges of {other.name}"
                 yield self._problem(change, other, message, self._advise_membership(other, "inherit"))
         if change.database is not None:
@@ -93,19 +93,19 @@ class _DropRights:
         }
         strict = self._state.server.checks_ownership
         checked = [label for catalog in owned if strict or catalog not in _WITHOUT_CHECKS for label in owned[catalog]]
-        if (checked or strict) and not self._powers.can_set_role(admin.oid, heir.oid):
+        if (checked or strict) and not self._authority.can_set_role(admin.oid, heir.oid):
             needed_for = f", which is needed for {join_names(checked)}" if checked else ""
             message = f"{action}: it cannot become {heir.name}{needed_for}"
             yield self._problem(change, heir, message, self._advise_membership(heir, "set"))
         databases = owned.get("pg_database", [])
-        if strict and databases and not self._powers.has(admin.oid, "createdb"):
+        if strict and databases and not self._authority.has(admin.oid, "createdb"):
             message = f"{action}: it has no CREATEDB, which is needed for {join_names(databases)}"
             yield self._problem(change, admin, message, hints.attribute(admin, "createdb"))
         yield from self._check_privileges(change, owned)
         superuser_only = [*owned.get("pg_event_trigger", []), *owned.get("pg_foreign_data_wrapper", [])]
         for label in self._state.belongings.superuser_objects.get(role.oid, ()):
             # The privileges of a superuser role are enough to give it publications of all tables.
-            if not (label.startswith("publication ") and self._powers.is_superuser(heir.oid)):
+            if not (label.startswith("publication ") and self._authority.is_superuser(heir.oid)):
                 superuser_only.append(label)
         if superuser_only:
             message = f"only a superuser can reassign {join_names(superuser_only)} of {role.name}"
@@ -147,7 +147,7 @@ class _DropRights:
                 elif not other.option_only:
                     entries.discard((other.grantee.oid, other.grantor.oid))
         grantees |= {grantee for grantee, _grantor in entries}
-        if self._powers.is_superuser(role.oid) or grantees & {*self._powers.find_inherited(role.oid), PUBLIC_OID}:
+        if self._authority.is_superuser(role.oid) or grantees & {*self._authority.find_inherited(role.oid), PUBLIC_OID}:
             return
         label = f"{KINDS[kind].keyword.lower()} {target.name}"
         message = f"{role.name} has no {privilege} on {label}, which is needed for {objects} of {change.role.name}"
@@ -159,7 +159,7 @@ class _DropRights:
     def check_drop_owned(self, change: DropOwned) -> Iterator[Problem]:
         """Yield the rights that are missing for DROP OWNED."""
         role, belongings = change.role, self._state.belongings
-        if not self._powers.has_privileges_of(self._admin.oid, role.oid):
+        if not self._authority.has_privileges_of(self._admin.oid, role.oid):
             message = f"{self._admin.name} cannot drop what {role.name} owns: it does not have that role's privileges"
             yield self._problem(change, role, message, self._advise_membership(role, "inherit"))
         if change.database is not None:
@@ -184,7 +184,7 @@ class _DropRights:
         """Yield a problem for each owner whose privileges the login does not have. ``objects``: owners and labels."""
         by_owner: dict[int, list[str]] = defaultdict(list)
         for oid, label in objects:
-            if not self._powers.has_privileges_of(self._admin.oid, oid):
+            if not self._authority.has_privileges_of(self._admin.oid, oid):
                 by_owner[oid].append(label)
         for oid, labels in by_owner.items():
             owner = self._state.ref(oid)
@@ -200,22 +200,22 @@ class _DropRights:
         role, admin, version = change.role, self._admin, self._state.server.version
         if change.terminate:
             signal = RoleRef(self._state.role_oid(SIGNAL) or -1, SIGNAL)
-            if not self._powers.has_privileges_of(admin.oid, signal.oid):
+            if not self._authority.has_privileges_of(admin.oid, signal.oid):
                 message = f"{admin.name} cannot end sessions of {role.name}: that needs the privileges of {SIGNAL}"
                 yield self._problem(change, role, message, self._advise_membership(signal, "inherit"))
         action = f"{admin.name} cannot drop role {role.name}"
-        if self._powers.is_superuser(role.oid):
+        if self._authority.is_superuser(role.oid):
             yield self._problem(change, role, f"{action}, which is a superuser: only a superuser can", hints.SUPERUSER)
             return
-        if not self._powers.has(admin.oid, "createrole"):
+        if not self._authority.has(admin.oid, "createrole"):
             hint = hints.attribute(admin, "createrole")
             yield self._problem(change, role, f"{action}: it has no CREATEROLE", hint)
-        if version >= 16 and not self._powers.administers(admin.oid, role.oid):
-            hint = hints.admin_option(admin, role, version, self._powers)
+        if version >= 16 and not self._authority.administers(admin.oid, role.oid):
+            hint = hints.admin_option(admin, role, version, self._authority)
             yield self._problem(change, role, f"{action}: it has no ADMIN OPTION on it", hint)
 
     def _advise_membership(self, group: RoleRef, option: str) -> str:
-        return hints.membership(self._admin, group, option, self._state, self._powers)
+        return hints.membership(self._admin, group, option, self._state, self._authority)
 
     @staticmethod
     def _problem(

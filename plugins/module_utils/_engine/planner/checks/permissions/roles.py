@@ -18,7 +18,7 @@ from ....common.problems import Problem
 from ....model.changes import AlterRole, Change, CommentRole, CreateRole, SetConfig, SetPassword
 from ....model.state import State
 from . import hints
-from .powers import Powers
+from .authority import Authority
 
 #: Attributes that only superusers change before PostgreSQL 16.
 _SUPERUSERS_ONLY = ("superuser", "replication", "bypassrls")
@@ -27,19 +27,19 @@ _SUPERUSERS_ONLY = ("superuser", "replication", "bypassrls")
 _OWN_ONLY = ("createdb", "replication", "bypassrls")
 
 
-def check_roles(changes: Sequence[Change], state: State, powers: Powers) -> list[Problem]:
+def check_roles(changes: Sequence[Change], state: State, authority: Authority) -> list[Problem]:
     """Return a problem for each right that the admin login lacks to create or change a role.
 
     ``state`` is the one before the plan.
     """
-    if powers.is_superuser(state.server.current_user):
+    if authority.is_superuser(state.server.current_user):
         return []
     problems: dict[tuple[str, str], Problem] = {}
     for change in changes:
         if isinstance(change, (CreateRole, AlterRole, CommentRole, SetConfig, SetPassword)):
-            missing = [*_rights_to_role(change, state, powers)]
+            missing = [*_rights_to_role(change, state, authority)]
             if isinstance(change, (CreateRole, AlterRole)):
-                missing = [*_rights_to_attributes(change, state, powers), *missing]
+                missing = [*_rights_to_attributes(change, state, authority), *missing]
             for message, hint in missing:
                 problem = hints.problem(change.role, f"role {change.role.name}", message, hint, change.source)
                 problems.setdefault((change.role.name, message), problem)
@@ -52,29 +52,31 @@ def check_roles(changes: Sequence[Change], state: State, powers: Powers) -> list
     ]
 
 
-def _rights_to_attributes(change: CreateRole | AlterRole, state: State, powers: Powers) -> Iterable[tuple[str, str]]:
+def _rights_to_attributes(
+    change: CreateRole | AlterRole, state: State, authority: Authority
+) -> Iterable[tuple[str, str]]:
     """Yield a message and a hint for each attribute that the admin login cannot change."""
     name, user, before_16 = change.role.name, state.ref(state.server.current_user), state.server.version < 16
     for attribute in change.attributes:
         word = attribute.upper()
         if attribute == "superuser" or (before_16 and attribute in _SUPERUSERS_ONLY):
             yield f"only a superuser can change {word} of role {name}", hints.SUPERUSER
-        elif not before_16 and attribute in _OWN_ONLY and not powers.has(user.oid, attribute):
+        elif not before_16 and attribute in _OWN_ONLY and not authority.has(user.oid, attribute):
             yield f"{user.name} cannot change {word} of role {name} without {word}", hints.attribute(user, attribute)
 
 
 def _rights_to_role(
     change: CreateRole | AlterRole | CommentRole | SetConfig | SetPassword,
     state: State,
-    powers: Powers,
+    authority: Authority,
 ) -> Iterable[tuple[str, str]]:
     """Yield a message and a hint for each right to the role itself that the admin login lacks."""
     name, role = change.role.name, state.roles.get(change.role.oid)
     user, before_16 = state.ref(state.server.current_user), state.server.version < 16
-    creates_roles = powers.has(user.oid, "createrole")
+    creates_roles = authority.has(user.oid, "createrole")
     if role is None:
         if isinstance(change, CreateRole) and not creates_roles:
-            yield f"{user.name} cannot create role {name} without CREATEROLE", _give_createrole(state, powers)
+            yield f"{user.name} cannot create role {name} without CREATEROLE", _give_createrole(state, authority)
         return  # The creator of a role can do the rest.
     for_replication = before_16 and role.replication and isinstance(change, (AlterRole, SetPassword))
     if role.oid == user.oid and isinstance(change, SetConfig):
@@ -86,15 +88,15 @@ def _rights_to_role(
         yield f"only a superuser can change role {name}, which is {kind}", hints.SUPERUSER
         return
     if not creates_roles:
-        yield f"{user.name} cannot change role {name} without CREATEROLE", _give_createrole(state, powers)
-    if not before_16 and not powers.administers(user.oid, role.oid):
-        hint = hints.admin_option(user, role.ref, state.server.version, powers)
+        yield f"{user.name} cannot change role {name} without CREATEROLE", _give_createrole(state, authority)
+    if not before_16 and not authority.administers(user.oid, role.oid):
+        hint = hints.admin_option(user, role.ref, state.server.version, authority)
         yield f"{user.name} cannot change role {name} without ADMIN OPTION on it", hint
 
 
-def _give_createrole(state: State, powers: Powers) -> str:
+def _give_createrole(state: State, authority: Authority) -> str:
     """Return how the admin login gets CREATEROLE: as an attribute, or by another session_role."""
     hint = hints.attribute(state.ref(state.server.current_user), "createrole")
-    settable = powers.find_settable(state.server.session_user)
-    able = [state.ref(role).name for role in settable if powers.has(role, "createrole")]
+    settable = authority.find_settable(state.server.session_user)
+    able = [state.ref(role).name for role in settable if authority.has(role, "createrole")]
     return f"{hint}; or session_role: {min(able)}, which has it" if able else hint

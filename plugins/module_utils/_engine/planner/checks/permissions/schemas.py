@@ -19,13 +19,15 @@ from ....common.problems import Problem
 from ....model.changes import AlterSchemaOwner, Change, CreateSchema
 from ....model.state import RoleRef, State
 from . import hints
-from .powers import Powers
+from .authority import Authority
 
 
-def authorize_schemas(changes: Sequence[Change], state: State, powers: Powers) -> tuple[list[Change], list[Problem]]:
+def authorize_schemas(
+    changes: Sequence[Change], state: State, authority: Authority
+) -> tuple[list[Change], list[Problem]]:
     """Return the changes with the roles that run them, and a problem for each that no available role can run.
 
-    ``powers`` are those with the plan's memberships, but without its grants.
+    ``authority`` are those with the plan's memberships, but without its grants.
     """
     result: list[Change] = []
     problems: list[Problem] = []
@@ -33,10 +35,10 @@ def authorize_schemas(changes: Sequence[Change], state: State, powers: Powers) -
     for change in changes:
         if isinstance(change, (CreateSchema, AlterSchemaOwner)):
             owners = [change.before, change.owner] if isinstance(change, AlterSchemaOwner) else [change.owner]
-            others = [owner for owner in owners if owner is not None and powers.can_become(owner.oid)]
-            able = [role for role in (current_user, *others) if not _missing_rights(change, role, state, powers)]
+            others = [owner for owner in owners if owner is not None and authority.can_become(owner.oid)]
+            able = [role for role in (current_user, *others) if not _missing_rights(change, role, state, authority)]
             if not able:
-                problems.append(_problem(change, state, powers))
+                problems.append(_problem(change, state, authority))
             elif able[0] != current_user:
                 change = replace(change, run_as=able[0])
         result.append(change)
@@ -44,28 +46,28 @@ def authorize_schemas(changes: Sequence[Change], state: State, powers: Powers) -
 
 
 def _missing_rights(
-    change: CreateSchema | AlterSchemaOwner, role: RoleRef, state: State, powers: Powers
+    change: CreateSchema | AlterSchemaOwner, role: RoleRef, state: State, authority: Authority
 ) -> list[tuple[str, str]]:
     """Return what keeps a role from making the change itself, each with a hint."""
     missing: list[tuple[str, str]] = []
     database, owner = state.server.database, change.owner
-    if not powers.can_create_schemas(role.oid):
+    if not authority.can_create_schemas(role.oid):
         hint = hints.compose("GRANT CREATE ON DATABASE {} TO {}", database, role)
         missing.append((f"it lacks CREATE on database {database}", hint))
-    if isinstance(change, AlterSchemaOwner) and not powers.has_privileges_of(role.oid, change.before.oid):
-        hint = hints.membership(role, change.before, "inherit", state, powers)
+    if isinstance(change, AlterSchemaOwner) and not authority.has_privileges_of(role.oid, change.before.oid):
+        hint = hints.membership(role, change.before, "inherit", state, authority)
         missing.append((f"it lacks the privileges of {change.before.name}, who owns it", hint))
     if owner is None:
         if role.oid != state.server.current_user:
             missing.append(("it would own the schema", ""))
-    elif not powers.can_set_role(role.oid, owner.oid):
-        missing.append((f"it cannot SET ROLE to {owner.name}", hints.membership(role, owner, "set", state, powers)))
+    elif not authority.can_set_role(role.oid, owner.oid):
+        missing.append((f"it cannot SET ROLE to {owner.name}", hints.membership(role, owner, "set", state, authority)))
     return missing
 
 
-def _problem(change: CreateSchema | AlterSchemaOwner, state: State, powers: Powers) -> Problem:
+def _problem(change: CreateSchema | AlterSchemaOwner, state: State, authority: Authority) -> Problem:
     current_user = state.ref(state.server.current_user)
-    reasons, remedies = zip(*_missing_rights(change, current_user, state, powers))
+    reasons, remedies = zip(*_missing_rights(change, current_user, state, authority))
     what = f"create schema {change.name}"
     if isinstance(change, AlterSchemaOwner):
         what = f"make {change.owner.name} the owner of schema {change.name}"

@@ -25,7 +25,7 @@ from ...model.changes import Change, Grant, Revoke, Target
 from ...model.state import State
 from ..diff.privileges.acl_changes import apply_change
 from ..diff.warnings import CROWDED
-from .permissions.privileges import name_of
+from .permissions.privileges import describe_target
 
 #: The kinds whose ACLs are in such a catalog.
 _KINDS = frozenset({"table", "view", "materialized_view", "sequence", "large_object"})
@@ -72,7 +72,7 @@ def find_crowds(changes: Sequence[Change], state: State) -> list[Crowd]:
             for change in found:
                 apply_change(entries, change)
             after = {entry.grantee for entry in entries}
-            crowds.append(Crowd(name_of(target), len(after), bool(gained), onward, key))
+            crowds.append(Crowd(describe_target(target), len(after), bool(gained), onward, key))
     for group in (*state.groups, *state.named):
         if group.kind in _KINDS and len(group.acl.entries) >= CROWDED <= len(group.acl.grantees()):
             rest = tuple(item for item in group.members.objects() if item.oid not in changed[group.column])
@@ -80,7 +80,7 @@ def find_crowds(changes: Sequence[Change], state: State) -> list[Crowd]:
                 schema = None if group.schema is None else state.schemas[group.schema].name
                 columns = () if group.column is None else (group.column,)
                 target = Target(group.kind, schema, rest, state.ref(group.owner), columns)
-                crowds.append(Crowd(name_of(target), len(group.acl.grantees())))
+                crowds.append(Crowd(describe_target(target), len(group.acl.grantees())))
     return sorted(crowds, key=lambda crowd: (-crowd.grantees, crowd.label))
 
 
@@ -113,7 +113,7 @@ def make_room(changes: Sequence[Change], state: State) -> tuple[list[Change], li
 
 
 @contextmanager
-def named_if_full(plan: Sequence[Change], state: State) -> Iterator[None]:
+def explain_acl_overflow(plan: Sequence[Change], state: State) -> Iterator[None]:
     """Name the object in a failure that says that an ACL has no room."""
     try:
         yield

@@ -24,7 +24,7 @@ KEY_EXAMPLE = (
 )
 
 
-def key_problem(policy: Policy, options: PasswordOptions, *, readable: bool) -> Problem | None:
+def check_fingerprint_key(policy: Policy, options: PasswordOptions, *, readable: bool) -> Problem | None:
     """Return a problem if the run needs a fingerprint key and has none.
 
     ``readable``: the run can compare the server's verifiers instead.
@@ -44,13 +44,11 @@ def key_problem(policy: Policy, options: PasswordOptions, *, readable: bool) -> 
     )
 
 
-def password_problems(
-    changes: Sequence[Change], policy: Policy, state: State, options: PasswordOptions
-) -> list[Problem]:
+def check_passwords(changes: Sequence[Change], policy: Policy, state: State, options: PasswordOptions) -> list[Problem]:
     """Return why the passwords of a plan cannot be sent."""
     passwords, sent = declared(policy), select_sent_passwords(changes)
     readable = options.update == "on_drift" and state.passwords.verifiers is not None
-    problem = key_problem(policy, options, readable=readable)
+    problem = check_fingerprint_key(policy, options, readable=readable)
     login = state.roles[state.server.current_user]
     if problem is not None and options.update == "on_drift" and not (login.superuser or login.createrole):
         # Another login applies the plan, and may need no key.

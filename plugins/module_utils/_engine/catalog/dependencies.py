@@ -228,7 +228,7 @@ GROUP BY role
 """
 
 
-def read_belongings(connection: Connection, roles: Iterable[int], destroyed: Iterable[int] = ()) -> Belongings:
+def read_role_dependencies(connection: Connection, roles: Iterable[int], destroyed: Iterable[int] = ()) -> Belongings:
     """Read what depends on some roles, in one round trip.
 
     ``destroyed``: those whose objects DROP OWNED is to destroy. Only for these the objects' own dependents are read.

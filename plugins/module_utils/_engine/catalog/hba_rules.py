@@ -38,14 +38,14 @@ class LoginRule(NamedTuple):
     how: tuple[str, ...]
 
 
-class Moved(NamedTuple):
+class AuthenticationChange(NamedTuple):
     """The roles of pg_hba.conf that a login joins, or if it joins none, those that it leaves."""
 
     joined: bool
     groups: tuple[str, ...]
 
 
-def read_login_rules(connection: Connection) -> list[LoginRule] | None:
+def read_hba_rules(connection: Connection) -> list[LoginRule] | None:
     """Return the lines of pg_hba.conf in their order, or None if the login cannot read them.
 
     This takes two round trips, so only ask if a plan changes memberships.
@@ -61,21 +61,21 @@ def read_login_rules(connection: Connection) -> list[LoginRule] | None:
     ]
 
 
-def find_login_changes(
+def find_authentication_changes(
     rules: Sequence[LoginRule] | None, before: State, after: State, logins: Iterable[str]
-) -> dict[str, Moved]:
+) -> dict[str, AuthenticationChange]:
     """Return the logins that will log in differently, and why."""
     special = {name[1:] for rule in rules or () for name in rule.users if name.startswith("+")}
     special |= {name for name in _KNOWN if rules is None}
     sides = [(state, Memberships(state)) for state in (before, after)]
-    found: dict[str, Moved] = {}
+    found: dict[str, AuthenticationChange] = {}
     for login in logins if special else ():
         groups = [_find_groups(state, memberships, login) for state, memberships in sides]
         moved = special & (groups[0] ^ groups[1])
         ways = [_find_methods(rules or (), login, names, before.server.database) for names in groups]
         if moved and (rules is None or ways[0] != ways[1]):
             joined = moved & groups[1]
-            found[login] = Moved(bool(joined), tuple(sorted(joined or moved)))
+            found[login] = AuthenticationChange(bool(joined), tuple(sorted(joined or moved)))
     return found
 
 

@@ -35,7 +35,7 @@ from ...projection.access import PlannedAccess
 _APPROVE = "or approve the plan with the plan option"
 
 
-class Losses:
+class AccessLossGuard:
     """Who loses access by a plan, and who of them may need it.
 
     ``sessions``: the roles that are connected, by OID, and whether one of their sessions is in this database.

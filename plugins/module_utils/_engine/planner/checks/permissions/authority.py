@@ -22,7 +22,7 @@ from ...diff.roles.memberships import with_membership_changes
 USE_EVERY_SCHEMA = {name for name, rights in EVERYWHERE.items() if ("USAGE", ("schema",)) in rights}
 
 
-class Powers(Memberships):
+class Authority(Memberships):
     """What roles can do in a state after some changes: of memberships, and grants of USAGE on schemas.
 
     ``first`` is the state before the plan. An attribute that the plan gives the admin login does not help it with the
@@ -47,10 +47,10 @@ class Powers(Memberships):
             for schema in change.target.objects
         }
 
-    def after(self, changes: Iterable[Change], state: State | None = None) -> Powers:
-        """Return the powers after more changes, and with the roles and schemas of another state."""
+    def after(self, changes: Iterable[Change], state: State | None = None) -> Authority:
+        """Return the authority after more changes, and with the roles and schemas of another state."""
         state = replace(state or self._state, memberships=self._state.memberships)
-        return Powers(state, changes, first=self._first, usage=self._usage)
+        return Authority(state, changes, first=self._first, usage=self._usage)
 
     def is_superuser(self, role: int) -> bool:
         """Return whether a role is a superuser, who can do everything."""

@@ -95,12 +95,12 @@ catalog/objects.py:
 
 access/role_sets.py:
   - fault: A member that needs SET ROLE counts as one that has the access
-    in: Roles._add_ways
-    replace: HAS if group in inherited else AFTER_SET_ROLE
-    with: HAS
+    in: RoleGraph._add_ways
+    replace: IMMEDIATE if group in inherited else AFTER_SET_ROLE
+    with: IMMEDIATE
     tests: tests/unit/plugins/module_utils/test_access.py::test_access_that_now_takes_set_role_is_said_as_such
 
-access/differences.py:
+access/changes.py:
   - fault: Access that remains by another way counts as lost
     in: Found.add
     replace: gone = has & ~other_able
@@ -594,7 +594,7 @@ rendering/report_data.py:
     with: data
     tests: tests/server/test_report_file.py::test_report_contains_no_password
 
-usage/evidence.py:
+usage/report.py:
   - fault: A privilege that code takes with its owner's rights is called unused
     in: UsageReport._add
     replace: user if owner is None else owner
@@ -606,7 +606,7 @@ usage/evidence.py:
     with: ""
     tests: tests/server/test_usage.py
 
-usage/statements.py:
+usage/statement_text.py:
   - fault: A privilege that a merged statement used is called unused
     in: find_hidden
     replace: 'return dict.fromkeys(privileges, level)'

@@ -134,7 +134,7 @@ def read_access(connection: psycopg.Connection[Any]) -> Any:
     objects = engine("catalog.objects")
     groups, *_rest = objects.read_objects(connection, schemas)
     state = replace(state, groups=groups, code_use=engine("catalog.code_use").read_code_use(connection))
-    return engine("access.effective").Access(state)
+    return engine("access.effective").EffectiveAccess(state)
 
 
 def list_questions(access: Any, version: int) -> dict[tuple[str, int, str | None, str], Any]:
@@ -215,7 +215,7 @@ def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[s
             bit = 1 << roles.names.index(name)
             said = [
                 any(access.find_granted(level, one, question[3]) & bit for one in tables)
-                for level in (module.HAS, module.AFTER_SET_ROLE)
+                for level in (module.IMMEDIATE, module.AFTER_SET_ROLE)
             ]
             has = (name, question) in answers
             after = has or any((other, question) in answers for other in names if (name, other) in becomes)
@@ -234,7 +234,7 @@ def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[s
         for other in ROLES:
             if other == name:
                 continue
-            reached = roles.find_becoming(module.CAN_GET, access.state.role_oid(other))
+            reached = roles.find_becoming(module.AFTER_SELF_GRANT, access.state.role_oid(other))
             can = bool(reached & 1 << roles.names.index(name))
             counts["can get a role" if can else "cannot get a role"] += 1
             assert can == (other in got), (name, other, can)
@@ -287,8 +287,8 @@ def list_changes(before: Any, after: Any) -> set[tuple[Any, ...]]:
     names = after.roles.names
     list_bits = engine("access.role_sets").list_bits
     return {
-        (change.lost, change.how, *change[3:], names[number])
-        for change in engine("access.compare_access").compare(before, after)
+        (change.lost, change.qualifier, *change[3:], names[number])
+        for change in engine("access.compare_access").compare_access(before, after)
         for number in list_bits(change.roles)
     }
 
@@ -339,15 +339,17 @@ def check_prediction(manifest: dict[str, Any], connection: psycopg.Connection[An
     if outcome.problems:
         return "refused"
     everything = read(outcome.plan.changes)
-    before = access.Access(everything)
-    predicted = access.Access(engine("planner.projection.state").apply_plan(everything, outcome), before.roles.names)
+    before = access.EffectiveAccess(everything)
+    predicted = access.EffectiveAccess(
+        engine("planner.projection.state").apply_plan(everything, outcome), before.roles.names
+    )
     inventory = engine("planner.sql.privileges").count_inventory(state)
     for statement in engine("planner.sql.order").compose_statements(
         outcome.plan.changes, inventory, state.server.version
     ):
         note(statement.text)
         connection.execute(statement.text)
-    actual = access.Access(read(outcome.plan.changes), before.roles.names)
+    actual = access.EffectiveAccess(read(outcome.plan.changes), before.roles.names)
     assert predicted.roles.superusers == actual.roles.superusers
     changes = list_changes(before, predicted)
     assert changes == list_changes(before, actual)

@@ -292,9 +292,9 @@ def explain_here(connection: psycopg.Connection[Any], questions: list[str]) -> l
     state, scope, policy, lookups = inspected
     decision = engine("planner.plan").make_plan(policy, state, scope, lookups, options.PolicyOptions())
     everything = engine("reconcile.all_objects").with_everything(connection, state, scope, ())
-    explained, problems = engine("explain.explain").explain_access(questions, everything, decision, lookups, None)
+    explained, problems = engine("explain.questions").explain_access(questions, everything, decision, lookups, None)
     assert not problems
-    return list(engine("explain.explained").explained_items(explained, brief=False))
+    return list(engine("explain.items").build_items(explained, brief=False))
 
 
 def try_statement(connection: psycopg.Connection[Any], role: str, statement: str) -> str:

@@ -216,7 +216,7 @@ def read_access(connection: Connection, earlier: Any = None) -> Any:
     policy, options = engine("model.policy").Policy(), engine("model.options").RunOptions()
     state, scope, *_rest = engine("reconcile.inspect").inspect(connection, policy, options)
     state = engine("reconcile.all_objects").with_everything(connection, state, scope, ())
-    return engine("access.effective").Access(state, earlier and earlier.roles.names)
+    return engine("access.effective").EffectiveAccess(state, earlier and earlier.roles.names)
 
 
 def list_changes(before: Any, after: Any, role: str = "web", **fields: bool) -> set[str]:
@@ -224,7 +224,7 @@ def list_changes(before: Any, after: Any, role: str = "web", **fields: bool) -> 
     bit = 1 << after.roles.names.index(role)
     return {
         f"{privilege} {name}"
-        for change in engine("access.compare_access").compare(before, after)
+        for change in engine("access.compare_access").compare_access(before, after)
         if change.roles & bit and all(getattr(change, field) == value for field, value in fields.items())
         for privilege in change.privileges
         for name in change.names or [f"future {change.key[0]}"]

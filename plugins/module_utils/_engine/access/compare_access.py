@@ -13,12 +13,12 @@ from typing import NamedTuple
 
 from ..common.privileges import KINDS
 from ..model.state import Object
+from .changes import ROW_VISIBILITY, WITHOUT_SET_ROLE, Able, AccessChange, Found, find_ignored
 from .compare_defaults import compare_defaults
 from .compare_roles import compare_roles
-from .differences import ROWS, WITHOUT_SET_ROLE, Able, AccessChange, Found, find_ignored
-from .effective import NO_EFFECT, Access
-from .grants import OWNS, Alike, Key
-from .role_sets import AFTER_SET_ROLE, EVERYBODY, HAS, RoleSet
+from .effective import NO_EFFECT, EffectiveAccess
+from .grants import OWNS, AccessGroup, GroupKey
+from .role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet
 
 
 class _Pair(NamedTuple):
@@ -29,15 +29,15 @@ class _Pair(NamedTuple):
     is empty if they are all the members of a side.
     """
 
-    sides: tuple[Alike | None, Alike | None]
-    tables: tuple[Alike | None, Alike | None]
-    columns: tuple[tuple[Alike, ...], tuple[Alike, ...]]
+    sides: tuple[AccessGroup | None, AccessGroup | None]
+    tables: tuple[AccessGroup | None, AccessGroup | None]
+    columns: tuple[tuple[AccessGroup, ...], tuple[AccessGroup, ...]]
     column_count: int | None
     object_count: int
     objects: list[Object]
 
 
-def compare(before: Access, after: Access) -> list[AccessChange]:
+def compare_access(before: EffectiveAccess, after: EffectiveAccess) -> list[AccessChange]:
     """Return what everybody loses and gains. ``after`` was made with the names of ``before``.
 
     Access that remains by another way is not lost. Who becomes a superuser, or stops being one, has a change for
@@ -61,7 +61,7 @@ def compare(before: Access, after: Access) -> list[AccessChange]:
     return [*changes, *compare_defaults(before, after)]
 
 
-def _is_same(old: Alike | None, new: Alike | None, moved: RoleSet) -> bool:
+def _is_same(old: AccessGroup | None, new: AccessGroup | None, moved: RoleSet) -> bool:
     """Return whether everybody can do the same with objects. ``moved``: the roles that others reach before or after."""
     if old is None or new is None:
         return old is new
@@ -72,7 +72,7 @@ def _is_same(old: Alike | None, new: Alike | None, moved: RoleSet) -> bool:
     return not (old.owner & moved or any(holders & moved for holders in old.holders.values()))
 
 
-def _pair(before: Access, after: Access, key: Key) -> Iterable[_Pair]:
+def _pair(before: EffectiveAccess, after: EffectiveAccess, key: GroupKey) -> Iterable[_Pair]:
     """Pair the groups that share objects. Names are only decoded in schemas whose groups differ."""
     old, new = before.objects.get(key, []), after.objects.get(key, [])
     same = {alike.members.text: alike for alike in new}
@@ -104,10 +104,12 @@ def _pair(before: Access, after: Access, key: Key) -> Iterable[_Pair]:
     yield from found.values()
 
 
-def _compare_pair(before: Access, after: Access, key: Key, pair: _Pair) -> Iterator[AccessChange]:
+def _compare_pair(
+    before: EffectiveAccess, after: EffectiveAccess, key: GroupKey, pair: _Pair
+) -> Iterator[AccessChange]:
     found, kind = Found(), KINDS[key[0]]
     # A view whose owner lacks a privilege fails even for superusers.
-    superusers = before.roles.superusers[HAS] & after.roles.superusers[HAS] if key[0] == "view" else 0
+    superusers = before.roles.superusers[IMMEDIATE] & after.roles.superusers[IMMEDIATE] if key[0] == "view" else 0
     for privilege in (*kind.privileges, *(() if key[2] else (OWNS,))):
         if privilege in NO_EFFECT.get(key[0], ()):
             continue
@@ -127,14 +129,16 @@ def _compare_pair(before: Access, after: Access, key: Key, pair: _Pair) -> Itera
     return found.list_changes(key, _list_names(pair), pair.object_count)
 
 
-def _find_keeping(before: Access, after: Access, key: Key, pair: _Pair, privilege: str) -> tuple[RoleSet, RoleSet]:
+def _find_keeping(
+    before: EffectiveAccess, after: EffectiveAccess, key: GroupKey, pair: _Pair, privilege: str
+) -> tuple[RoleSet, RoleSet]:
     """Return the roles that hold a privilege before and after the plan: those for INDIRECT, and those for BY_NAME."""
     old, new = pair.sides
     kind, schema, _column = key
     if old is None or new is None or schema is None:
         return 0, 0
-    holding = before.find_granted(HAS, old, privilege) & after.find_granted(HAS, new, privilege)
-    had_usage, has_usage = before.find_schema_users(HAS, schema), after.find_schema_users(HAS, schema)
+    holding = before.find_granted(IMMEDIATE, old, privilege) & after.find_granted(IMMEDIATE, new, privilege)
+    had_usage, has_usage = before.find_schema_users(IMMEDIATE, schema), after.find_schema_users(IMMEDIATE, schema)
     is_called = kind == "function" and privilege == "EXECUTE" and new.conditions.referenced
     return holding & had_usage & has_usage, holding & (had_usage ^ has_usage) if is_called else 0
 
@@ -145,7 +149,9 @@ def _list_names(pair: _Pair) -> tuple[str, ...]:
     return tuple(item.label for item in objects)
 
 
-def _compare_grant_options(before: Access, after: Access, key: Key, pair: _Pair) -> Iterator[AccessChange]:
+def _compare_grant_options(
+    before: EffectiveAccess, after: EffectiveAccess, key: GroupKey, pair: _Pair
+) -> Iterator[AccessChange]:
     """Return who gains and loses grant options. Those of owners are implicit, and part of the owner's privileges."""
     groups = [alike for alike in pair.sides if alike is not None]
     privileges = sorted({privilege for alike in groups for privilege in alike.grant_options})
@@ -163,7 +169,9 @@ def _compare_grant_options(before: Access, after: Access, key: Key, pair: _Pair)
         yield change._replace(grant_option=True)
 
 
-def _compare_visible_rows(before: Access, after: Access, key: Key, pair: _Pair) -> Iterator[AccessChange]:
+def _compare_visible_rows(
+    before: EffectiveAccess, after: EffectiveAccess, key: GroupKey, pair: _Pair
+) -> Iterator[AccessChange]:
     """Return who keeps a privilege on tables while row security starts or stops hiding every row from them."""
     old, new = pair.sides
     if old is None or new is None or not (old.conditions.no_policy or new.conditions.no_policy):
@@ -171,20 +179,27 @@ def _compare_visible_rows(before: Access, after: Access, key: Key, pair: _Pair) 
     hidden_before, hidden_after = dict(old.conditions.no_policy), dict(new.conditions.no_policy)
     created = after.roles.all & ~before.roles.all
     for privilege in sorted({*hidden_before, *hidden_after}):
-        had = before.find_able(HAS, key, old, privilege)
+        had = before.find_able(IMMEDIATE, key, old, privilege)
         was_hidden = hidden_before.get(privilege, 0)
         # Until it is created, a role counts as PUBLIC.
-        had |= created if had & EVERYBODY else 0
-        was_hidden |= created if was_hidden & EVERYBODY else 0
-        keeping = had & after.find_able(HAS, key, new, privilege) & ~find_ignored(before, after, [(0, 0), (0, 0)])
+        had |= created if had & PUBLIC_BIT else 0
+        was_hidden |= created if was_hidden & PUBLIC_BIT else 0
+        keeping = had & after.find_able(IMMEDIATE, key, new, privilege) & ~find_ignored(before, after, [(0, 0), (0, 0)])
         is_hidden = hidden_after.get(privilege, 0)
         for lost, roles in ((True, is_hidden & ~was_hidden), (False, was_hidden & ~is_hidden)):
             if roles & keeping:
-                yield AccessChange(lost, ROWS, roles & keeping, (privilege,), key, pair.object_count, _list_names(pair))
+                yield AccessChange(
+                    lost, ROW_VISIBILITY, roles & keeping, (privilege,), key, pair.object_count, _list_names(pair)
+                )
 
 
 def _find_sides(
-    before: Access, after: Access, key: Key, groups: Sequence[Alike | None], privilege: str, pair: _Pair
+    before: EffectiveAccess,
+    after: EffectiveAccess,
+    key: GroupKey,
+    groups: Sequence[AccessGroup | None],
+    privilege: str,
+    pair: _Pair,
 ) -> list[Able]:
     """Return who can use a privilege before and after the plan, in a way that shows each kind of change.
 
@@ -200,7 +215,7 @@ def _find_sides(
         direct.append((has, able))
         working.append(_find_working(access, alike, privilege, (has, able)))
         if alike is not None and privilege != OWNS and access.is_reachable_by_oid(key, alike):
-            has |= access.find_granted(HAS, alike, privilege)
+            has |= access.find_granted(IMMEDIATE, alike, privilege)
             able |= access.find_granted(AFTER_SET_ROLE, alike, privilege)
         indirect.append((has, able))
     if key[0] == "type" and privilege != OWNS:
@@ -209,13 +224,13 @@ def _find_sides(
     return _prefer_changed(direct, _prefer_changed(working, _prefer_changed(indirect, direct)))
 
 
-def _find_working(access: Access, alike: Alike | None, privilege: str, direct: Able) -> Able:
+def _find_working(access: EffectiveAccess, alike: AccessGroup | None, privilege: str, direct: Able) -> Able:
     """Return those of the roles with direct access that also have all privileges that are needed indirectly."""
     failing = dict(alike.conditions.failing).get(privilege, 0) if alike else 0
     if alike is None or not failing:
         return direct
     has, able = direct
-    holding = has | access.find_granted(HAS, alike, privilege)
+    holding = has | access.find_granted(IMMEDIATE, alike, privilege)
     return has & ~failing, able & access.roles.find_acting(holding & ~failing)
 
 
@@ -229,7 +244,7 @@ def _prefer_changed(preferred: Sequence[Able], fallback: Sequence[Able]) -> list
     ]
 
 
-def _split_by_policy(after: Access, change: AccessChange, pair: _Pair) -> Iterator[AccessChange]:
+def _split_by_policy(after: EffectiveAccess, change: AccessChange, pair: _Pair) -> Iterator[AccessChange]:
     """Split a gain on tables by the roles and privileges for which row security has no permissive policy."""
     alike = pair.sides[1] or pair.tables[1]
     if change.lost or change.key[0] != "table" or alike is None or not alike.conditions.no_policy:
@@ -240,13 +255,13 @@ def _split_by_policy(after: Access, change: AccessChange, pair: _Pair) -> Iterat
     for privilege in change.privileges:
         holding: RoleSet = 0
         for group in filter(None, (alike, pair.tables[1], *pair.columns[1])):
-            holding |= after.find_granted(HAS, group, privilege)
+            holding |= after.find_granted(IMMEDIATE, group, privilege)
         with_rows = holding & ~without_policy.get(privilege, 0)
-        if change.how != WITHOUT_SET_ROLE:
+        if change.qualifier != WITHOUT_SET_ROLE:
             with_rows = after.roles.find_acting(with_rows)
         roles = change.roles & ~with_rows if privilege in without_policy else 0
         # PUBLIC stands for all roles, so the mark must not suggest that none of them sees a row.
-        marked[privilege] = roles if roles == change.roles else roles & ~EVERYBODY
+        marked[privilege] = roles if roles == change.roles else roles & ~PUBLIC_BIT
     parts = [change.roles]
     for roles in marked.values():
         parts = [part for whole in parts for part in (whole & roles, whole & ~roles) if part]
@@ -257,18 +272,20 @@ def _split_by_policy(after: Access, change: AccessChange, pair: _Pair) -> Iterat
                 yield change._replace(roles=part, privileges=privileges, no_policy=no_policy)
 
 
-def _find_column_users(access: Access, key: Key, columns: Iterable[Alike], privilege: str) -> tuple[RoleSet, RoleSet]:
+def _find_column_users(
+    access: EffectiveAccess, key: GroupKey, columns: Iterable[AccessGroup], privilege: str
+) -> tuple[RoleSet, RoleSet]:
     """Return who can use some of these columns of a table, and who can use all of them."""
     some, every = 0, -1
     for column in columns:
-        users = access.find_able(HAS, key, column, privilege)
+        users = access.find_able(IMMEDIATE, key, column, privilege)
         some, every = some | users, every & users
     return some, every if some else 0
 
 
-def _find_able(access: Access, key: Key, alike: Alike | None, privilege: str) -> Able:
+def _find_able(access: EffectiveAccess, key: GroupKey, alike: AccessGroup | None, privilege: str) -> Able:
     # A role that cannot connect cannot SET ROLE.
-    levels = (HAS, HAS if privilege == "CONNECT" else AFTER_SET_ROLE)
+    levels = (IMMEDIATE, IMMEDIATE if privilege == "CONNECT" else AFTER_SET_ROLE)
     if alike is not None:
         has, able = (access.find_able(level, key, alike, privilege) for level in levels)
     elif key[2] is not None:

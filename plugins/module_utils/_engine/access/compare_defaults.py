@@ -13,9 +13,9 @@ from typing import Optional
 
 from ..common.privileges import KINDS
 from ..model.acl import Acl, default_acl
-from .differences import Able, AccessChange, Found, find_ignored
-from .effective import Access
-from .role_sets import AFTER_SET_ROLE, HAS
+from .changes import Able, AccessChange, Found, find_ignored
+from .effective import EffectiveAccess
+from .role_sets import AFTER_SET_ROLE, IMMEDIATE
 
 #: An OID that no role has.
 _NO_ROLE = 1
@@ -24,7 +24,7 @@ _NO_ROLE = 1
 _Layer = tuple[str, Optional[str], str]
 
 
-def compare_defaults(before: Access, after: Access) -> Iterator[AccessChange]:
+def compare_defaults(before: EffectiveAccess, after: EffectiveAccess) -> Iterator[AccessChange]:
     """Return what changes by default privileges. Those of dropped roles are left out."""
     sides = (before, _read_layers(before)), (after, _read_layers(after))
     for creator, schema, kind in sorted({*sides[0][1], *sides[1][1]}, key=str):
@@ -40,7 +40,7 @@ def compare_defaults(before: Access, after: Access) -> Iterator[AccessChange]:
         yield from found.list_changes((kind, schema, None), creator=creator)
 
 
-def _read_layers(access: Access) -> dict[_Layer, Acl]:
+def _read_layers(access: EffectiveAccess) -> dict[_Layer, Acl]:
     state = access.state
     return {
         (state.ref(row.owner).name, None if row.schema is None else state.schemas[row.schema].name, row.kind): row.acl
@@ -49,7 +49,7 @@ def _read_layers(access: Access) -> dict[_Layer, Acl]:
     }
 
 
-def _find_able(access: Access, layers: dict[_Layer, Acl], layer: _Layer, privilege: str) -> Able:
+def _find_able(access: EffectiveAccess, layers: dict[_Layer, Acl], layer: _Layer, privilege: str) -> Able:
     """Return who will have a privilege, in one schema or in all."""
     creator, schema, kind = layer
     owner, acl = access.state.role_oid(creator), layers.get(layer)
@@ -62,6 +62,6 @@ def _find_able(access: Access, layers: dict[_Layer, Acl], layer: _Layer, privile
             holders |= access.roles.bits.get(entry.grantee, 0)
     has, able = access.roles.find_able(holders)
     if schema is not None:
-        has &= access.find_schema_users(HAS, schema)
+        has &= access.find_schema_users(IMMEDIATE, schema)
         able &= access.find_schema_users(AFTER_SET_ROLE, schema)
     return has, able

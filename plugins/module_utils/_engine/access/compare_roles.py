@@ -12,22 +12,22 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from ..model.memberships import DATABASE_OWNER
-from .differences import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, MEMBER, SET_ROLE, Able, AccessChange, Found
-from .effective import Access
-from .role_sets import AFTER_SET_ROLE, CAN_GET, HAS, RoleSet
+from .changes import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, MEMBER, SET_ROLE, Able, AccessChange, Found
+from .effective import EffectiveAccess
+from .role_sets import AFTER_SELF_GRANT, AFTER_SET_ROLE, IMMEDIATE, RoleSet
 
 #: Attributes that a session has after SET ROLE to the role that has them, and those that only count for the login.
 _BY_SET_ROLE = ("createrole", "createdb", "bypassrls")
 _BY_LOGIN = ("login", "replication")
 
 
-def compare_roles(before: Access, after: Access, moved: RoleSet) -> Iterator[AccessChange]:
+def compare_roles(before: EffectiveAccess, after: EffectiveAccess, moved: RoleSet) -> Iterator[AccessChange]:
     """Return who becomes a superuser or stops being one, who gains and loses attributes, and whose members change.
 
     ``moved``: the roles whose privileges other roles have afterwards.
     """
     yield from _compare_superusers(before, after)
-    ignored = after.roles.unseen | before.roles.superusers[AFTER_SET_ROLE] | after.roles.superusers[AFTER_SET_ROLE]
+    ignored = after.roles.unreported | before.roles.superusers[AFTER_SET_ROLE] | after.roles.superusers[AFTER_SET_ROLE]
     was, will = _find_attributes(before), _find_attributes(after)
     for name in (*_BY_LOGIN, *_BY_SET_ROLE):
         yield from _compare(name.upper(), (was[name], will[name]), 0 if name == "login" else ignored)
@@ -50,7 +50,7 @@ def compare_roles(before: Access, after: Access, moved: RoleSet) -> Iterator[Acc
         became, becomes = (access.roles.find_becoming(AFTER_SET_ROLE, role.oid) for access in (before, after))
         if became != becomes:
             # All others have another change.
-            remaining = before.roles.reach(HAS, bit) & after.roles.reach(HAS, bit)
+            remaining = before.roles.reach(IMMEDIATE, bit) & after.roles.reach(IMMEDIATE, bit)
             yield from _compare(SET_ROLE, ((became, became), (becomes, becomes)), ignored | ~remaining, role.name)
 
 
@@ -61,17 +61,17 @@ def _compare(what: str, sides: Sequence[Able], ignored: RoleSet, group: str | No
     return found.list_changes(("role", None, None), (group,), 1) if group else found.list_changes(ATTRIBUTES)
 
 
-def _compare_superusers(before: Access, after: Access) -> Iterator[AccessChange]:
+def _compare_superusers(before: EffectiveAccess, after: EffectiveAccess) -> Iterator[AccessChange]:
     for lost, one, other in ((True, before, after), (False, after, before)):
         told: RoleSet = 0
-        for how in (HAS, AFTER_SET_ROLE, CAN_GET):
+        for how in (IMMEDIATE, AFTER_SET_ROLE, AFTER_SELF_GRANT):
             roles = one.roles.superusers[how] & ~other.roles.superusers[how] & ~told
             told |= roles
             if roles:
                 yield AccessChange(lost, how, roles, ("SUPERUSER",), ATTRIBUTES, 0, ())
 
 
-def _find_attributes(access: Access) -> dict[str, Able]:
+def _find_attributes(access: EffectiveAccess) -> dict[str, Able]:
     """Return who has each attribute."""
     roles, found = access.roles, dict.fromkeys((*_BY_LOGIN, *_BY_SET_ROLE), (0, 0))
     for role in access.state.roles.values():
@@ -82,7 +82,7 @@ def _find_attributes(access: Access) -> dict[str, Able]:
     return found
 
 
-def _find_admins(access: Access) -> dict[RoleSet, RoleSet]:
+def _find_admins(access: EffectiveAccess) -> dict[RoleSet, RoleSet]:
     """Return who has ADMIN OPTION on each role, by the roles' bits."""
     found: dict[RoleSet, RoleSet] = defaultdict(int)
     for row in access.state.memberships:

@@ -12,10 +12,10 @@ from collections.abc import Sequence
 
 from ..common.grouping import group_by
 from ..model.state import Members, State
-from .grants import TABLE_KINDS, UNCONDITIONAL, Alike, Conditions, Grants, Key
+from .grants import TABLE_KINDS, UNCONDITIONAL, AccessGroup, Conditions, Grants, GroupKey
 from .obstacles import NO_POLICY, Obstacle, unite
 from .prerequisites import Prerequisites
-from .role_sets import HAS, LEVELS, RoleSet
+from .role_sets import IMMEDIATE, LEVELS, RoleSet
 
 #: Privileges that can be granted on these kinds, but do nothing.
 NO_EFFECT = {
@@ -31,7 +31,7 @@ _WITH_PREREQUISITES = {
 }
 
 
-class Access(Grants):
+class EffectiveAccess(Grants):
     """Effective access in a state: the privileges that roles hold, and the conditions under which they can use them."""
 
     def __init__(self, state: State, names: list[str] | None = None) -> None:
@@ -46,14 +46,14 @@ class Access(Grants):
         candidates = {use.view for use in code.views}
         candidates.update(code.trigger_functions, code.referenced, code.function_calls, code.row_security)
         candidates.update(relation for relation, _privilege in (*code.relation_calls, *code.foreign_keys))
-        split: dict[Key, list[Alike]] = {}
+        split: dict[GroupKey, list[AccessGroup]] = {}
         for key, groups in self.objects.items():
             if key[0] in (*TABLE_KINDS, "function"):
                 split[key] = [part for alike in groups for part in self._split(key[0], alike, candidates)]
         self.objects.update(split)
         self._indexes.clear()
 
-    def _split(self, kind: str, alike: Alike, candidates: set[int]) -> list[Alike]:
+    def _split(self, kind: str, alike: AccessGroup, candidates: set[int]) -> list[AccessGroup]:
         by_conditions = group_by(
             alike.members.objects(),
             lambda item: self._find_conditions(kind, item.oid) if item.oid in candidates else UNCONDITIONAL,
@@ -84,7 +84,7 @@ class Access(Grants):
                 no_policy.append((privilege, without_rows))
         return Conditions(tuple(limits), tuple(failing), tuple(no_policy), oid in self.state.code_use.referenced)
 
-    def list_obstacles(self, kind: str, oid: int, privilege: str, level: int = HAS) -> Sequence[Obstacle]:
+    def list_obstacles(self, kind: str, oid: int, privilege: str, level: int = IMMEDIATE) -> Sequence[Obstacle]:
         """Return why roles that hold a privilege, and USAGE on the schema, still cannot use an object."""
         if privilege not in _WITH_PREREQUISITES.get(kind, ()):
             return ()
@@ -98,7 +98,7 @@ class Access(Grants):
         return prerequisites.for_function(function) if function else ()
 
     @staticmethod
-    def is_reachable_by_oid(key: Key, alike: Alike) -> bool:
+    def is_reachable_by_oid(key: GroupKey, alike: AccessGroup) -> bool:
         """Return whether a privilege on the objects matters even without USAGE on their schema.
 
         That holds for all sequences, because nextval() takes an OID, and for all types, because CREATE TABLE AS takes
@@ -106,7 +106,7 @@ class Access(Grants):
         """
         return key[0] in ("sequence", "type") or alike.conditions.referenced
 
-    def find_able(self, level: int, key: Key, alike: Alike, privilege: str) -> RoleSet:
+    def find_able(self, level: int, key: GroupKey, alike: AccessGroup, privilege: str) -> RoleSet:
         """Return who can use a privilege: what lies in a schema also takes USAGE there.
 
         USAGE of one role and SELECT of another are enough, even if each takes SET ROLE: PREPARE as the first one, and

@@ -16,7 +16,7 @@ from ..common.privileges import KINDS
 from ..model.acl import Acl
 from ..model.acl_lookup import shared_groups
 from ..model.state import Members, State
-from .role_sets import CAN_GET, HAS, Roles, RoleSet
+from .role_sets import AFTER_SELF_GRANT, IMMEDIATE, RoleGraph, RoleSet
 
 #: What an owner can do beside its privileges: alter and drop the object, and grant privileges on it.
 OWNS = "OWNER"
@@ -26,7 +26,7 @@ _RELATIONS = (*TABLE_KINDS, "sequence")
 
 #: What predefined roles can do everywhere, whatever ACLs say: privilege and kinds (pg_class_aclmask_ext and its like in
 #: aclchk.c). On a sequence, UPDATE is what UPDATE on a table is.
-EVERYWHERE: Mapping[str, Sequence[tuple[str, Sequence[str]]]] = {
+PREDEFINED_PRIVILEGES: Mapping[str, Sequence[tuple[str, Sequence[str]]]] = {
     "pg_read_all_data": (("SELECT", (*_RELATIONS, "large_object")), ("USAGE", ("schema",))),
     "pg_write_all_data": (
         ("INSERT", TABLE_KINDS),
@@ -41,7 +41,7 @@ EVERYWHERE: Mapping[str, Sequence[tuple[str, Sequence[str]]]] = {
 REACHED_SINCE = {"large_object": 19}
 
 #: What a group of objects is: kind, name of the schema, and column.
-Key = tuple[str, Optional[str], Optional[str]]
+GroupKey = tuple[str, Optional[str], Optional[str]]
 
 
 #: Sets of roles by privilege. Privileges with an empty set are omitted.
@@ -72,7 +72,7 @@ _Holders = tuple[Mapping[str, RoleSet], Mapping[str, RoleSet]]
 _SYSTEM_COLUMNS = frozenset({"tableoid", "cmax", "xmax", "cmin", "xmin", "ctid"})
 
 
-class Alike(NamedTuple):
+class AccessGroup(NamedTuple):
     """Objects with the same owner, ACL and conditions.
 
     ``holders`` has the roles that hold each privilege themselves, and ``grant_options`` those with its grant option.
@@ -95,20 +95,20 @@ class Grants:
 
     def __init__(self, state: State, names: list[str] | None = None) -> None:
         self.state = state
-        self.roles = Roles(state, names)
+        self.roles = RoleGraph(state, names)
         self._version = state.server.version
         #: By kind and privilege, the predefined roles that have it on all objects.
         self.everywhere = {kind: self._find_everywhere(state, kind) for kind in KINDS}
         self._holders: dict[tuple[str, str | None, int], tuple[Acl, _Holders]] = {}
-        self.objects: dict[Key, list[Alike]] = defaultdict(list)
+        self.objects: dict[GroupKey, list[AccessGroup]] = defaultdict(list)
         #: By name.
-        self.schemas: dict[str, Alike] = {}
-        self._indexes: dict[Key, Mapping[int, Alike]] = {}
-        self._columns: dict[tuple[str, str | None], dict[int, tuple[Alike, ...]]] | None = None
+        self.schemas: dict[str, AccessGroup] = {}
+        self._indexes: dict[GroupKey, Mapping[int, AccessGroup]] = {}
+        self._columns: dict[tuple[str, str | None], dict[int, tuple[AccessGroup, ...]]] | None = None
         for group in (*shared_groups(state), *state.groups):
             schema = None if group.schema is None else state.schemas[group.schema].name
             holders, options = self._find_holders(group.kind, group.column, group.acl)
-            alike = Alike(self.roles.bits.get(group.owner, 0), holders, group.members, grant_options=options)
+            alike = AccessGroup(self.roles.bits.get(group.owner, 0), holders, group.members, grant_options=options)
             self.objects[group.kind, schema, group.column].append(alike)
             if group.kind == "schema":
                 self.schemas[group.members.objects()[0].name] = alike
@@ -116,7 +116,7 @@ class Grants:
     def _find_everywhere(self, state: State, kind: str) -> dict[str, RoleSet]:
         found: dict[str, RoleSet] = defaultdict(int)
         if self._version >= REACHED_SINCE.get(kind, 0):
-            for name, rights in EVERYWHERE.items():
+            for name, rights in PREDEFINED_PRIVILEGES.items():
                 role = state.role_oid(name)
                 for privilege, kinds in rights:
                     if role is not None and kind in kinds:
@@ -138,14 +138,14 @@ class Grants:
             self._holders[key] = acl, (found, options)
         return self._holders[key][1]
 
-    def index(self, key: Key) -> Mapping[int, Alike]:
+    def index(self, key: GroupKey) -> Mapping[int, AccessGroup]:
         """Return the objects of a key by their OIDs."""
         if key not in self._indexes:
             found = self.objects.get(key, [])
             self._indexes[key] = {item.oid: alike for alike in found for item in alike.members.objects()}
         return self._indexes[key]
 
-    def find_columns(self, kind: str, schema: str | None) -> Mapping[int, tuple[Alike, ...]]:
+    def find_columns(self, kind: str, schema: str | None) -> Mapping[int, tuple[AccessGroup, ...]]:
         """Return the user columns with an ACL, by the OIDs of their tables."""
         if self._columns is None:
             self._columns = defaultdict(lambda: defaultdict(tuple))
@@ -159,11 +159,11 @@ class Grants:
         """Return who has a privilege on every object of a kind."""
         return self.roles.reach(level, self.everywhere[kind].get(privilege, 0))
 
-    def find_granted(self, level: int, alike: Alike, privilege: str) -> RoleSet:
+    def find_granted(self, level: int, alike: AccessGroup, privilege: str) -> RoleSet:
         """Return who has a privilege on the objects alone, as has_table_privilege() and its like say it."""
         holders = alike.owner if privilege == OWNS else alike.holders.get(privilege, 0)
         # An owner can grant itself everything.
-        return self.roles.reach(level, holders | alike.owner if level == CAN_GET else holders)
+        return self.roles.reach(level, holders | alike.owner if level == AFTER_SELF_GRANT else holders)
 
     def find_schema_users(self, level: int, name: str) -> RoleSet:
         """Return who can use what lies in a schema."""
@@ -172,4 +172,4 @@ class Grants:
     def find_connecting(self) -> RoleSet:
         """Return who can connect to this database."""
         database = self.state.server.database_oid
-        return self.find_granted(HAS, self.index(("database", None, None))[database], "CONNECT")
+        return self.find_granted(IMMEDIATE, self.index(("database", None, None))[database], "CONNECT")

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from ..model.state import Object
-from .grants import Alike, Grants, Key
+from .grants import AccessGroup, Grants, GroupKey
 from .role_sets import RoleSet
 
 #: The code of the obstacle that row security has no permissive policy for a role and a command.
@@ -51,8 +51,8 @@ def unite(obstacles: Iterable[Obstacle]) -> RoleSet:
 class Located(NamedTuple):
     """An object with its group."""
 
-    key: Key
-    alike: Alike
+    key: GroupKey
+    alike: AccessGroup
     item: Object
 
     @property
@@ -66,7 +66,7 @@ class ObjectLookup:
     def __init__(self, access: Grants) -> None:
         self._access = access
         self._indexes: dict[Sequence[str], dict[int, Located]] = {}
-        self._columns: dict[int, dict[str, Alike]] | None = None
+        self._columns: dict[int, dict[str, AccessGroup]] | None = None
 
     def find_relation(self, oid: int) -> Located | None:
         return self._index(_RELATION_KINDS).get(oid)
@@ -108,7 +108,7 @@ class ObjectLookup:
             self._indexes[kinds] = {found.item.oid: found for found in self._list(kinds, columns=False)}
         return self._indexes[kinds]
 
-    def _find_columns(self, relation: int) -> dict[str, Alike]:
+    def _find_columns(self, relation: int) -> dict[str, AccessGroup]:
         if self._columns is None:
             self._columns = {}
             for key, alike, item in self._list(_RELATION_KINDS, columns=True):

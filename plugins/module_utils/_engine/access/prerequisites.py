@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from ..model.state import Clause, RowPolicy, RowSecurity
 from .grants import Grants
 from .obstacles import NO_POLICY, Located, ObjectLookup, Obstacle
-from .role_sets import HAS, RoleSet
+from .role_sets import IMMEDIATE, RoleSet
 from .view_access import ViewAccess
 
 #: Longer chains of views, policies and functions are not followed to the end.
@@ -38,13 +38,13 @@ class Prerequisites:
         self._views = ViewAccess(access, self)
         self._known: dict[object, Sequence[Obstacle]] = {}
         self._depth = 0
-        self._bypassing = access.roles.superusers[HAS]
+        self._bypassing = access.roles.superusers[IMMEDIATE]
         for role in access.state.roles.values():
             if role.bypassrls:
                 self._bypassing |= access.roles.bits[role.oid]
 
     def for_relation(
-        self, relation: Located, privilege: str, level: int = HAS, view_owner: RoleSet | None = None
+        self, relation: Located, privilege: str, level: int = IMMEDIATE, view_owner: RoleSet | None = None
     ) -> Sequence[Obstacle]:
         """Return the obstacles to a privilege on a relation.
 
@@ -56,7 +56,7 @@ class Prerequisites:
         oid = relation.item.oid
         if relation.key[0] == "view":
             return self._cache((oid, privilege, level), lambda: self._views.list_obstacles(level, relation, privilege))
-        if level != HAS:
+        if level != IMMEDIATE:
             return ()
         return self._cache((oid, privilege, view_owner), lambda: self._check_table(relation, privilege, view_owner))
 
@@ -83,7 +83,7 @@ class Prerequisites:
         function = self.lookup.find_function(oid)
         if function is None:
             return
-        able = self._access.find_granted(HAS, function.alike, "EXECUTE")
+        able = self._access.find_granted(IMMEDIATE, function.alike, "EXECUTE")
         message = f"no EXECUTE on {function.name}, which {caller} calls"
         yield Obstacle("missing_execute", message, self.lookup.find_failing(able, None))
         yield from self.for_function(function)
@@ -112,9 +112,9 @@ class Prerequisites:
             if queried is None:
                 continue
             owner, schema = queried.alike.owner, str(queried.key[1])
-            if not owner & self._access.find_schema_users(HAS, schema):
+            if not owner & self._access.find_schema_users(IMMEDIATE, schema):
                 missing = f"USAGE on schema {schema}"
-            elif not owner & self.lookup.find_users(HAS, queried, "SELECT"):
+            elif not owner & self.lookup.find_users(IMMEDIATE, queried, "SELECT"):
                 missing = "SELECT on it"
             else:
                 continue
@@ -128,7 +128,7 @@ class Prerequisites:
         roles = self._access.roles
         exempt = self._bypassing
         if not security.forced:
-            exempt |= roles.reach(HAS, table.alike.owner)
+            exempt |= roles.reach(IMMEDIATE, table.alike.owner)
         policies = [policy for policy in security.policies if privilege in policy.commands]
         for position, clause_name in enumerate(_CLAUSES[privilege]):
             clauses = [
@@ -158,7 +158,7 @@ class Prerequisites:
         named = 0
         for oid in policy.roles:
             named |= roles.bits.get(oid, 0)
-        return roles.reach(HAS, named)
+        return roles.reach(IMMEDIATE, named)
 
     def _check_clause(self, clause: Clause, caller: str, view_owner: RoleSet | None) -> Iterator[Obstacle]:
         for function in clause.functions:
@@ -167,7 +167,7 @@ class Prerequisites:
             relation = self.lookup.find_relation(oid)
             if relation is None:
                 continue
-            able = self.lookup.find_users(HAS, relation, "SELECT", columns)
+            able = self.lookup.find_users(IMMEDIATE, relation, "SELECT", columns)
             failing = self.lookup.find_failing(able, view_owner)
             message = f"no SELECT on {relation.name}, which {caller} reads"
             if view_owner is None:

@@ -23,10 +23,10 @@ RoleSet = int
 
 #: How a role comes to a privilege: it has it, it has it after SET ROLE, or it can get it (by a GRANT to itself, or as
 #: owner). Each level includes those before it.
-HAS, AFTER_SET_ROLE, CAN_GET = LEVELS = range(3)
+IMMEDIATE, AFTER_SET_ROLE, AFTER_SELF_GRANT = LEVELS = range(3)
 
 #: PUBLIC's bit.
-EVERYBODY: RoleSet = 1
+PUBLIC_BIT: RoleSet = 1
 
 #: Members of these can run programs or write files as the server's own user, and so become superusers (PostgreSQL
 #: documentation, "Predefined Roles").
@@ -40,7 +40,7 @@ def list_bits(roles: RoleSet) -> Iterator[int]:
         roles &= roles - 1
 
 
-class Roles:
+class RoleGraph:
     """Who can act as whom in a state.
 
     ``names``: the roles by their numbers. Pass the list of another state to compare the two; new roles are added to it.
@@ -57,12 +57,12 @@ class Roles:
         self.names += sorted(role.name for role in state.roles.values() if role.name not in known)
         numbers = {name: number for number, name in enumerate(self.names)}
         self.bits: dict[int, RoleSet] = {role.oid: 1 << numbers[role.name] for role in state.roles.values()}
-        self.bits[PUBLIC_OID] = EVERYBODY
+        self.bits[PUBLIC_OID] = PUBLIC_BIT
         #: All roles and PUBLIC, those that can log in, and those whose access is not reported: PostgreSQL's own and the
         #: one for pgaudit.
-        self.all: RoleSet = EVERYBODY
+        self.all: RoleSet = PUBLIC_BIT
         self.logins: RoleSet = 0
-        self.unseen: RoleSet = 0
+        self.unreported: RoleSet = 0
         #: By level, the superusers, and who can become one.
         self.superusers: list[RoleSet] = [0 for _level in LEVELS]
         #: By level and role, who has its privileges, and who can become it.
@@ -82,17 +82,17 @@ class Roles:
             # A connection limit of 0 keeps everybody out but superusers.
             self.logins |= bit if role.login and (role.superuser or role.connection_limit) else 0
             unseen = is_predefined(role.name) or role.name == self._state.server.audit_role
-            self.unseen |= bit if unseen else 0
-            self.superusers[HAS] |= bit if role.superuser else 0
-            self._reaching[HAS][bit] |= bit
+            self.unreported |= bit if unseen else 0
+            self.superusers[IMMEDIATE] |= bit if role.superuser else 0
+            self._reaching[IMMEDIATE][bit] |= bit
             direct = [tuple(memberships.find_direct_groups(role.oid, by)) for by in ("inherit", "set")]
             # Until PostgreSQL 15, a role with CREATEROLE can take all roles but itself.
             key = *direct, frozenset(memberships.find_administered(role.oid)), role.oid if role.createrole else None
             alike[key].append(role.oid)
         for members in alike.values():
             self._add_ways(members[0], sum(self.bits[role] for role in members))
-        self._reaching[HAS][EVERYBODY] = self.all
-        for level in (AFTER_SET_ROLE, CAN_GET):
+        self._reaching[IMMEDIATE][PUBLIC_BIT] = self.all
+        for level in (AFTER_SET_ROLE, AFTER_SELF_GRANT):
             self.superusers[level] |= self.superusers[level - 1]
             for sets in (self._reaching, self._becoming):
                 for holder, held in sets[level - 1].items():
@@ -102,15 +102,15 @@ class Roles:
         """Note what the members reach, who are in the same groups as a role."""
         memberships = self._memberships
         inherited, after = memberships.find_reached(role)
-        reached = [(HAS if group in inherited else AFTER_SET_ROLE, group) for group in after if group != role]
+        reached = [(IMMEDIATE if group in inherited else AFTER_SET_ROLE, group) for group in after if group != role]
         become = [(AFTER_SET_ROLE, group) for group in memberships.find_settable(role) if group != role]
         for taken in memberships.find_takeable(role):
-            reached += [(CAN_GET, group) for group in memberships.find_reached(taken)[1]]
-            become += [(CAN_GET, group) for group in memberships.find_settable(taken)]
+            reached += [(AFTER_SELF_GRANT, group) for group in memberships.find_reached(taken)[1]]
+            become += [(AFTER_SELF_GRANT, group) for group in memberships.find_settable(taken)]
         for level, group in reached:
             self._reaching[level][self.bits[group]] |= members
             if self._state.roles[group].name in AS_GOOD_AS_SUPERUSERS:
-                self.superusers[CAN_GET] |= members
+                self.superusers[AFTER_SELF_GRANT] |= members
         for level, group in become:
             self._becoming[level][self.bits[group]] |= members
             self.superusers[level] |= members if self._state.roles[group].superuser else 0
@@ -138,12 +138,12 @@ class Roles:
 
     def find_able(self, holders: RoleSet) -> tuple[RoleSet, RoleSet]:
         """Return who has what these roles hold, and who has it at least after SET ROLE."""
-        return self.reach(HAS, holders), self.reach(AFTER_SET_ROLE, holders)
+        return self.reach(IMMEDIATE, holders), self.reach(AFTER_SET_ROLE, holders)
 
-    def find_moved(self, other: Roles) -> RoleSet:
+    def find_moved(self, other: RoleGraph) -> RoleSet:
         """Return the roles whose privileges other roles have in another state with the same names."""
         moved: RoleSet = 0
-        for level in (HAS, AFTER_SET_ROLE):
+        for level in (IMMEDIATE, AFTER_SET_ROLE):
             if self.superusers[level] != other.superusers[level]:
                 return -1
             for bit in {*self._reaching[level], *other._reaching[level]}:

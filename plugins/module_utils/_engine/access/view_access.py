@@ -14,7 +14,7 @@ from typing import Protocol
 from ..model.state import ViewUse
 from .grants import Grants
 from .obstacles import Located, ObjectLookup, Obstacle, unite
-from .role_sets import HAS, RoleSet
+from .role_sets import IMMEDIATE, RoleSet
 
 #: The bits of pg_relation_is_updatable().
 _WRITES = {"UPDATE": 4, "INSERT": 8, "DELETE": 16}
@@ -61,7 +61,7 @@ class ViewAccess:
         else:
             # An empty table does not imply an empty view.
             yield from (obstacle for obstacles in by_source for obstacle in obstacles if obstacle.raises)
-        if level == HAS:
+        if level == IMMEDIATE:
             yield from self._prerequisites.check_calls(view, privilege)
 
     def _check_source(self, level: int, view: Located, use: ViewUse, oid: int, privilege: str) -> Iterator[Obstacle]:
@@ -69,7 +69,7 @@ class ViewAccess:
         if source is None:
             return
         owner = None if use.by_user else view.alike.owner
-        able = self._lookup.find_users(level if owner is None else HAS, source, privilege, use.sources[oid])
+        able = self._lookup.find_users(level if owner is None else IMMEDIATE, source, privilege, use.sources[oid])
         failing = self._lookup.find_failing(able, owner)
         if failing and owner is None:
             message = f"no {privilege} on {source.name}, which security_invoker view {view.name} uses"

@@ -13,16 +13,16 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from ..access.effective import Access
+from ..access.effective import EffectiveAccess
 from ..access.grants import OWNS
-from ..access.role_sets import CAN_GET, EVERYBODY, HAS, RoleSet, list_bits
+from ..access.role_sets import AFTER_SELF_GRANT, IMMEDIATE, PUBLIC_BIT, RoleSet, list_bits
 from ..common.patterns import matches, matches_any
 from ..common.privileges import ALL, COVERS, PUBLIC
 from ..common.problems import add_lines
 from ..model.memberships import Memberships, Way
 from ..model.policy import Guarantee, Policy, Rule
+from .links import ObjectLinks
 from .objects import EVERY_ROLE, Located, covers_kind, covers_name
-from .privilege_paths import WaysIn
 from .steps import Step, StepFinder
 
 #: The most roles, and the most objects, in one message. Longer lists are continued in further messages.
@@ -75,7 +75,9 @@ class _Route(NamedTuple):
     new: bool
 
 
-def find_violations(policy: Policy, access: Access, ways: WaysIn, before: Access | None = None) -> list[Violation]:
+def find_violations(
+    policy: Policy, access: EffectiveAccess, ways: ObjectLinks, before: EffectiveAccess | None = None
+) -> list[Violation]:
     """Return all violations of the policy's assertions. Without ``before``, all of them count as new.
 
     ``access`` and ``before`` must have the objects of all schemas.
@@ -84,7 +86,7 @@ def find_violations(policy: Policy, access: Access, ways: WaysIn, before: Access
     return [violation for guarantee in policy.guarantees for violation in evaluator.evaluate(guarantee)]
 
 
-def find_unknown(policy: Policy, access: Access) -> Iterator[str]:
+def find_unknown(policy: Policy, access: EffectiveAccess) -> Iterator[str]:
     """Yield a warning for each assertion that names a missing object, which may be misspelled."""
     for guarantee in policy.guarantees:
         for place in guarantee.places:
@@ -107,7 +109,9 @@ def find_unknown(policy: Policy, access: Access) -> Iterator[str]:
 
 
 class _Evaluator:
-    def __init__(self, policy: Policy, access: Access, ways: WaysIn, before: Access | None) -> None:
+    def __init__(
+        self, policy: Policy, access: EffectiveAccess, ways: ObjectLinks, before: EffectiveAccess | None
+    ) -> None:
         self._policy = policy
         self._access = access
         self._roles = access.roles
@@ -153,7 +157,7 @@ class _Evaluator:
 
     def _find_allowed(self, guarantee: Guarantee) -> RoleSet:
         """Return the roles that the assertion exempts."""
-        superusers = self._roles.superusers[HAS]
+        superusers = self._roles.superusers[IMMEDIATE]
         about_superusers = guarantee.verb == "superuser"
         allowed = 0 if about_superusers or guarantee.role is not None else superusers
         for oid in filter(None, map(self._access.state.role_oid, guarantee.only)):
@@ -183,8 +187,8 @@ class _Evaluator:
 
         # Superusers and their members had all access, although the steps do not list it.
         superusers: RoleSet = 0
-        for number in list_bits(self._before.roles.superusers[HAS]):
-            superusers |= self._before.roles.find_reaching(CAN_GET, 1 << number)
+        for number in list_bits(self._before.roles.superusers[IMMEDIATE]):
+            superusers |= self._before.roles.find_reaching(AFTER_SELF_GRANT, 1 << number)
         existing: list[RoleSet] = []
         gaining: RoleSet = 0
         for step in steps:
@@ -223,7 +227,7 @@ class _Evaluator:
         return groups
 
     def _describe_chain(self, member: str, holder: RoleSet) -> str:
-        if holder == EVERYBODY:
+        if holder == PUBLIC_BIT:
             return " through PUBLIC"
         state = self._access.state
         if member not in self._chains:
@@ -239,7 +243,7 @@ class _Evaluator:
         """Return the path of the manifest entry that grants a step's privilege, if there is one."""
         if step.target is None or step.claim == OWNS:
             return None
-        role = PUBLIC if step.holder == EVERYBODY else self._roles.names[step.holder.bit_length() - 1]
+        role = PUBLIC if step.holder == PUBLIC_BIT else self._roles.names[step.holder.bit_length() - 1]
         rules = self._rules.get((role, step.target.key[1]), ())
         return next((rule.source for rule in rules if _grants(rule, step.claim, step.target)), None)
 
@@ -251,7 +255,7 @@ class _Subjects(NamedTuple):
     anywhere: RoleSet
 
     @classmethod
-    def of(cls, guarantee: Guarantee, access: Access) -> _Subjects:
+    def of(cls, guarantee: Guarantee, access: EffectiveAccess) -> _Subjects:
         if guarantee.role is not None:
             oid = access.state.role_oid(guarantee.role)
             role = 0 if oid is None else access.roles.bits[oid]
@@ -260,7 +264,7 @@ class _Subjects(NamedTuple):
         if guarantee.verb == "superuser":
             return cls(logins, logins)
         database = access.index(("database", None, None))[access.state.server.database_oid]
-        return cls(logins & access.find_granted(CAN_GET, database, "CONNECT"), logins)
+        return cls(logins & access.find_granted(AFTER_SELF_GRANT, database, "CONNECT"), logins)
 
     def using(self, step: Step) -> RoleSet:
         """Return those of the roles that can use a step."""

@@ -16,7 +16,7 @@ from ..common.problems import Problem, add_lines
 from ..model.policy import Policy
 from ..planner.projection.access import PlannedAccess
 from .evaluate import NAMES_PER_MESSAGE, Violation, find_unknown, find_violations
-from .privilege_paths import read_ways_in
+from .links import read_object_links
 
 #: Up to this many, each pair of a role and an object is a problem of its own. More would not fit into a result.
 _SEPARATE_PROBLEMS = 250
@@ -28,20 +28,20 @@ _NEW_HINT = "The plan introduces this access. Correct the manifest or the assert
 _EXISTING_HINT = "This is already the case, and does not block the plan."
 
 
-class JudgedGuarantees(NamedTuple):
+class AssertionFindings(NamedTuple):
     """If the plan introduces a violation, ``problems`` has all violations. Otherwise, ``warnings`` has them."""
 
     problems: tuple[Problem, ...]
     warnings: tuple[str, ...]
 
 
-def judge_guarantees(connection: Connection, policy: Policy, access: PlannedAccess) -> JudgedGuarantees:
+def check_assertions(connection: Connection, policy: Policy, access: PlannedAccess) -> AssertionFindings:
     """Evaluate the assertions against the state after the plan."""
-    violations = find_violations(policy, access.after, read_ways_in(connection), access.before)
+    violations = find_violations(policy, access.after, read_object_links(connection), access.before)
     unknown = tuple(find_unknown(policy, access.after))
     if any(violation.new for violation in violations):
-        return JudgedGuarantees(_list_problems(violations), unknown)
-    return JudgedGuarantees((), (*unknown, *_list_warnings(violations, policy)))
+        return AssertionFindings(_list_problems(violations), unknown)
+    return AssertionFindings((), (*unknown, *_list_warnings(violations, policy)))
 
 
 def _list_problems(violations: Sequence[Violation]) -> tuple[Problem, ...]:

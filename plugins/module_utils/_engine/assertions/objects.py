@@ -13,14 +13,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
-from ..access.effective import Access
-from ..access.grants import Alike, Key
-from ..access.role_sets import CAN_GET, RoleSet
+from ..access.effective import EffectiveAccess
+from ..access.grants import AccessGroup, GroupKey
+from ..access.role_sets import AFTER_SELF_GRANT, RoleSet
 from ..common.patterns import matches, matches_any
 from ..common.privileges import COVERS, is_system_schema
 from ..model.policy import Place
 from ..model.state import Object
-from .privilege_paths import RuleUse, WaysIn
+from .links import ObjectLinks, RuleUse
 
 TABLES = ("table", "view", "materialized_view")
 RELATIONS = (*TABLES, "sequence")
@@ -36,8 +36,8 @@ _UPDATABLE = {"UPDATE": 4, "INSERT": 8, "DELETE": 16}
 class Located(NamedTuple):
     """An object or one of its columns, with the group that has its owner and ACL."""
 
-    key: Key
-    group: Alike
+    key: GroupKey
+    group: AccessGroup
     item: Object
 
     @property
@@ -89,7 +89,7 @@ class Cause(NamedTuple):
 class ObjectGraph:
     """The objects of one state, and the operations that cause each other."""
 
-    def __init__(self, access: Access, ways: WaysIn) -> None:
+    def __init__(self, access: EffectiveAccess, ways: ObjectLinks) -> None:
         self._access = access
         self.relations: dict[int, Located] = {}
         self.functions: dict[int, Located] = {}
@@ -121,7 +121,7 @@ class ObjectGraph:
             if key[0] in kinds:
                 yield from (Located(key, group, item) for group in groups for item in group.members.objects())
 
-    def _add_links(self, ways: WaysIn) -> None:
+    def _add_links(self, ways: ObjectLinks) -> None:
         for rule in ways.rules:
             if rule.relation in self.relations:
                 self._add_rule(rule)
@@ -216,7 +216,7 @@ class ObjectGraph:
             return works_for
         privileged: RoleSet = 0
         for found in self.with_columns(self.relations[effect.relation]):
-            privileged |= self._access.find_granted(CAN_GET, found.group, effect.action)
+            privileged |= self._access.find_granted(AFTER_SELF_GRANT, found.group, effect.action)
         if link.check is _Check.INVOKER:
             return privileged & works_for
         owner = self.relations[link.cause.relation].group.owner

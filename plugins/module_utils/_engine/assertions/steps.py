@@ -18,15 +18,15 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import NamedTuple
 
-from ..access.effective import Access
+from ..access.effective import EffectiveAccess
 from ..access.grants import OWNS
-from ..access.role_sets import AFTER_SET_ROLE, CAN_GET, EVERYBODY, HAS, RoleSet, list_bits
+from ..access.role_sets import AFTER_SELF_GRANT, AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet, list_bits
 from ..common.privileges import DEFAULT_COVERS, is_system_schema
 from ..model.memberships import Memberships
 from ..model.policy import Guarantee, Place
 from ..model.state import DefaultAcl, Role
+from .links import DATA_READERS, FILE_WRITERS, ObjectLinks, TriggerCall
 from .objects import RELATIONS, ROW_WRITES, TABLES, Located, ObjectGraph, Operation, covers, covers_kind
-from .privilege_paths import DATA_READERS, FILE_WRITERS, TriggerCall, WaysIn
 
 #: By verb and object kind, the privileges that count in addition to ownership. TRIGGER counts because a trigger sees
 #: the rows that other roles write, and runs with their privileges.
@@ -127,14 +127,14 @@ class _Delegation(NamedTuple):
 class StepFinder:
     """Finds privilege paths in one state. ``access`` must have the objects of all schemas."""
 
-    def __init__(self, access: Access, ways: WaysIn) -> None:
+    def __init__(self, access: EffectiveAccess, ways: ObjectLinks) -> None:
         self._access = access
         self._state = access.state
         self._roles = access.roles
         self._ways = ways
         self.graph = ObjectGraph(access, ways)
         # Before PostgreSQL 16, only CREATEROLE reaches beyond SET ROLE. It is reported once, not for every object.
-        self._level = CAN_GET if access.state.server.version >= 16 else AFTER_SET_ROLE
+        self._level = AFTER_SELF_GRANT if access.state.server.version >= 16 else AFTER_SET_ROLE
         self._database = self.graph.select([Place()], ["database"])[0]
         self._schemas = {found.item.name: found for found in self.graph.select([Place()], ["schema"])}
 
@@ -150,8 +150,8 @@ class StepFinder:
         #: The roles that own a function or relation.
         self._owners: RoleSet = 0
         #: The roles that can create a foreign key, and those that can create a trigger.
-        self._key_creators = access.find_granted(CAN_GET, self._database.group, "CREATE")
-        self._trigger_creators = access.find_granted(CAN_GET, self._database.group, "TEMPORARY")
+        self._key_creators = access.find_granted(AFTER_SELF_GRANT, self._database.group, "CREATE")
+        self._trigger_creators = access.find_granted(AFTER_SELF_GRANT, self._database.group, "TEMPORARY")
         self._find_creators()
 
         #: By role, the mechanisms that let other roles act as it.
@@ -186,7 +186,7 @@ class StepFinder:
     # ---- privileges and attributes
 
     def _reach(self, holder: RoleSet) -> RoleSet:
-        return self._roles.find_reaching(self._level, holder) & ~self._roles.superusers[HAS]
+        return self._roles.find_reaching(self._level, holder) & ~self._roles.superusers[IMMEDIATE]
 
     def _name(self, role: RoleSet) -> str:
         return self._roles.names[role.bit_length() - 1] if role else "?"
@@ -196,7 +196,7 @@ class StepFinder:
         owner = found.group.owner
         shared = found.key[0] in ("database", "parameter")
         # The members of a superuser are reported once, not for each of its objects.
-        if not owner & self._roles.superusers[HAS]:
+        if not owner & self._roles.superusers[IMMEDIATE]:
             yield Step(self._reach(owner), owner, OWNS, found, reason, cluster_wide=shared)
         for privilege in privileges:
             for target in self.graph.with_columns(found):
@@ -215,7 +215,7 @@ class StepFinder:
         if role & self._owners:
             # Inheriting is enough to put code into the role's objects, for example with CREATE OR REPLACE FUNCTION.
             return self._reach(role)
-        return self._roles.find_setting(self._level, role) & ~self._roles.superusers[HAS]
+        return self._roles.find_setting(self._level, role) & ~self._roles.superusers[IMMEDIATE]
 
     def _find_system_grants(self, names: Sequence[str], reason: str) -> Iterator[Step]:
         """Yield the holders of privileges on objects in pg_catalog."""
@@ -339,9 +339,11 @@ class StepFinder:
         if kind != "schema":
             for name in self._schemas if row.schema is None else [self._state.schemas[row.schema].name]:
                 covered = not is_system_schema(name) and any(covers_kind(place, kind, name) for place in places)
-                if covered and creator & self._access.find_granted(CAN_GET, self._schemas[name].group, "CREATE"):
+                if covered and creator & self._access.find_granted(
+                    AFTER_SELF_GRANT, self._schemas[name].group, "CREATE"
+                ):
                     locations.append(f" in {name}")
-        if row.schema is None and creator & self._access.find_granted(CAN_GET, self._database.group, "CREATE"):
+        if row.schema is None and creator & self._access.find_granted(AFTER_SELF_GRANT, self._database.group, "CREATE"):
             if any(_is_open_ended(place.schema) and covers_kind(place, kind, place.schema) for place in places):
                 locations.append("" if kind == "schema" else " in future schemas")
         return locations
@@ -379,11 +381,11 @@ class StepFinder:
                 if kind in (*TABLES, "function"):
                     self._owners |= group.owner
                 if kind == "schema":
-                    self._key_creators |= self._access.find_granted(CAN_GET, group, "CREATE")
+                    self._key_creators |= self._access.find_granted(AFTER_SELF_GRANT, group, "CREATE")
                 if kind == "table":
-                    self._key_creators |= self._access.find_granted(CAN_GET, group, OWNS)
+                    self._key_creators |= self._access.find_granted(AFTER_SELF_GRANT, group, OWNS)
                 if kind in TABLES:
-                    self._trigger_creators |= self._access.find_granted(CAN_GET, group, "TRIGGER")
+                    self._trigger_creators |= self._access.find_granted(AFTER_SELF_GRANT, group, "TRIGGER")
         self._trigger_creators |= self._key_creators
 
     def _add_definers(self) -> None:
@@ -404,7 +406,7 @@ class StepFinder:
         yield from self._find_aggregate_users(function, ())
         if oid in self._ways.event_triggers:
             # Logins and even rejected DDL statements fire event triggers.
-            yield Step(self._reach(EVERYBODY), 0, f"can fire an event trigger that calls {function.label}")
+            yield Step(self._reach(PUBLIC_BIT), 0, f"can fire an event trigger that calls {function.label}")
         reason = f"whose trigger calls {function.label}"
         operations = []
         for trigger in self._triggers.get(oid, ()):

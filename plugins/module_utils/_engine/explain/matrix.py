@@ -12,19 +12,19 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from ..access.effective import Access
-from ..access.role_sets import AFTER_SET_ROLE, EVERYBODY, HAS, RoleSet
+from ..access.effective import EffectiveAccess
+from ..access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet
 from ..common.privileges import KINDS
 from ..planner.projection.access import PlannedAccess
 
 #: Whether a role has a privilege on all objects of a kind in a place, on some, or only after SET ROLE.
-REACHES = WHOLE, PARTLY, LATER = "all", "some", "set_role"
+EXTENTS = ALL_OBJECTS, SOME_OBJECTS, NEEDS_SET_ROLE = "all", "some", "set_role"
 
 #: The place of what lies in no schema. What superusers can do is of no kind.
-EVERYWHERE = EVERYTHING = "*"
+NO_SCHEMA = EVERYTHING = "*"
 
 
-class Cells(NamedTuple):
+class MatrixCell(NamedTuple):
     """Who has a privilege on objects of a kind in a place: sets of roles, one for each of REACHES."""
 
     place: str
@@ -37,19 +37,21 @@ class Cells(NamedTuple):
 _Place = tuple[str, str, str]
 
 
-def read_matrix(access: PlannedAccess) -> tuple[Cells, ...]:
+def read_matrix(access: PlannedAccess) -> tuple[MatrixCell, ...]:
     """Return all cells in which there is a role. Only PUBLIC has what everybody has, and superusers have one cell."""
     sides = [_read(side) for side in (access.before, access.after)]
     empty = (0, 0, 0)
-    return tuple(Cells(*place, *(side.get(place, empty) for side in sides)) for place in sorted({*sides[0], *sides[1]}))
+    return tuple(
+        MatrixCell(*place, *(side.get(place, empty) for side in sides)) for place in sorted({*sides[0], *sides[1]})
+    )
 
 
-def _read(access: Access) -> Mapping[_Place, tuple[RoleSet, RoleSet, RoleSet]]:
+def _read(access: EffectiveAccess) -> Mapping[_Place, tuple[RoleSet, RoleSet, RoleSet]]:
     found: dict[_Place, list[tuple[RoleSet, RoleSet, bool]]] = defaultdict(list)
     for place, has, able, whole in _list_holders(access):
         found[place].append((has, able, whole))
     supers = access.roles.superusers
-    cells = {(EVERYWHERE, EVERYTHING, "ALL"): (supers[HAS], 0, supers[AFTER_SET_ROLE] & ~supers[HAS])}
+    cells = {(NO_SCHEMA, EVERYTHING, "ALL"): (supers[IMMEDIATE], 0, supers[AFTER_SET_ROLE] & ~supers[IMMEDIATE])}
     for place, parts in found.items():
         everywhere, some, later = -1, 0, 0
         for has, able, whole in parts:
@@ -61,7 +63,7 @@ def _read(access: Access) -> Mapping[_Place, tuple[RoleSet, RoleSet, RoleSet]]:
     return {place: sets for place, sets in cells.items() if any(sets)}
 
 
-def _list_holders(access: Access) -> Iterator[tuple[_Place, RoleSet, RoleSet, bool]]:
+def _list_holders(access: EffectiveAccess) -> Iterator[tuple[_Place, RoleSet, RoleSet, bool]]:
     """Return who has each privilege on groups of objects, at once and after SET ROLE; False for single columns."""
     roles = access.roles
     unseen = roles.superusers[AFTER_SET_ROLE]
@@ -72,10 +74,12 @@ def _list_holders(access: Access) -> Iterator[tuple[_Place, RoleSet, RoleSet, bo
                 continue
             for privilege in KINDS[kind].privileges:
                 holders = alike.holders.get(privilege, 0)
-                has, able = (roles.reach(level, holders & ~EVERYBODY) & ~unseen for level in (HAS, AFTER_SET_ROLE))
-                public = holders & EVERYBODY
+                has, able = (
+                    roles.reach(level, holders & ~PUBLIC_BIT) & ~unseen for level in (IMMEDIATE, AFTER_SET_ROLE)
+                )
+                public = holders & PUBLIC_BIT
                 yield (
-                    (schema or (name if kind == "schema" else EVERYWHERE), kind, privilege),
+                    (schema or (name if kind == "schema" else NO_SCHEMA), kind, privilege),
                     has | public,
                     able | public,
                     not column,

@@ -21,7 +21,19 @@ from ..model.state import Group, Members, Object, State
 from ..planner.diff.privileges.bound_entries import BoundRules, Grantees, Lookups, Wanted, bind
 from ..planner.diff.privileges.defaults import bind_defaults, find_allowed
 from ..planner.diff.privileges.objects import split_by_rules
-from .answers import ABSENT, DECLARED, KEPT, LENT, MEMBERSHIP, OWNER, PERMITTED, RETIRED, SURPLUS, UNMANAGED, WITHHELD
+from .model import (
+    ABSENT,
+    DECLARED,
+    MEMBERSHIP,
+    OWNER,
+    PERMITTED,
+    RETIRED,
+    SKIPPED,
+    SUPPRESSED,
+    TEMPORARY,
+    UNDECLARED,
+    UNMANAGED,
+)
 from .objects import ComparedObjects
 
 #: Why, and the places or the reason in words.
@@ -81,10 +93,10 @@ class Reasons:
         for change, reason in compared.held:
             if _is_about(change, row, column):
                 if reason is not None:
-                    return WITHHELD, reason
+                    return SKIPPED, reason
                 role = self._policy.roles.get(change.grantee.name)
                 place = f"{role.source}." if role is not None else ""
-                return KEPT, f"{place}privilege_reconciliation: additive"
+                return SUPPRESSED, f"{place}privilege_reconciliation: additive"
         if column is None and compared.heir is not None:
             layers = find_allowed(self._defaults, compared.heir, compared.schema, compared.kind)
             places = [place for layer in layers for place in layer.get(grantee, _NOTHING).rules.get(privilege, ())]
@@ -99,7 +111,7 @@ class Reasons:
         for change in compared.changes:
             if isinstance(change, Revoke) and _is_about(change, row, column):
                 # Of what makes the object managed the first is enough.
-                return (ABSENT, listed(change.sources)) if change.explicit else (SURPLUS, listed(change.sources[:1]))
+                return (ABSENT, listed(change.sources)) if change.explicit else (UNDECLARED, listed(change.sources[:1]))
         found = self._of_lost_way(lost)
         if found is not None:
             return found
@@ -138,9 +150,9 @@ class Reasons:
         if desired is not None:
             return DECLARED, desired.source
         if (group, member) in self._lent:
-            return LENT, self._lent[group, member]
+            return TEMPORARY, self._lent[group, member]
         reason = self._left.get(edge)
-        return (WITHHELD, reason) if reason is not None else (UNMANAGED, None)
+        return (SKIPPED, reason) if reason is not None else (UNMANAGED, None)
 
     def of_lost_edge(self, edges: Iterable[tuple[int, int]]) -> Reason:
         """Return why a way through these memberships is gone."""

@@ -10,29 +10,29 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from ..access.effective import NO_EFFECT, Access
-from ..access.grants import OWNS, Alike, Key
-from ..access.role_sets import HAS, RoleSet, list_bits
+from ..access.effective import NO_EFFECT, EffectiveAccess
+from ..access.grants import OWNS, AccessGroup, GroupKey
+from ..access.role_sets import IMMEDIATE, RoleSet, list_bits
 from ..common.grouping import group_by
 from ..common.privileges import SHARED_KINDS
 from ..model.state import PUBLIC_REF, Object
 from ..planner.projection.access import PlannedAccess
-from .answers import EVERYTHING, LOST, ROLE, Answer, Explained, Unusable
+from .model import EVERYTHING, LOST, ROLE, Explanation, HeldPrivilege, Unusable
 from .objects import ComparedObjects
 
 
 def mark_unusable(
-    items: Iterable[Explained], access: PlannedAccess, asked: Sequence[ComparedObjects] = ()
-) -> list[Explained]:
+    items: Iterable[Explanation], access: PlannedAccess, asked: Sequence[ComparedObjects] = ()
+) -> list[Explanation]:
     """Return the items with ``unusable`` set, split where the reasons differ between their objects.
 
     A privilege that the plan revokes is evaluated before the plan, and all others after it. A privilege on all objects
     of a kind is evaluated for the ``asked`` object.
     """
     before, after = _Usability(access.before), _Usability(access.after)
-    marked: list[Explained] = []
+    marked: list[Explanation] = []
     for item in items:
-        usability = before if item.answer.plan == LOST else after
+        usability = before if item.held.plan == LOST else after
         marked += usability.mark(item, asked)
     return marked
 
@@ -40,12 +40,12 @@ def mark_unusable(
 class _Usability:
     """Evaluates answers against one state."""
 
-    def __init__(self, access: Access) -> None:
+    def __init__(self, access: EffectiveAccess) -> None:
         self._access = access
         self._connecting = access.find_connecting()
 
-    def mark(self, item: Explained, asked: Sequence[ComparedObjects]) -> Iterator[Explained]:
-        answer = item.answer
+    def mark(self, item: Explanation, asked: Sequence[ComparedObjects]) -> Iterator[Explanation]:
+        answer = item.held
         session = tuple(self._check_session(answer))
         if not item.objects:
             targets = [(group.schema, one) for group in asked if group.kind == answer.kind for one in group.objects]
@@ -57,7 +57,7 @@ class _Usability:
             whole = item.whole and len(by_reasons) == 1
             yield item._replace(objects=tuple(objects), whole=whole, unusable=(*session, *reasons))
 
-    def _check_session(self, answer: Answer) -> Iterator[Unusable]:
+    def _check_session(self, answer: HeldPrivilege) -> Iterator[Unusable]:
         """Return why no session can act as the role."""
         state, roles = self._access.state, self._access.roles
         oid = state.role_oid(answer.role)
@@ -75,7 +75,7 @@ class _Usability:
         if in_database and not bit & self._connecting:
             yield Unusable("no_connect", f"no CONNECT on database {state.server.database}")
 
-    def _check_object(self, answer: Answer, schema: str | None, item: Object) -> tuple[Unusable, ...]:
+    def _check_object(self, answer: HeldPrivilege, schema: str | None, item: Object) -> tuple[Unusable, ...]:
         """Return why a statement on an object fails for the role, or for the role that it has to set."""
         access = self._access
         key = (answer.kind, schema, None)
@@ -86,21 +86,21 @@ class _Usability:
         obstacles = list(self._list_obstacles(key, alike, item, answer.privilege))
         reasons = [reason for reason, affected in obstacles if affected & acting]
         if reasons:
-            able = access.find_granted(HAS, alike, answer.privilege)
+            able = access.find_granted(IMMEDIATE, alike, answer.privilege)
             for _reason, affected in obstacles:
                 able &= ~affected
             reasons += self._suggest_set_role(answer.role, able)
         return tuple(dict.fromkeys(reasons))
 
     def _list_obstacles(
-        self, key: Key, alike: Alike, item: Object, privilege: str
+        self, key: GroupKey, alike: AccessGroup, item: Object, privilege: str
     ) -> Iterator[tuple[Unusable, RoleSet]]:
         access = self._access
         kind, schema = key[0], str(key[1])
         message = f"no USAGE on schema {schema}"
         if access.is_reachable_by_oid(key, alike) and privilege != OWNS:
             message += " (indirect use is still possible)"
-        yield Unusable("no_schema_usage", message), ~access.find_schema_users(HAS, schema)
+        yield Unusable("no_schema_usage", message), ~access.find_schema_users(IMMEDIATE, schema)
         if privilege in NO_EFFECT.get(kind, ()):
             yield Unusable("no_effect", f"no effect on a {kind.replace('_', ' ')}"), access.roles.all
         for obstacle in access.list_obstacles(kind, item.oid, privilege):
@@ -110,7 +110,7 @@ class _Usability:
         """Return a note if the role avoids the obstacles by SET ROLE, so that it is not mistaken for locked out."""
         roles = self._access.roles
         bit = self._find_bit(name)
-        if bit & able or bit & roles.superusers[HAS]:
+        if bit & able or bit & roles.superusers[IMMEDIATE]:
             return []
         for number in list_bits(able & roles.settable):
             if bit & roles.find_acting(1 << number):

@@ -21,7 +21,7 @@ class Skipped(NamedTuple):
     reason: str
 
 
-class Flat(NamedTuple):
+class ExportedManifest(NamedTuple):
     """The manifest, and what is not in it."""
 
     manifest: dict[str, Any]

@@ -15,7 +15,7 @@ from ..common.names import fits
 from ..common.patterns import matches_any
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC, PUBLIC_OID, is_predefined, is_provider_here
 from ..model.state import Role, State
-from .options import Choice
+from .options import Selection
 
 #: What a pattern cannot have: the beginning of a template, and bytes that are no UTF-8.
 _NO_PATTERN = re.compile(r"\{(?=[{%#])|\A#(?=jinja2:)|[\ud800-\udfff]")
@@ -34,7 +34,7 @@ def matches(name: str, patterns: Iterable[str]) -> bool:
 class Roles:
     """The roles as an export sees them."""
 
-    def __init__(self, state: State, choice: Choice) -> None:
+    def __init__(self, state: State, choice: Selection) -> None:
         self._state = state
         self._choice = choice
         present = {role.name for role in state.roles.values()}

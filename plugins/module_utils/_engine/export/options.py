@@ -63,7 +63,7 @@ EXPORT_OPTIONS: Options = {
 
 
 @dataclass(frozen=True)
-class Choice:
+class Selection:
     """What is asked for, as patterns; None means all."""
 
     schemas: tuple[str, ...] | None = None

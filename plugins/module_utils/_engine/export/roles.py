@@ -248,7 +248,7 @@ def _member(name: str, attribute: bool, rows: Sequence[Membership]) -> dict[str,
     return entry
 
 
-def counts(manifest: Mapping[str, Any]) -> dict[str, int]:
+def count_entries(manifest: Mapping[str, Any]) -> dict[str, int]:
     """Return how many roles, memberships, schemas and lines a manifest has."""
 
     def number(value: Any) -> int:

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ..assertions.evaluate import find_violations
-from ..assertions.privilege_paths import WaysIn
+from ..assertions.links import ObjectLinks
 from ..common.privileges import BOOTSTRAP_OID, KINDS, is_predefined, is_system_schema
 from ..common.problems import ManifestInvalid, add_lines
 from ..common.signatures import split_signature, type_texts
@@ -53,7 +53,7 @@ def judge_manifest(files: Mapping[str, str]) -> list[str]:
     decision = make_plan(policy, state, scope_of(policy, _DATABASE), lookups, PolicyOptions())
     if decision.problems:
         raise ManifestInvalid(decision.problems)
-    violations = find_violations(policy, PlannedAccess(state, decision).after, WaysIn())
+    violations = find_violations(policy, PlannedAccess(state, decision).after, ObjectLinks())
     return [
         f"{add_lines(violation.guarantee.source, policy.lines)}: {violation.message}"
         for violation in violations

@@ -15,7 +15,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ..assertions.findings import judge_guarantees
+from ..assertions.findings import check_assertions
 from ..catalog.superuser_code import read_risky_users
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure, internal_failure
@@ -28,7 +28,8 @@ from ..db.signals import Interrupted
 from ..db.transaction import begin, ending, take_turn
 from ..expiry.due import assume_closed
 from ..expiry.renames import follow_renames
-from ..explain.explain import explain_access, survey
+from ..explain.overview import build_overview
+from ..explain.questions import explain_access
 from ..model.changes import Change, DropOwned, Plan, Revoke, RevokeDefault
 from ..model.options import RunOptions
 from ..model.policy import Policy
@@ -47,9 +48,9 @@ from ..planner.projection.access import PlannedAccess
 from ..planner.projection.state import assume_privilege_changes, assume_role_changes
 from ..result.run_result import Progress, RunResult
 from ..store.store import Store
-from ..usage.evidence import UsageReport
+from ..usage.evidence import UsageEvidence
 from ..usage.lookup import look_up_usage, plan_snapshot
-from ..usage.statistics import Usage
+from ..usage.report import UsageReport
 from .all_objects import with_everything
 from .assess_access import assess_scheduled_revokes, judge_access, summarize_access
 from .execute import execute
@@ -215,7 +216,7 @@ def _read_usage(
     records: Records,
     options: RunOptions,
     progress: Progress,
-) -> Usage | None:
+) -> UsageEvidence | None:
     """Return the usage evidence, or None if there is no backlog, report or snapshot that needs it."""
     if not (plan.suppressed or options.page_file is not None or options.records_usage):
         return None
@@ -226,7 +227,7 @@ def _read_usage(
 
 
 def _complete_state_changes(
-    decision: Decision, goal: Goal, state: State, records: Records, usage: Usage | None, options: RunOptions
+    decision: Decision, goal: Goal, state: State, records: Records, usage: UsageEvidence | None, options: RunOptions
 ) -> Decision:
     """Add the fingerprints and the usage snapshot to the plan, and check that the login can record all of it."""
     plan = decision.plan
@@ -245,7 +246,7 @@ def _start_result(
     inspected: Inspected,
     decision: Decision,
     records: Records,
-    usage: Usage | None,
+    usage: UsageEvidence | None,
     options: RunOptions,
     progress: Progress,
 ) -> RunResult:
@@ -325,7 +326,7 @@ def _assess(
         problems += scheduled.problems
         run = replace(run, guards=(*run.guards, *scheduled.guards))
     if policy.guarantees:
-        asserted = judge_guarantees(connection, policy, access)
+        asserted = check_assertions(connection, policy, access)
         problems += asserted.problems
         run = replace(run, warnings=(*run.warnings, *asserted.warnings))
     return replace(decision, problems=tuple(problems)), run
@@ -349,7 +350,7 @@ def _explain(
         decision = replace(decision, problems=(*decision.problems, *problems))
         run = replace(run, explained=explained)
     if options.page_file is not None and access.planned is not None:
-        run = replace(run, survey=survey(decision.policy, access.planned, decision, lookups))
+        run = replace(run, survey=build_overview(decision.policy, access.planned, decision, lookups))
     return decision, run
 
 

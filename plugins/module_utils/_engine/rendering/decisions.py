@@ -27,9 +27,9 @@ from ..common.names import holds
 from ..common.problems import join_names
 from ..common.text_checks import is_evaluated
 from ..common.yaml_text import Entry
-from ..explain.answers import ABSENT, DECLARED, KEPT, MEMBERSHIP, OWNER, RETIRED, ROLE, SURPLUS
+from ..explain.model import ABSENT, DECLARED, MEMBERSHIP, OWNER, RETIRED, ROLE, SUPPRESSED, UNDECLARED
 from ..result.lines import TYPES, Lines, in_order
-from ..usage.evidence import say_use
+from ..usage.report import format_usage
 from .review import LATER, Item, can_be_granted, get_cells, say_where
 
 #: The columns that say who can do what. Texts can be shortened, so a row also has an ``id``.
@@ -41,7 +41,7 @@ KEEP, REVOKE, UNTIL = "keep", "revoke", "until"
 _DAY = re.compile(r"(?:until )?(?:(\d{4})-(\d\d?)-(\d\d?)|(\d\d?)([./])(\d\d?)\5(\d\d|\d{4}))")
 
 #: Why the plan takes something by itself.
-_TAKEN = frozenset((ABSENT, MEMBERSHIP, RETIRED, SURPLUS))
+_TAKEN = frozenset((ABSENT, MEMBERSHIP, RETIRED, UNDECLARED))
 
 
 class Decision(NamedTuple):
@@ -322,7 +322,7 @@ class _Answers:
             self._add_line(decision, item, place)
             return
         # Nothing takes it, or the plan does.
-        if because in _TAKEN if revokes else decision.word == KEEP and because not in (KEPT, *_TAKEN):
+        if because in _TAKEN if revokes else decision.word == KEEP and because not in (SUPPRESSED, *_TAKEN):
             return
         self._add_change(decision, item, place, found)
 
@@ -335,7 +335,7 @@ class _Answers:
         declared, revokes = because == DECLARED, decision.word == REVOKE
         if because == ABSENT:
             self._changes[f"{rule}: delete", f" for {role}"][where].add(privilege)
-        if revokes and _may_have_used(decision.use, say_use(found["usage"])):
+        if revokes and _may_have_used(decision.use, format_usage(found["usage"])):
             self._unfit[f"{begin} may have used", " since the review"][where].add(privilege)
         elif type_ == ROLE and because != OWNER:
             self._add_member(decision, place, found, rule if declared else "")
@@ -384,7 +384,7 @@ class _Answers:
         if type_.startswith(LATER):
             self._later[name, schema][role, type_[len(LATER) :]].add(privilege)
             return
-        reason = ", ".join(filter(None, (f"{decision.word} ({decision.reviewer})", say_use(item["usage"]))))
+        reason = ", ".join(filter(None, (f"{decision.word} ({decision.reviewer})", format_usage(item["usage"]))))
         for column in columns or (None,):
             self._grants[reason, decision.until].add(
                 role, type_, schema, name, [privilege], option=option and present, present=present, column=column

@@ -14,9 +14,9 @@ from typing import Any
 
 from ..common.problems import shortened
 from ..common.secrets import MASK
-from ..explain.answers import GAINED, LOST, ROLE, UNCHANGED, Explained
-from ..explain.explain import MOST_TOLD, Asked, Survey, WayThrough
-from ..explain.explained import describe_privilege
+from ..explain.items import describe_privilege
+from ..explain.model import GAINED, LOST, ROLE, UNCHANGED, Explanation
+from ..explain.overview import MAX_CHAINS, AccessOverview, ComparedRole, RoleChain
 from ..model.options import PolicyOptions, RunOptions
 from ..model.policy import Policy
 from ..model.state import Role
@@ -32,8 +32,8 @@ FORMAT = 4
 
 #: The most items of each list; how many more there are is told. A page for people shows far less.
 MOST = {
-    "held": MOST_TOLD,
-    "ways": MOST_TOLD,
+    "held": MAX_CHAINS,
+    "ways": MAX_CHAINS,
     "memberships": 60_000,
     "statements": 5_000,
     "kept": 5_000,
@@ -66,18 +66,18 @@ def collect_report(
     survey, plan, server = run.survey, run.plan, run.server
     if survey is None:
         raise ValueError("the run has no survey")
-    held, number = _held(survey.held)
+    held, number = _held(survey.privileges)
     kept = list_backlog(plan.suppressed, run.after or run.state, run.usage, brief=True)
     withheld = list_withheld(plan.withheld, brief=True)
     lists: dict[str, list[Any]] = {
         "held": held,
-        "ways": [list(way) for way in _ways(survey.ways)],
-        "memberships": [list(edge) for edge in survey.edges],
+        "ways": [list(way) for way in _ways(survey.chains)],
+        "memberships": [list(edge) for edge in survey.memberships],
         "statements": _statements(run),
         "kept": kept,
         "withheld": [_plain(item) for item in withheld.first(MOST["withheld"])],
     }
-    counts = {name: len(items) + survey.left_out.get(name, 0) for name, items in lists.items()}
+    counts = {name: len(items) + survey.omitted.get(name, 0) for name, items in lists.items()}
     counts["held"] += number - len(held)
     counts["withheld"] = len(withheld)
     return {
@@ -103,7 +103,7 @@ def collect_report(
     }
 
 
-def _role(asked: Asked, run: RunResult, survey: Survey, policy: Policy) -> Item:
+def _role(asked: ComparedRole, run: RunResult, survey: AccessOverview, policy: Policy) -> Item:
     """Describe a role as the plan leaves it, or a dropped one as it was."""
     role: Role | None = None
     for state, oid in ((survey.after, asked.after), (run.state, asked.before)):
@@ -127,34 +127,34 @@ def _role(asked: Asked, run: RunResult, survey: Survey, policy: Policy) -> Item:
     return item
 
 
-def _held(held: Iterable[Explained]) -> tuple[list[Item], int]:
+def _held(held: Iterable[Explanation]) -> tuple[list[Item], int]:
     """Return what roles hold, and the number of items. Items that differ only in the privilege are one. If there are
     too many, memberships in the farthest groups are left out first.
     """
-    found: dict[tuple[Any, ...], tuple[Explained, list[str]]] = {}
+    found: dict[tuple[Any, ...], tuple[Explanation, list[str]]] = {}
     for one in _apart(held):
-        key = (one.answer._replace(privilege=""), *one[1:])
-        found.setdefault(key, (one, []))[1].append(one.answer.privilege)
+        key = (one.held._replace(privilege=""), *one[1:])
+        found.setdefault(key, (one, []))[1].append(one.held.privilege)
     together = list(found.values())
     if len(together) > MOST["held"]:
-        together.sort(key=lambda item: len(item[0].answer.via) if item[0].answer.kind == ROLE else -1)
+        together.sort(key=lambda item: len(item[0].held.via) if item[0].held.kind == ROLE else -1)
     items = []
     for one, privileges in together[: MOST["held"]]:
-        item = describe_privilege(one, brief=one.answer.kind not in _NAMED)
+        item = describe_privilege(one, brief=one.held.kind not in _NAMED)
         del item["privilege"]
         items.append({**item, "privileges": privileges})
     return items, len(together)
 
 
-def _ways(ways: Sequence[WayThrough]) -> list[WayThrough]:
+def _ways(ways: Sequence[RoleChain]) -> list[RoleChain]:
     """Return the ways. If there are too many, the longest come last."""
     return sorted(ways, key=lambda way: len(way.via)) if len(ways) > MOST["ways"] else list(ways)
 
 
-def _apart(held: Iterable[Explained]) -> Iterator[Explained]:
+def _apart(held: Iterable[Explanation]) -> Iterator[Explanation]:
     """Return what is held, with one item for each group, because each is a line of the page."""
     for one in held:
-        if one.answer.kind == ROLE:
+        if one.held.kind == ROLE:
             yield from (one._replace(objects=(group,)) for group in one.objects)
         else:
             yield one

@@ -22,30 +22,30 @@ from typing import (
 )
 from zlib import crc32
 
-from ..access.role_sets import Roles, list_bits
+from ..access.role_sets import RoleGraph, list_bits
 from ..common.privileges import COVERS, KINDS, PUBLIC_OID, is_predefined, is_system_schema
 from ..common.problems import join_names, visible
-from ..explain.answers import (
+from ..explain.model import (
     BY_PUBLIC,
     DIRECT,
     EVERYTHING,
     GAINED,
-    LENT,
     LOST,
     OWNER,
     OWNS,
     PREDEFINED,
     ROLE,
     SUPERUSER,
-    SURPLUS,
-    Explained,
+    TEMPORARY,
+    UNDECLARED,
+    Explanation,
 )
-from ..explain.explain import Edge, Survey
+from ..explain.overview import AccessOverview, MembershipOption
 from ..model.changes import Change, RevokeDefault
 from ..model.state import State
 from ..planner.checks.permissions.authority import Authority
 from ..result.lines import TYPES, in_order
-from ..usage.evidence import UsageReport, say_use
+from ..usage.report import UsageReport, format_usage
 
 #: Counts up when older files can no longer be read.
 FORMAT = 1
@@ -93,7 +93,7 @@ class _Key(NamedTuple):
 
 
 def list_review(
-    survey: Survey, usage: UsageReport | None, state: State, changes: Iterable[Change], *, planned: bool
+    survey: AccessOverview, usage: UsageReport | None, state: State, changes: Iterable[Change], *, planned: bool
 ) -> list[Item]:
     """Return who can do what, in as few lines as possible. What comes from a group is told once, at the group.
 
@@ -104,18 +104,18 @@ def list_review(
     reach = find_reach(state)
     found: dict[_Key, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     whole: dict[tuple[str, str | None], int] = {}
-    for item in survey.held:
-        answer = item.answer
+    for item in survey.privileges:
+        answer = item.held
         if answer.plan == other or answer.kind == ROLE or is_predefined(answer.role):
             continue
-        if answer.how == OWNER and answer.privilege != OWNS:
+        if answer.source == OWNER and answer.privilege != OWNS:
             continue
         names = [one.label for one in item.objects if not (answer.kind == "schema" and is_system_schema(one.name))]
         names = names if item.objects else ["*"]
         if item.whole:
             whole[answer.kind, answer.schema] = len(names)
         for name, use in _describe_use(state, usage, item, names).items():
-            key = _Key(*answer[:3], item.columns, answer.grant_option, answer.how, answer.because, answer.rule, use)
+            key = _Key(*answer[:3], item.columns, answer.grant_option, answer.source, answer.status, answer.entry, use)
             found[key][name].add(answer.privilege)
     items = [
         _describe(key, sorted(names), privileges, whole.get((key.kind, key.schema)), reach)
@@ -123,16 +123,18 @@ def list_review(
         for privileges, names in _join(by_name).items()
     ]
     items += [*_list_attributes(state, survey.after), *_list_later(state, changes)]
-    items += _list_members(edge for edge in survey.edges if edge.plan != other)
+    items += _list_members(edge for edge in survey.memberships if edge.plan != other)
     logins = _list_logins(state)
     items.sort(key=lambda item: (item["role"] != "PUBLIC", item["role"], item["object"]["type"] != ROLE))
     return [{"number": number, **item, "logins": logins.get(item["role"], [])} for number, item in enumerate(items, 1)]
 
 
-def _describe_use(state: State, usage: UsageReport | None, item: Explained, names: Sequence[str]) -> Mapping[str, str]:
-    answer = item.answer
+def _describe_use(
+    state: State, usage: UsageReport | None, item: Explanation, names: Sequence[str]
+) -> Mapping[str, str]:
+    answer = item.held
     role = state.role_oid(answer.role)
-    if usage is None or role is None or answer.how != DIRECT or answer.kind not in KINDS:
+    if usage is None or role is None or answer.source != DIRECT or answer.kind not in KINDS:
         return dict.fromkeys(names, "")
     return usage.describe(role, answer.kind, answer.schema, names, answer.privilege)
 
@@ -205,7 +207,7 @@ def _list_later(state: State, changes: Iterable[Change]) -> Iterator[Item]:
             name = None if row.schema is None else state.schemas[row.schema].name
             schema = {} if name is None else {"schema": name}
             place = {"type": f"{LATER}{row.kind}", **schema, "name": [state.ref(row.owner).name]}
-            because = SURPLUS if (row.owner, name, row.kind, grantee) in taken else "default_privilege"
+            because = UNDECLARED if (row.owner, name, row.kind, grantee) in taken else "default_privilege"
             held = list(in_order(privileges, TYPES[row.kind]))
             item = _make_item(state.ref(grantee).name, held, place, "default privilege", because)
             yield {**item, "with_grant_option": True} if option else item
@@ -221,25 +223,25 @@ def _list_attributes(state: State, after: State) -> Iterator[Item]:
         if names and not (role.superuser or is_predefined(role.name)):
             stays = all(getattr(after.roles.get(role.oid), name, False) for name in names)
             place = {"type": CLUSTER, "name": ["*"]}
-            because = "attribute" if stays else SURPLUS
+            because = "attribute" if stays else UNDECLARED
             yield _make_item(role.name, [name.upper() for name in names], place, "attribute", because)
 
 
-def _list_members(edges: Iterable[Edge]) -> Iterator[Item]:
+def _list_members(edges: Iterable[MembershipOption]) -> Iterator[Item]:
     """Return one line for each membership."""
-    found: dict[tuple[str, str], list[Edge]] = defaultdict(list)
+    found: dict[tuple[str, str], list[MembershipOption]] = defaultdict(list)
     for edge in edges:
         if not is_predefined(edge.member):
             found[edge.member, edge.group].append(edge)
     for (member, group), options in found.items():
         held, place = [edge.option for edge in options], {"type": ROLE, "name": [group]}
-        because, rule = options[0].because, options[0].rule
-        yield _make_item(member, held, place, _WAYS[ROLE], because, f"lent {rule}" if because == LENT else rule)
+        because, rule = options[0].status, options[0].entry
+        yield _make_item(member, held, place, _WAYS[ROLE], because, f"lent {rule}" if because == TEMPORARY else rule)
 
 
 def _list_logins(state: State) -> Mapping[str, list[str]]:
     """Return the logins that have what a role has, apart from superusers."""
-    roles = Roles(state)
+    roles = RoleGraph(state)
     found = {}
     for role in state.roles.values():
         members = roles.find_members(roles.bits[role.oid]) & roles.logins & ~roles.superusers[0]
@@ -302,7 +304,7 @@ def _list_cells(item: Item) -> Iterator[str]:
     yield say_where(place["type"], place.get("schema"), names) + columns
     yield item["way"]
     yield item["rule"] or item["because"].replace("_", " ")
-    yield say_use(item["usage"]) if item["effective"] else "no effect without USAGE on the schema"
+    yield format_usage(item["usage"]) if item["effective"] else "no effect without USAGE on the schema"
     yield from ("", "")
     # Only letters, because a spreadsheet takes 1e5 for a number.
     content = json.dumps(

@@ -24,7 +24,7 @@ from ..model.acl_lookup import AclLookup
 from ..model.changes import Revoke, RevokeDefault
 from ..model.state import State
 from ..model.statement import SHOWN
-from ..usage.evidence import UsageReport, say_use
+from ..usage.report import UsageReport, format_usage
 from .lines import TYPES, Lines, in_order
 
 #: What was not used comes first.
@@ -115,7 +115,7 @@ def write_rules(kept: Iterable[Mapping[str, Any]], can_use: Callable[[str, str |
         if "grant" in line:
             sections["default_privileges"].append(rule)
         else:
-            sections["grants"].append({**rule, "reason": say_use(line["usage"])})
+            sections["grants"].append({**rule, "reason": format_usage(line["usage"])})
     return {name: section for name, section in sections.items() if section}
 
 

@@ -17,7 +17,7 @@ from typing import Any, Callable
 from ..common.failure import LARGEST
 from ..common.grouping import group_by, select
 from ..common.timestamps import instant
-from ..explain.explained import explained_items
+from ..explain.items import build_items
 from ..model import changes as model
 from ..model.changes import Grant, Plan, Revoke, RevokeDefault, weight
 from ..model.options import PolicyOptions
@@ -281,7 +281,7 @@ def _lists(run: RunResult, sql: Iterable[str], *, brief: bool, largest: float = 
     plan = run.plan
     lists: dict[str, Any] = {"sql": list(sql), "suppressed_revokes": [], "left_alone": []}
     if run.explained is not None:
-        lists["explain"] = explained_items(run.explained, brief=brief)
+        lists["explain"] = build_items(run.explained, brief=brief)
     if plan.suppressed:
         lists["suppressed_revokes"] = list_backlog(plan.suppressed, run.after or run.state, run.usage, brief=brief)
     if plan.withheld:

@@ -14,8 +14,8 @@ from dataclasses import dataclass, field
 
 from ..common.failure import Failure
 from ..common.problems import Problem
-from ..explain.answers import Explained
-from ..explain.explain import Survey
+from ..explain.model import Explanation
+from ..explain.overview import AccessOverview
 from ..model.changes import Change, Plan
 from ..model.policy import Loan
 from ..model.records import Records
@@ -24,7 +24,7 @@ from ..model.statement import Statement
 from ..planner.diff.warnings import swept_away
 from ..summary.impact import Impact
 from ..summary.lines import EventLine
-from ..usage.evidence import UsageReport
+from ..usage.report import UsageReport
 
 
 @dataclass(frozen=True)
@@ -45,8 +45,8 @@ class RunResult:
     warnings: tuple[str, ...] = ()
     timings: Mapping[str, float] = field(default_factory=dict)
     own: bool = False
-    explained: tuple[Explained, ...] | None = None
-    survey: Survey | None = None
+    explained: tuple[Explanation, ...] | None = None
+    survey: AccessOverview | None = None
     behind: tuple[Statement, ...] = ()
     impact: Impact = field(default_factory=Impact)
     guards: tuple[Problem, ...] = ()

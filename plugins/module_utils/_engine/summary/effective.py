@@ -12,22 +12,22 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 
-from ..access.differences import BY_NAME, INDIRECT, ROWS, AccessChange
+from ..access.changes import BY_NAME, INDIRECT, ROW_VISIBILITY, AccessChange
 from ..access.grants import OWNS
-from ..access.role_sets import EVERYBODY, HAS, Roles, RoleSet, list_bits
+from ..access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleGraph, RoleSet, list_bits
 from ..common.privileges import PUBLIC
 from .grouping import Fact
 from .lines import MEMBERSHIP, Action, Form
 
-_QUALIFIED = (ROWS, INDIRECT, BY_NAME)
+_QUALIFIED = (ROW_VISIBILITY, INDIRECT, BY_NAME)
 
 
-def list_role_names(roles: Roles, members: RoleSet) -> list[str]:
+def list_role_names(roles: RoleGraph, members: RoleSet) -> list[str]:
     """Return the names of a set of roles, with ``public`` for PUBLIC."""
     return [roles.names[number] if number else PUBLIC for number in list_bits(members)]
 
 
-def list_effective_facts(changes: Iterable[AccessChange], roles: Roles, undeclared: RoleSet = 0) -> list[Fact]:
+def list_effective_facts(changes: Iterable[AccessChange], roles: RoleGraph, undeclared: RoleSet = 0) -> list[Fact]:
     """Return the facts for changes in effective access.
 
     Args:
@@ -44,11 +44,11 @@ def list_effective_facts(changes: Iterable[AccessChange], roles: Roles, undeclar
     for change in changes:
         kind, schema, column = change.key
         action = Action.LOSE if change.lost else Action.GAIN
-        form = Form(action, kind, change.how, change.creator is not None, change.grant_option, change.no_policy)
+        form = Form(action, kind, change.qualifier, change.creator is not None, change.grant_option, change.no_policy)
         marked = change.roles & undeclared if change.lost else 0
         parts = (
-            (form, change.roles & EVERYBODY),
-            (form, change.roles & ~EVERYBODY & ~marked),
+            (form, change.roles & PUBLIC_BIT),
+            (form, change.roles & ~PUBLIC_BIT & ~marked),
             (form._replace(undeclared=True), marked),
         )
         names = change.names or ("",)
@@ -83,15 +83,15 @@ def omit_implied_by_public(
     """
     public_gains: dict[object, set[str]] = defaultdict(set)
     for change in changes:
-        if change.roles & EVERYBODY and not change.lost and change.how in (HAS, *_QUALIFIED):
+        if change.roles & PUBLIC_BIT and not change.lost and change.qualifier in (IMMEDIATE, *_QUALIFIED):
             public_gains[_get_target(change)].update(change.privileges)
 
     kept = []
     for change in changes:
         roles = change.roles
         kind, schema, _column = change.key
-        listed = EVERYBODY | grantees.get((kind, schema or ""), 0)
-        if change.lost and roles & EVERYBODY and change.privileges == ("CONNECT",):
+        listed = PUBLIC_BIT | grantees.get((kind, schema or ""), 0)
+        if change.lost and roles & PUBLIC_BIT and change.privileges == ("CONNECT",):
             roles &= listed | logins
         if not change.lost and public_gains[_get_target(change)].issuperset(change.privileges):
             roles &= listed
@@ -102,5 +102,5 @@ def omit_implied_by_public(
 
 def _get_target(change: AccessChange) -> object:
     # A role whose line has another remark than that of PUBLIC is not covered by it.
-    qualification = change.how if change.how in _QUALIFIED else HAS
+    qualification = change.qualifier if change.qualifier in _QUALIFIED else IMMEDIATE
     return change.key, change.names, change.creator, change.no_policy, change.grant_option, qualification

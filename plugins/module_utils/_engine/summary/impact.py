@@ -14,8 +14,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from ..access.differences import AccessChange
-from ..access.effective import Access
+from ..access.changes import AccessChange
+from ..access.effective import EffectiveAccess
 from ..access.role_sets import RoleSet
 from ..catalog.hba_rules import AuthenticationChange
 from ..common.privileges import KINDS
@@ -66,7 +66,7 @@ class Impact:
 
 def assess_impact(
     changes: Sequence[Change],
-    sides: tuple[Access, Access],
+    sides: tuple[EffectiveAccess, EffectiveAccess],
     access_changes: Sequence[AccessChange],
     marks: RoleMarks,
     authentication: Mapping[str, AuthenticationChange],
@@ -119,7 +119,7 @@ def sort_lines(lines: Iterable[PlanLine]) -> list[PlanLine]:
     return sorted(lines, key=get_position)
 
 
-def mark_connected(lines: Iterable[PrivilegeLine], access: Access, marks: RoleMarks) -> list[PrivilegeLine]:
+def mark_connected(lines: Iterable[PrivilegeLine], access: EffectiveAccess, marks: RoleMarks) -> list[PrivilegeLine]:
     """Return the lines, each loss with those of its roles that have a session which the loss can affect."""
     here = frozenset(list_role_names(access.roles, marks.connected_here))
     anywhere = frozenset(list_role_names(access.roles, marks.connected))
@@ -131,12 +131,14 @@ def mark_connected(lines: Iterable[PrivilegeLine], access: Access, marks: RoleMa
     return marked
 
 
-def _get_bits(access: Access, names: Iterable[str]) -> RoleSet:
+def _get_bits(access: EffectiveAccess, names: Iterable[str]) -> RoleSet:
     wanted = set(names)
     return sum(1 << number for number, name in enumerate(access.roles.names) if number and name in wanted)
 
 
-def _omit_new_logins(changes: Sequence[AccessChange], sides: tuple[Access, Access]) -> list[AccessChange]:
+def _omit_new_logins(
+    changes: Sequence[AccessChange], sides: tuple[EffectiveAccess, EffectiveAccess]
+) -> list[AccessChange]:
     """Omit LOGIN for created and dropped roles, which have lines of their own."""
     lasting = sides[0].roles.all & sides[1].roles.all
     return [
@@ -145,7 +147,9 @@ def _omit_new_logins(changes: Sequence[AccessChange], sides: tuple[Access, Acces
     ]
 
 
-def _omit_impossible_grants(changes: Sequence[AccessChange], sides: tuple[Access, Access]) -> list[AccessChange]:
+def _omit_impossible_grants(
+    changes: Sequence[AccessChange], sides: tuple[EffectiveAccess, EffectiveAccess]
+) -> list[AccessChange]:
     """Omit the ADMIN OPTION that the creator of a role receives, if a read-only login only previews the plan."""
     before, after = sides
     login = before.state.roles[before.state.server.current_user]
@@ -158,13 +162,13 @@ def _omit_impossible_grants(changes: Sequence[AccessChange], sides: tuple[Access
     ]
 
 
-def _is_about_new_group(change: AccessChange, before: Access) -> bool:
+def _is_about_new_group(change: AccessChange, before: EffectiveAccess) -> bool:
     return change.key[0] == MEMBERSHIP and before.state.role_oid(change.names[0]) is None
 
 
 def _compute_digest(
     changes: Sequence[AccessChange],
-    access: Access,
+    access: EffectiveAccess,
     marks: RoleMarks,
     authentication: Mapping[str, AuthenticationChange],
 ) -> str:

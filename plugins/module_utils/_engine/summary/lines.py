@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple, Union
 
-from ..access.role_sets import HAS
+from ..access.role_sets import IMMEDIATE
 
 #: The object types of role attributes and of memberships. All other types are the keys of ``KINDS``.
 ATTRIBUTE, MEMBERSHIP = "", "role"
@@ -53,7 +53,7 @@ class Form(NamedTuple):
 
     action: Action
     kind: str
-    how: int = HAS
+    how: int = IMMEDIATE
     future: bool = False
     grant_option: bool = False
     no_policy: bool = False

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any, NamedTuple
 
-from ..access.differences import ONLY_COLUMNS, WITHOUT_SET_ROLE
+from ..access.changes import ONLY_COLUMNS, WITHOUT_SET_ROLE
 from ..access.role_sets import AFTER_SET_ROLE
 from ..common.grouping import group_by
 from ..common.privileges import PUBLIC

@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
-from ..access.differences import ADMIN, MEMBER, ROWS, SET_ROLE
-from ..access.effective import Access
-from ..access.grants import Alike, Key
-from ..access.role_sets import HAS
+from ..access.changes import ADMIN, MEMBER, ROW_VISIBILITY, SET_ROLE
+from ..access.effective import EffectiveAccess
+from ..access.grants import AccessGroup, GroupKey
+from ..access.role_sets import IMMEDIATE
 from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID
 from ..model.changes import (
     AddMember,
@@ -59,7 +59,9 @@ def list_statement_facts(changes: Iterable[Change]) -> list[Fact]:
     return facts
 
 
-def find_unreported(statements: Iterable[Fact], effective: Iterable[Fact], sides: Sequence[Access]) -> list[Fact]:
+def find_unreported(
+    statements: Iterable[Fact], effective: Iterable[Fact], sides: Sequence[EffectiveAccess]
+) -> list[Fact]:
     """Return the parts of the statement facts that no effective fact reports.
 
     Such a statement is called redundant only if the ACLs and memberships prove it. That the access model considers
@@ -99,7 +101,7 @@ def _index_by_target(effective: Iterable[Fact]) -> dict[object, list[Fact]]:
     """Index facts by their target. Row visibility is left out, because it never accounts for a statement."""
     reported: dict[object, list[Fact]] = defaultdict(list)
     for fact in effective:
-        if fact.form.how != ROWS:
+        if fact.form.how != ROW_VISIBILITY:
             for name in fact.names:
                 reported[_get_target(fact, name)].append(fact)
     return reported
@@ -108,9 +110,9 @@ def _index_by_target(effective: Iterable[Fact]) -> dict[object, list[Fact]]:
 class _Holdings:
     """Answers whether a role holds a privilege without SET ROLE, as ``has_table_privilege`` and its relatives do."""
 
-    def __init__(self, access: Access) -> None:
+    def __init__(self, access: EffectiveAccess) -> None:
         self._access = access
-        self._objects: dict[Key, dict[str, Alike]] = {}
+        self._objects: dict[GroupKey, dict[str, AccessGroup]] = {}
 
     def holds(self, fact: Fact, name: str, privilege: str) -> bool:
         """Return whether the fact's role is known to hold a privilege on one of the fact's objects."""
@@ -122,11 +124,11 @@ class _Holdings:
             return False
         for column in {None, fact.qualifier or None}:
             alike = self._index((form.kind, fact.schema or None, column)).get(name)
-            if alike is not None and self._access.find_granted(HAS, alike, privilege) & bit:
+            if alike is not None and self._access.find_granted(IMMEDIATE, alike, privilege) & bit:
                 return True
         return False
 
-    def _index(self, key: Key) -> dict[str, Alike]:
+    def _index(self, key: GroupKey) -> dict[str, AccessGroup]:
         if key not in self._objects:
             groups = self._access.objects.get(key, ())
             self._objects[key] = {item.label: alike for alike in groups for item in alike.members.objects()}

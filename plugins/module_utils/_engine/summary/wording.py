@@ -11,19 +11,19 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 
-from ..access.differences import (
+from ..access.changes import (
     ADMIN,
     BY_NAME,
     CONNECTION_LIMIT,
     INDIRECT,
     MEMBER,
     ONLY_COLUMNS,
-    ROWS,
+    ROW_VISIBILITY,
     SET_ROLE,
     WITHOUT_SET_ROLE,
 )
 from ..access.grants import OWNS
-from ..access.role_sets import AFTER_SET_ROLE, CAN_GET
+from ..access.role_sets import AFTER_SELF_GRANT, AFTER_SET_ROLE
 from ..common.privileges import KINDS
 from .lines import ATTRIBUTE, MEMBERSHIP, Action, EventLine, PlanLine, PrivilegeLine, SchemaObjects, Tenses
 from .names import quote_name, quote_role
@@ -145,7 +145,7 @@ def _name_privileges(line: PrivilegeLine) -> str:
     if privileges == (CONNECTION_LIMIT,):
         return "the ability to open connections"
     if form.kind == ATTRIBUTE:
-        return "a way to become SUPERUSER" if form.how == CAN_GET else ", ".join(privileges)
+        return "a way to become SUPERUSER" if form.how == AFTER_SELF_GRANT else ", ".join(privileges)
     if form.kind == MEMBERSHIP:
         return _MEMBERSHIP_PHRASES[privileges[0]]
     if privileges == (OWNS,):
@@ -257,6 +257,6 @@ def _describe_access_path(line: PrivilegeLine) -> list[str]:
         remarks.append("(indirectly: a privilege that it depends on changes)")
     if form.how == BY_NAME:
         remarks.append("(only for calls by name)")
-    if form.how == ROWS:
+    if form.how == ROW_VISIBILITY:
         remarks.append("(row security: all rows become hidden)" if line.lost else "(row security: rows become visible)")
     return remarks

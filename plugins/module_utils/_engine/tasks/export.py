@@ -21,14 +21,14 @@ from ..common.yaml_text import to_yaml
 from ..db.connection import connect, describe_server, require_psycopg, same_server
 from ..db.signals import Signals
 from ..db.transaction import begin, ending
-from ..export.files import look
-from ..export.flat import flat_manifest
-from ..export.model import Flat
+from ..export.build import build_manifest
+from ..export.catalog import read_catalog, verify_export
+from ..export.dest import read_existing_file
+from ..export.model import ExportedManifest
 from ..export.names import matches
-from ..export.notes import left_out, notes
-from ..export.options import EXPORT_OPTIONS, Choice
-from ..export.reading import read, verify_export
-from ..export.roles import counts
+from ..export.omissions import list_warnings, summarize_omissions
+from ..export.options import EXPORT_OPTIONS, Selection
+from ..export.roles import count_entries
 from ..manifest.spec import CONNECTION_OPTIONS, Options
 from ..model.options import RunOptions
 from ..model.state import State
@@ -53,7 +53,7 @@ def export_manifest(task: Task, signals: Signals) -> dict[str, Any]:
             problems.append(Problem(path=f"ignore_roles[{number}]", message=message))
     if problems:
         raise ManifestInvalid(problems)
-    choice = Choice(params["schemas"], params["roles"], params["ignore_roles"] or ())
+    choice = Selection(params["schemas"], params["roles"], params["ignore_roles"] or ())
     require_psycopg()
     login = {name: params[name] for name in CONNECTION_OPTIONS}
     connection = connect(login, task.secrets.mask)
@@ -73,18 +73,18 @@ def export_manifest(task: Task, signals: Signals) -> dict[str, Any]:
             raise as_failure([Problem(path="dest", message=f"{dest!r} {fault}")])
         with ending(connection):
             begin(connection, options)
-            state, extras = read(connection)
+            state, extras = read_catalog(connection)
             with closing(Store(read_identity(connection), options)) as store:
                 records = store.read(state)
             state = state.with_fingerprints(records.fingerprints)
             task.allow_in_output(lambda: names_of(state))
             _look_for(state, choice, lambda text: task.warn(f"{where}{text}"))
-            flat = flat_manifest(state, extras, choice, task.leaks, records)
+            flat = build_manifest(state, extras, choice, task.leaks, records)
             verify_export(connection, flat.manifest)
     finally:
         connection.close()
     signals.ignore()
-    for text in notes(flat):
+    for text in list_warnings(flat):
         task.warn(f"{where}{text}")
     if records.open_temporary_access or any(not record.revoked for record in records.expiries):
         task.warn(f"{where}the export omits recorded expiries, so applying it would make that access permanent")
@@ -96,7 +96,7 @@ def export_manifest(task: Task, signals: Signals) -> dict[str, Any]:
 
 def _write_manifest(task: Task, dest: str, result: dict[str, Any]) -> None:
     """Write the manifest to ``dest``, except in check mode, and add what changed to the result."""
-    before, after = look(dest), result["yaml"]
+    before, after = read_existing_file(dest), result["yaml"]
     # Not as ``dest`` or ``path``, which Ansible would take as a request to describe the file.
     result.update(file=dest, changed=before.content != after.encode("utf-8"))
     state_of_file = "is up to date"
@@ -110,7 +110,7 @@ def _write_manifest(task: Task, dest: str, result: dict[str, Any]) -> None:
         result["diff"] = [{"before": shown, "after": after, "before_header": dest, "after_header": dest}]
 
 
-def _look_for(state: State, choice: Choice, warn: Callable[[str], None]) -> None:
+def _look_for(state: State, choice: Selection, warn: Callable[[str], None]) -> None:
     """Warn of patterns that nothing matches. Raises Failure where none of an option does: a typo must not make an
     export of nothing, and overwrite a good one with it.
     """
@@ -134,15 +134,15 @@ def _look_for(state: State, choice: Choice, warn: Callable[[str], None]) -> None
         raise as_failure(problems)
 
 
-def _result(state: State, flat: Flat) -> dict[str, Any]:
+def _result(state: State, flat: ExportedManifest) -> dict[str, Any]:
     return {
         "changed": False,
         "manifest": flat.manifest,
         "yaml": to_yaml(flat.manifest),
         "not_exported": [_visible(item._asdict()) for item in flat.skipped],
-        "left_out": [visible(text) for text in left_out(flat.skipped)],
+        "left_out": [visible(text) for text in summarize_omissions(flat.skipped)],
         "summary": [],
-        "counts": {**counts(flat.manifest), "not_exported": len(flat.skipped)},
+        "counts": {**count_entries(flat.manifest), "not_exported": len(flat.skipped)},
         "server": get_server_facts(state),
     }
 

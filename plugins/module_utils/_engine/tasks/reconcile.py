@@ -22,7 +22,7 @@ from ..db.connection import connect, describe_server, is_private, require_psycop
 from ..db.signals import Signals
 from ..db.transaction import read_only
 from ..expiry.due import DueRecord, assume_closed, find_due
-from ..explain.explanation import describe_answers
+from ..explain.summary_lines import format_explanations
 from ..manifest.databases import read_policies
 from ..manifest.secrets import leaves
 from ..manifest.spec import CONNECTION_OPTIONS, MANIFEST_OPTIONS, RUN_OPTIONS, Options
@@ -368,7 +368,7 @@ class _DatabaseRun:
         temporary_access = [] if grants_temporary_access else list_temporary_access(result)
         result["summary"] = [header, *map(str, list_rows(result, body, temporary_access))]
         if options.explain:
-            answers = describe_answers(result["explain"], options.explain, reasons=not policy.empty)
+            answers = format_explanations(result["explain"], options.explain, reasons=not policy.empty)
             result["summary"] = answers if policy.empty else [*result["summary"], *answers]
         if options.page_file:
             rows = list_rows(result, render(lines, schemas, applied=applied))

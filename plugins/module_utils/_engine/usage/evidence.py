@@ -4,547 +4,478 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Say whether privileges are used. In doubt it cannot be said, because a wrong "not seen" ends in an outage."""
+"""Read what the server knows about statements that have run, what earlier runs noted of them, and what code uses."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Set
-from typing import NamedTuple, Optional
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
+from zlib import crc32
 
-from ..access.role_sets import HAS, Roles
-from ..common.privileges import BOOTSTRAP_OID
-from ..common.timestamps import instant
+from ..common.driver import Connection
+from ..db.queries import SYSTEM_IDENTIFIER, Query, fetch
+from ..model.quoting import compose
+from ..model.records import UsageSnapshot
 from ..model.state import State
-from .statements import (
-    ANYWHERE,
-    find_added,
-    find_hidden,
-    find_references,
-    find_renamed,
-    find_verb,
-    find_words,
-    fold,
-    get_part,
-    hides_names,
-)
-from .statistics import MERGES_RENAMED, Seen, Statement, Usage
 
-#: The words of which a statement has at least one if it takes a privilege. SELECT and the others need none.
-_TAKES: Mapping[str, frozenset[str]] = {
-    "INSERT": frozenset(("copy", "insert", "lock", "merge")),
-    "UPDATE": frozenset(("lock", "merge", "share", "update")),
-    "DELETE": frozenset(("delete", "lock", "merge")),
-    "TRUNCATE": frozenset(("lock", "truncate")),
-    # A new type of a column checks its foreign keys again.
-    "REFERENCES": frozenset(("alter", "references")),
-    "TRIGGER": frozenset(("trigger",)),
-    "MAINTAIN": frozenset(
+#: From this version on, statements that only differ in a renamed table are one (seen in 18.6 and 19 beta).
+MERGES_RENAMED = 18
+
+#: The beginning of a constant. ``$1`` stands for one that the server left out.
+_CONSTANT = re.compile(r"'|\$(?:[^\W\d]\w*)?\$")
+
+_CONDITIONS = """
+SELECT pg_is_in_recovery(), has_function_privilege('pg_control_system()', 'EXECUTE'),
+    has_function_privilege('pg_stat_file(text, boolean)', 'EXECUTE'),
+    n.nspname, v.info IS NOT NULL,
+    has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(v.view, 'SELECT')
+        AND has_table_privilege(v.info, 'SELECT') AND (SELECT bool_and(has_function_privilege(p.oid, 'EXECUTE'))
+             FROM pg_proc AS p
+             WHERE p.pronamespace = n.oid AND p.proname IN ('pg_stat_statements', 'pg_stat_statements_info')),
+    current_setting('pg_stat_statements.track', true), current_setting('pg_stat_statements.track_utility', true),
+    current_setting('compute_query_id', true),
+    EXISTS (SELECT FROM pg_db_role_setting, unnest(setconfig) AS setting
+            WHERE setdatabase IN (0, %s) AND setting ~ '^(pg_stat_statements\\.track|compute_query_id|track_counts)'),
+    EXISTS (SELECT FROM pg_replication_slots WHERE slot_type = 'physical')
+        OR EXISTS (SELECT FROM pg_stat_replication AS r
+                   WHERE NOT EXISTS (SELECT FROM pg_replication_slots AS l WHERE l.active_pid = r.pid)),
+    ARRAY(SELECT subowner::int8 FROM pg_subscription WHERE subdbid = %s)
+FROM (SELECT) AS one
+LEFT JOIN pg_extension AS e ON e.extname = 'pg_stat_statements'
+LEFT JOIN pg_namespace AS n ON n.oid = e.extnamespace
+-- Another role can have created something of that name, whose code would run with the admin's rights.
+LEFT JOIN LATERAL (
+    SELECT max(c.oid) FILTER (WHERE c.relname = 'pg_stat_statements') AS view,
+        max(c.oid) FILTER (WHERE c.relname = 'pg_stat_statements_info') AS info
+    FROM pg_depend AS d JOIN pg_class AS c ON c.oid = d.objid
+    WHERE d.classid = 'pg_class'::regclass AND d.deptype = 'e' AND d.refclassid = 'pg_extension'::regclass
+        AND d.refobjid = e.oid AND c.relnamespace = n.oid
+) AS v ON true
+"""
+
+_CREATED = """
+SELECT modification FROM pg_stat_file(regexp_replace(pg_relation_filepath('pg_class'), '[^/]+$', 'PG_VERSION'), true)
+"""
+
+# For logins that may not ask for the age of a file.
+_FIRST_SEEN = "SELECT min(stats_since) FROM {}.pg_stat_statements WHERE dbid = %s"
+
+_STATEMENTS = """
+SELECT query, userid::int8, sum(calls)::int8 FROM {}.pg_stat_statements WHERE dbid = %s GROUP BY query, userid
+"""
+
+# A statement is only counted at its end. The server keeps the beginning of a long text.
+_RUNNING = """
+SELECT CASE WHEN octet_length(query) < pg_size_bytes(current_setting('track_activity_query_size')) - 1 THEN query END,
+    usesysid::int8, 0
+FROM pg_stat_activity
+WHERE datid = %s AND usesysid IS NOT NULL AND state IS DISTINCT FROM 'idle' AND pid <> pg_backend_pid()
+"""
+
+# Settings may have been others before they were last read, so nothing is certain about the time before. A database that
+# was restored or copied has no statements from before.
+_TIMES = """
+SELECT dealloc, (extract(epoch FROM stats_reset) * 1000000)::int8,
+    (extract(epoch FROM greatest(stats_reset, pg_conf_load_time(), %s)) * 1000000)::int8,
+    (SELECT (extract(epoch FROM stats_reset) * 1000000)::int8 FROM pg_stat_database WHERE datname = current_database()),
+    current_setting('track_counts')::bool
+FROM {}.pg_stat_statements_info
+"""
+
+# What views read, what rules do, and what indexes and aggregates call is checked for their owners, all else for the
+# user of the table. What has no name of its own, such as an operator or a domain, can be used by any statement: then
+# the name is empty.
+_USES = """
+WITH holder (classid, objid, name, owner, tables, functions, writes, written) AS MATERIALIZED (
+    SELECT 'pg_rewrite'::regclass::oid, r.oid, c.relname, c.relowner,
+        r.ev_type <> '1' OR coalesce(c.reloptions::text, '') !~ 'security_invoker=(true|on|1|yes)', c.relkind = 'm',
+        r.ev_type <> '1' OR r.ev_action::text LIKE '%:rowMarks ({%', false
+    FROM pg_rewrite AS r JOIN pg_class AS c ON c.oid = r.ev_class WHERE r.oid >= 16384
+    UNION ALL
+    SELECT 'pg_attrdef'::regclass, d.oid, c.relname, 0, false, false, false, true
+    FROM pg_attrdef AS d JOIN pg_class AS c ON c.oid = d.adrelid
+    UNION ALL
+    SELECT 'pg_policy'::regclass, p.oid, c.relname, 0, false, false, false, false
+    FROM pg_policy AS p JOIN pg_class AS c ON c.oid = p.polrelid
+    UNION ALL
+    SELECT 'pg_trigger'::regclass, t.oid, c.relname, 0, false, false, false, true
+    FROM pg_trigger AS t JOIN pg_class AS c ON c.oid = t.tgrelid WHERE NOT t.tgisinternal
+    UNION ALL
+    -- ON DELETE CASCADE and its like fire triggers as the owner of the other table.
+    SELECT 'pg_trigger'::regclass, t.oid, r.relname, c.relowner, false, true, false, true
+    FROM pg_trigger AS t JOIN pg_class AS c ON c.oid = t.tgrelid JOIN pg_constraint AS o ON o.conrelid = c.oid
+    JOIN pg_class AS r ON r.oid = o.confrelid
+    WHERE NOT t.tgisinternal
+    UNION ALL
+    SELECT 'pg_constraint'::regclass, o.oid, c.relname, 0, false, false, false, true
+    FROM pg_constraint AS o JOIN pg_class AS c ON c.oid = o.conrelid WHERE o.contype = 'c'
+    UNION ALL
+    SELECT 'pg_class'::regclass, oid, relname, 0, false, false, false, false FROM pg_class WHERE relkind = 'p'
+    UNION ALL
+    SELECT 'pg_class'::regclass, i.indexrelid, n.name, c.relowner, false, n.name = '', false, false
+    FROM pg_index AS i JOIN pg_class AS c ON c.oid = i.indrelid, LATERAL (VALUES (c.relname), ('')) AS n (name)
+    WHERE i.indexprs IS NOT NULL OR i.indpred IS NOT NULL
+    UNION ALL
+    SELECT 'pg_proc'::regclass, p.oid, p.proname, p.proowner, false, p.prokind = 'a', false, false
+    FROM pg_proc AS p WHERE p.oid >= 16384
+)
+SELECT h.name, CASE WHEN (c.oid IS NOT NULL AND h.tables) OR h.functions THEN h.owner::int8 END, h.writes, h.written,
+    array_agg(DISTINCT coalesce(c.relname, p.proname)::text)
+FROM holder AS h
+JOIN pg_depend AS d ON d.classid = h.classid AND d.objid = h.objid AND d.refobjid >= 16384
+LEFT JOIN pg_class AS c ON d.refclassid = 'pg_class'::regclass AND d.deptype = 'n' AND c.oid = d.refobjid
+LEFT JOIN pg_proc AS p ON d.refclassid = 'pg_proc'::regclass AND p.oid = d.refobjid
+WHERE c.oid IS NOT NULL OR p.oid IS NOT NULL
+GROUP BY 1, 2, 3, 4
+UNION ALL
+SELECT '', NULL, false, false, array_agg(o.name)
+FROM (
+    SELECT p.proname::text AS name
+    FROM pg_depend AS d JOIN pg_proc AS p ON p.oid = d.refobjid
+    WHERE d.refclassid = 'pg_proc'::regclass AND d.refobjid >= 16384
+        AND d.classid NOT IN ('pg_rewrite'::regclass, 'pg_attrdef'::regclass, 'pg_policy'::regclass,
+                              'pg_trigger'::regclass, 'pg_class'::regclass, 'pg_proc'::regclass)
+        AND NOT EXISTS (SELECT FROM pg_constraint AS o
+                        WHERE d.classid = 'pg_constraint'::regclass AND o.oid = d.objid AND o.conrelid <> 0)
+    UNION
+    SELECT c.relname
+    FROM pg_type AS t JOIN pg_depend AS d ON d.classid = 'pg_type'::regclass AND d.objid = t.oid
+    JOIN pg_class AS c ON d.refclassid = 'pg_class'::regclass AND c.oid = d.refobjid
+    WHERE t.typtype = 'd' AND c.relkind = 'S'
+) AS o
+HAVING count(*) > 0
+"""
+
+# A function can change the role, and a parallel worker runs statements that are not counted. The arguments of a trigger
+# can name a sequence, and so can a default that is only a text. A column can turn a text into an object.
+_SOURCES = r"""
+SELECT p.proname, CASE WHEN l.lanname IN ('c', 'internal') THEN ''
+                       WHEN p.prosqlbody IS NOT NULL THEN pg_get_function_sqlbody(p.oid)
+                       ELSE p.prosrc END
+        || CASE WHEN p.prosrc ~* '\mset\s+(local\s+|session\s+)?(role|session\s+authorization)\M'
+                THEN ' set_config' ELSE '' END,
+    CASE WHEN p.prosecdef THEN p.proowner::int8 END, p.proparallel = 's' AND p.prosrc ~* '\mexecute\M', true
+FROM pg_proc AS p JOIN pg_language AS l ON l.oid = p.prolang
+WHERE p.oid >= 16384
+UNION ALL
+SELECT c.relname, encode(t.tgargs, 'escape'), NULL, false, false
+FROM pg_trigger AS t JOIN pg_class AS c ON c.oid = t.tgrelid
+WHERE t.tgnargs > 0 AND NOT t.tgisinternal
+UNION ALL
+SELECT c.relname, 'nextval', NULL, false, false
+FROM pg_attrdef AS d JOIN pg_class AS c ON c.oid = d.adrelid
+WHERE d.adbin::text LIKE '%:funcid 1574 %' AND d.adbin::text NOT LIKE '%:consttype 2205 %'
+UNION ALL
+SELECT c.relname, 'regclass', NULL, false, false
+FROM (
+    SELECT attrelid FROM pg_attribute
+    WHERE atttypid = ANY('{regclass,regproc,regprocedure,regoper,regoperator,regtype}'::regtype[]::oid[])
+        AND attrelid >= 16384
+    OFFSET 0
+) AS a JOIN pg_class AS c ON c.oid = a.attrelid
+"""
+
+# These find an object by a constant, and constants are not in the texts.
+_FINDERS = """
+SELECT p.proname, p.oid >= 16384 AND l.lanname = 'c'
+FROM pg_proc AS p JOIN pg_language AS l ON l.oid = p.prolang
+WHERE p.proargtypes::oid[]
+        && '{regclass,regproc,regprocedure,regoper,regoperator,regtype,regcollation}'::regtype[]::oid[]
+    OR p.proname ~ '^(to_reg|has_.+_privilege$|pg_get_serial_sequence$|pg_(clear|restore)_.+_stats$|currtid2$)'
+"""
+
+_NAMES = """
+SELECT n.nspname, array_agg(o.name)
+FROM (
+    SELECT relnamespace AS nsp, relname AS name FROM pg_class WHERE relkind IN ('r', 'p', 'f', 'v', 'm', 'S', 'c')
+    UNION ALL SELECT pronamespace, proname FROM pg_proc
+    UNION ALL SELECT typnamespace, typname FROM pg_type WHERE typrelid = 0 AND typelem = 0
+    -- These are used without a name.
+    UNION ALL SELECT oprnamespace, '' FROM pg_operator
+    UNION ALL SELECT cfgnamespace, '' FROM pg_ts_config
+    UNION ALL SELECT dictnamespace, '' FROM pg_ts_dict
+    UNION ALL SELECT collnamespace, '' FROM pg_collation
+) AS o JOIN pg_namespace AS n ON n.oid = o.nsp
+WHERE n.oid >= 16384 OR n.nspname = 'public'
+GROUP BY n.nspname
+"""
+
+# A table uses what its partitions and children use: triggers, defaults and checks. Foreign keys read both tables.
+_RELATED = """
+SELECT p.relname, c.relname, true
+FROM pg_inherits AS i JOIN pg_class AS p ON p.oid = i.inhparent JOIN pg_class AS c ON c.oid = i.inhrelid
+WHERE p.relkind IN ('r', 'p', 'f')
+UNION
+SELECT c.relname, r.relname, false
+FROM pg_constraint AS o JOIN pg_class AS c ON c.oid = o.conrelid JOIN pg_class AS r ON r.oid = o.confrelid
+"""
+
+# The planner reads the first page of each valid B-tree index of a table that a statement reads. So if no page was read,
+# the table was in no plan. The counters are only written at the end of a transaction, which keeps its locks till then.
+_ACTIVITY = """
+SELECT n.nspname, c.relname,
+    CASE WHEN c.relkind IN ('v', 'm') THEN 0
+         WHEN c.relkind <> 'r' OR pg_stat_get_numscans(c.oid) > 0 OR i.touched OR l.relation IS NOT NULL THEN 1
+         WHEN i.ordered THEN 3 ELSE 2 END, {last}, i.last
+FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+LEFT JOIN (SELECT DISTINCT relation FROM pg_locks WHERE locktype = 'relation') AS l ON l.relation = c.oid, LATERAL (
+    SELECT coalesce(max(pg_stat_get_numscans(x.oid) + pg_stat_get_blocks_fetched(x.oid)) > 0, false) AS touched,
+        coalesce(bool_or(i.indisvalid AND a.amname = 'btree'), false) AS ordered, {indexes} AS last
+    FROM pg_index AS i JOIN pg_class AS x ON x.oid = i.indexrelid JOIN pg_am AS a ON a.oid = x.relam
+    WHERE i.indrelid = c.oid
+) AS i
+WHERE c.oid >= 16384 AND c.relkind IN ('r', 'p', 'f', 'v', 'm')
+"""
+
+
+class Statement(NamedTuple):
+    """A statement that a role ran. ``text``: None if it is lost. ``new``: it has run since the last note of it.
+
+    ``server``: the name of a standby, empty for the primary.
+    """
+
+    text: str | None
+    role: int
+    calls: int
+    new: bool = True
+    server: str = ""
+
+
+class Counters(NamedTuple):
+    """As long as these stay the same, ``pg_stat_statements`` has every statement.
+
+    ``reset``: in microseconds since 1970 UTC. ``lost``: how often there was no room. ``all_levels``: whether statements
+    inside functions are there.
+    """
+
+    reset: int
+    lost: int
+    all_levels: bool
+
+
+class Seen(NamedTuple):
+    """A note of an earlier run: what a role used, or can have used. Names are in lower case.
+
+    ``statements``: their kinds, empty if they may not have used it. ``last``: in microseconds since 1970 UTC.
+    """
+
+    role: str
+    privilege: str
+    schema: str
+    object: str
+    statements: str
+    last: int = 0
+
+
+class Table(NamedTuple):
+    """What the statistics say about a table or view.
+
+    ``sign``: 1 if it was read, or may have been; 2 if it was not read; 3 if it was not even in a plan; 0 for a view.
+    ``last``: when it was last read, in microseconds since 1970 UTC; 0 before PostgreSQL 16.
+    """
+
+    schema: str
+    name: str
+    sign: int
+    last: int
+
+
+class Statements(NamedTuple):
+    """What one server knows about statements.
+
+    ``name``: of a standby, empty for the primary. ``problem``: why it knows nothing. ``since``: from when on it has all
+    statements, in microseconds since 1970 UTC. ``rows``: text, role and calls. ``running``: the same for those that
+    have not ended. ``standby``: whether it has standbys. ``subscribers``: owners of subscriptions.
+    """
+
+    name: str = ""
+    problem: str | None = None
+    since: int = 0
+    rows: Sequence[tuple[str | None, int, int]] = ()
+    running: Sequence[tuple[str | None, int, int]] = ()
+    tables: Sequence[Table] = ()
+    counters: Counters | None = None
+    standby: bool = False
+    subscribers: Sequence[int] = ()
+
+
+class UsageEvidence(NamedTuple):
+    """What a database knows about the use of privileges.
+
+    ``problem``: why nothing is known. ``since``: from when on all statements are known, in microseconds since 1970 UTC.
+    ``began`` and ``noted``: when the first and the last note was, 0 without notes. ``all_levels``: whether statements
+    inside functions are there. ``standby``: whether there are standbys that were not asked. ``subscribers``: owners of
+    subscriptions.
+
+    ``uses``: what code uses, by the name of the table or function that it belongs to: with its owner if that needs the
+    privileges, whether it can do more than read, and whether only statements that write run it. ``sources``: texts of
+    code, by such names, with the owner if they run with its rights, whether their statements may be missing, and
+    whether it is a function. ``finders``: functions that find objects by constants, and whether they may read them.
+
+    ``names``: of the objects in each schema. ``related``: tables with their partitions (true) and referenced tables.
+    ``counters``: what tells later whether statements got lost, by server. ``stored``: whether there is a snapshot.
+    """
+
+    problem: str | None = None
+    since: int = 0
+    began: int = 0
+    noted: int = 0
+    statements: tuple[Statement, ...] = ()
+    seen: tuple[Seen, ...] = ()
+    all_levels: bool = False
+    standby: bool = False
+    subscribers: frozenset[int] = frozenset()
+    uses: tuple[tuple[str, int | None, bool, bool, list[str]], ...] = ()
+    sources: tuple[tuple[str, str, int | None, bool, bool], ...] = ()
+    finders: Mapping[str, bool] = {}
+    names: Mapping[str, list[str]] = {}
+    related: tuple[tuple[str, str, bool], ...] = ()
+    tables: tuple[Table, ...] = ()
+    counters: Mapping[str, Counters] | None = None
+    stored: bool = False
+
+
+def read_statements(connection: Connection, state: State, name: str = "") -> Statements:
+    """Return what a server knows about statements in the database. This takes two round trips.
+
+    ``name``: that of a standby. ``state``: that of the primary.
+    """
+    database, identifier = state.server.database_oid, state.server.system_identifier
+    (row,) = fetch(connection, [(_CONDITIONS, (database, database))])[0]
+    recovers, may_identify, finds_age, schema, has_info, readable, track, track_utility, query_id, *more = row
+    overridden, standby, subscribers = more
+    problem = None
+    if recovers != bool(name):
+        problem = f"{name} is no standby" if name else "this server is a standby"
+    elif name and may_identify and fetch(connection, [(SYSTEM_IDENTIFIER, ())])[0][0][0] != identifier:
+        problem = f"{name} belongs to another cluster"
+    elif track is None:
+        problem = "pg_stat_statements is not in shared_preload_libraries"
+    elif schema is None:
+        problem = "the database has no extension pg_stat_statements"
+    elif not has_info:
+        problem = "the extension pg_stat_statements needs an update"
+    elif not readable:
+        problem = "the admin login may not read pg_stat_statements"
+    elif track == "none" or track_utility != "on" or query_id == "off" or overridden:
+        problem = "pg_stat_statements does not track everything"
+    if problem:
+        return Statements(name, problem if not name or name in problem else f"{problem} on {name}")
+    last = "(extract(epoch FROM pg_stat_get_lastscan({}.oid)) * 1000000)::int8" if state.server.version >= 16 else "0"
+    created = _read_creation_time(connection, state, schema, finds_age=finds_age)
+    (times,), rows, running, activity = fetch(
+        connection,
         [
-            "analyse",
-            "analyze",
-            "cluster",
-            "lock",
-            "pg_clear_attribute_stats",
-            "pg_clear_relation_stats",
-            "pg_restore_attribute_stats",
-            "pg_restore_relation_stats",
-            "refresh",
-            "reindex",
-            "repack",
-            "vacuum",
-        ]
-    ),
-}
-
-#: The privilege that every statement can take, and what a trace has for others: on functions, sequences and schemas.
-_ALWAYS, _ANY = "SELECT", ""
-
-#: What only statements that write run: defaults, checks and triggers.
-_WRITES = frozenset(("INSERT", "UPDATE", "DELETE", "TRUNCATE"))
-
-_TABLES = ("table", "view", "materialized_view")
-
-#: The privileges that statements show, by kind. PostgreSQL leaves no trace of the others.
-_SHOWN: Mapping[str, frozenset[str]] = {
-    **dict.fromkeys(_TABLES, frozenset((_ALWAYS, *_TAKES))),
-    "sequence": frozenset(("SELECT", "USAGE", "UPDATE")),
-    "function": frozenset(("EXECUTE",)),
-    "schema": frozenset(("USAGE",)),
-}
-
-#: These find sequences by a constant, and constants are not in the texts. ``lastval`` finds the latest one.
-_SEQUENCES = frozenset(
-    [
-        "currval",
-        "lastval",
-        "nextval",
-        "pg_get_sequence_data",
-        "pg_sequence_last_value",
-        "pg_sequence_parameters",
-        "setval",
+            (compose(_TIMES, schema), created),
+            (compose(_STATEMENTS, schema), (database,)),
+            (_RUNNING, (database,)),
+            (_ACTIVITY.format(last=last.format("c"), indexes=f"max({last.format('x')})"), ()),
+        ],
+    )
+    lost, reset, since, counted_since, counts = times
+    # Statistics of another time prove nothing.
+    proves = counts and (counted_since or 0) <= since
+    tables = [
+        Table(schema, table, sign if proves else min(sign, 1), max(last or 0, index or 0))
+        for schema, table, sign, last, index in activity
     ]
-)
-
-#: Casts that find objects by a constant.
-_CASTS = frozenset(["regclass", "regcollation", "regoper", "regoperator", "regproc", "regprocedure", "regtype"])
-
-#: These find a table by a constant, and read it.
-_READERS = frozenset(["currtid2", "dblink_get_pkey", "pg_prewarm", "pgrowlocks"])
-
-#: These run a statement that is a constant, or in a variable.
-_RUNNERS = frozenset(
-    [
-        "call",
-        "crosstab",
-        "cursor_to_xml",
-        "cursor_to_xmlschema",
-        "database_to_xml",
-        "database_to_xml_and_xmlschema",
-        "database_to_xmlschema",
-        "do",
-        "execute",
-        "query_to_xml",
-        "query_to_xml_and_xmlschema",
-        "query_to_xmlschema",
-        "schema_to_xml",
-        "schema_to_xml_and_xmlschema",
-        "schema_to_xmlschema",
-        "table_to_xml",
-        "table_to_xml_and_xmlschema",
-        "table_to_xmlschema",
-        "ts_rewrite",
-        "ts_stat",
-    ]
-)
-
-#: Why it is unclear whether a privilege was used.
-_NAMED = "a statement names it, or something that uses it"
-_MERGED = "a statement with an alias can stand for another one that uses it"
-
-#: What the text of a statement is for a login that may not read it.
-_HIDDEN = "<insufficient privilege>"
-
-#: Stands for roles that have been dropped, and for statements that change the role: all roles can have run them.
-_ANY_ROLE = -1
-
-#: The value of ``Table.sign`` for a table that was in no plan.
-_NOT_PLANNED = 3
-
-#: Among the words of code: its statements may be missing.
-_UNTRACKED = "!"
+    counters = Counters(reset, lost, track == "all")
+    return Statements(name, None, since, rows, running, tables, counters, standby, subscribers)
 
 
-class _Code(NamedTuple):
-    """What code uses. ``owner``: whose privileges it takes, None for those of its user. ``kinds``: the privileges that
-    it can take on tables, None for those of the statement. ``written``: only statements that write run it.
+def _read_creation_time(connection: Connection, state: State, schema: str, *, finds_age: bool) -> Sequence[Any]:
+    """Return a row with the earliest time at which the database is known to have existed, or with None."""
+    if finds_age:
+        return fetch(connection, [(_CREATED, ())])[0][0]
+    if state.server.version >= 17:
+        return fetch(connection, [(compose(_FIRST_SEEN, schema), (state.server.database_oid,))])[0][0]
+    return (None,)
+
+
+def read_usage(
+    connection: Connection,
+    state: State,
+    snapshot: UsageSnapshot | None,
+    standbys: Sequence[Statements] | None = None,
+) -> UsageEvidence:
+    """Return what is known about statements. ``standbys``: what they know, None if they were not asked.
+
+    ``snapshot`` is the recorded usage, if any. This takes three round trips, and 0.5 s at 10,000 tables.
     """
+    primary = read_statements(connection, state)
+    servers = [primary, *(standbys or ())]
+    problem = next((server.problem for server in servers if server.problem), None)
+    if problem:
+        return UsageEvidence(problem)
+    queries: dict[str, Query] = {
+        "uses": (_USES, ()),
+        "sources": (_SOURCES, ()),
+        "finders": (_FINDERS, ()),
+        "names": (_NAMES, ()),
+        "related": (_RELATED, ()),
+    }
+    found = dict(zip(queries, fetch(connection, list(queries.values()))))
+    counters = {server.name: server.counters for server in servers if server.counters is not None}
+    since, lost = max(server.since for server in servers), any(one.lost for one in counters.values())
+    recorded = snapshot or UsageSnapshot(seen=(), began=0, recorded_at=0, since=0, counters={}, calls={})
+    began, noted_since, noted, calls = recorded.began, recorded.since, recorded.counters, recorded.calls
+    clock = int(state.server.clock or 0)
+    if not began or noted_since > clock:
+        # They came with a copy of the database, or from a clock that was wrong.
+        began, noted = 0, {}
+    then = {name: Counters(*values) for name, values in noted.items()}
+    if then and then == counters:
+        # Statements can also be removed one by one, which no counter tells.
+        keys = {key_of(server.name, text, role) for server in servers for text, role, _calls in server.rows}
+        since, lost = (noted_since if calls.keys() <= keys else clock), False
+    # After a reset, the calls count anew. A renamed role has no notes.
+    counted = {name for name, now in counters.items() if name in then and then[name].reset == now.reset}
+    noted_roles = {state.role_oid(row[0]) for row in recorded.seen}
 
-    owner: int | None
-    kinds: frozenset[str] | None
-    words: frozenset[str]
-    written: bool = False
+    def is_new(server: str, text: str | None, role: int, number: int) -> bool:
+        known = server in counted and (role in noted_roles or role not in state.roles)
+        return not known or bool(_CONSTANT.search(text or "")) or calls.get(key_of(server, text, role)) != number
+
+    return UsageEvidence(
+        "statements got lost, because pg_stat_statements.max is too low" if lost else None,
+        since=since,
+        began=began,
+        noted=recorded.recorded_at,
+        statements=tuple(
+            Statement(text, role, number, is_new(server.name, text, role, number), server.name)
+            for server in servers
+            for text, role, number in (*server.rows, *server.running)
+        ),
+        seen=tuple(Seen(*row) for row in recorded.seen),
+        all_levels=all(one.all_levels for one in counters.values()),
+        standby=standbys is None and primary.standby,
+        subscribers=frozenset(primary.subscribers),
+        uses=tuple(found["uses"]),
+        sources=tuple(found["sources"]),
+        finders=dict(found["finders"]),
+        names=dict(found["names"]),
+        related=tuple(found["related"]),
+        tables=_join_tables(servers),
+        counters=counters,
+        stored=snapshot is not None,
+    )
 
 
-#: Whose and which privileges code takes, and whether only statements that write run it.
-_Way = tuple[Optional[int], Optional[frozenset[str]], bool]
+def _join_tables(servers: Sequence[Statements]) -> tuple[Table, ...]:
+    """Return what the statistics of all servers together say."""
+    tables: dict[tuple[str, str], Table] = {}
+    for server in servers:
+        for table in server.tables:
+            other = tables.get(table[:2], table)
+            tables[table[:2]] = Table(*table[:2], min(table.sign, other.sign), max(table.last, other.last))
+    return tuple(tables.values())
 
 
-def _find_kinds(words: Collection[str]) -> frozenset[str]:
-    """Return the privileges that a text with these words can take on tables."""
-    return frozenset([_ALWAYS, *(name for name, needed in _TAKES.items() if not needed.isdisjoint(words))])
+def key_of(server: str, text: str | None, role: int) -> str:
+    """Return what stands for a statement of a role in the notes, which have no texts.
 
-
-class _Trace:
-    """What statements can have used.
-
-    ``words``: parts of names, by privilege. ``hidden``: the privileges on tables that the texts do not show, with what
-    their statistics prove. ``problem``: why the statements say too little. ``used``: what was certainly used, by
-    privilege, schema and name: the kinds of statements with when they were last seen (0: unknown).
+    A constant can be a password, and a checksum would tell who guesses right.
     """
-
-    def __init__(self) -> None:
-        self.words: dict[str, set[str]] = defaultdict(set)
-        self.hidden: dict[str, int] = {}
-        self.problem: str | None = None
-        #: Whether the notes have doubts from before the time in which all statements are known.
-        self.doubted = False
-        self.used: dict[tuple[str, str | None, str], dict[str, int]] = defaultdict(dict)
-
-    def add(self, other: _Trace) -> None:
-        """Add what other statements can have used."""
-        for privilege, words in other.words.items():
-            self.words[privilege] |= words
-        self.hide(other.hidden)
-        for key, verbs in other.used.items():
-            self.add_use(key, verbs)
-        self.problem = self.problem or other.problem
-        self.doubted = self.doubted or other.doubted
-
-    def hide(self, hidden: Mapping[str, int]) -> None:
-        """Add privileges on tables that a text does not show."""
-        for privilege, level in hidden.items():
-            self.hidden[privilege] = max(level, self.hidden.get(privilege, 0))
-
-    def add_use(self, key: tuple[str, str | None, str], verbs: Mapping[str, int]) -> None:
-        """Add statements that certainly used something."""
-        known = self.used[key]
-        for verb, last in verbs.items():
-            known[verb] = max(known.get(verb, last), last)
-
-
-class UsageReport:
-    """Tells for each privilege whether it is used."""
-
-    def __init__(self, usage: Usage, state: State) -> None:
-        self._usage = usage
-        self._state = state
-        self._roles = Roles(state)
-        self._merged: dict[int, _Trace] = {}
-        self._hidden_code: dict[int, Mapping[_Way, set[str]]] = {}
-        self._code: dict[str, list[_Code]] = defaultdict(list)
-        self._reached: dict[str, Mapping[_Way, set[str]]] = {}
-        self._read_code()
-        self._functions = {get_part(name) for name, *_rest, function in usage.sources if function}
-        #: Those with a source. Others can only run statements that they get.
-        self._sources = {get_part(name) for name, text, *_rest, function in usage.sources if function and text}
-        self._finders = {get_part(name) for name in usage.finders} | _CASTS
-        self._readers = {get_part(name) for name, reads in usage.finders.items() if reads} | _READERS
-        self._places: dict[str, set[str]] = defaultdict(set)
-        for schema, names in usage.names.items():
-            for name in names:
-                self._places[fold(name)].add(schema)
-        self._signs = self._read_signs()
-        self._traces: dict[int, _Trace] = {}
-        if usage.problem is None:
-            self._traces = self._read_statements(usage.statements)
-            for seen in usage.seen:
-                self._add_seen(seen)
-        self._unexplained = self._find_unexplained()
-
-    # ---- what code uses
-
-    def _read_code(self) -> None:
-        everything = frozenset((_ALWAYS, *_TAKES))
-        for name, owner, writes, written, used in self._usage.uses:
-            words = frozenset(map(get_part, used)) - {ANYWHERE}
-            self._code[get_part(name)].append(_Code(owner, everything if writes else None, words, written))
-        for name, text, definer, untracked, _function in self._usage.sources:
-            words = find_words(text)
-            marked = words | {_UNTRACKED} if untracked else words
-            self._code[get_part(name)].append(_Code(definer, _find_kinds(words), marked - {ANYWHERE}))
-        for parent, child, inherits in self._usage.related:
-            if inherits:
-                # What the child uses, but not the child itself: that takes no privileges on it.
-                self._code[get_part(parent)].append(_Code(None, None, frozenset((f"{_UNTRACKED}{get_part(child)}",))))
-        for statement in self._usage.statements:
-            for old, new in find_renamed(statement.text or ""):
-                self._code[get_part(old)].append(_Code(None, None, frozenset((get_part(new),))))
-
-    def _reach(self, part: str) -> Mapping[_Way, set[str]]:
-        """Return the words of all code that something with this name uses."""
-        if part not in self._reached:
-            found: dict[_Way, set[str]] = defaultdict(set)
-            pending: list[tuple[_Way, str]] = [((None, None, False), part)]
-            for (owner, kinds, written), word in pending:
-                for code in self._code.get(word.lstrip(_UNTRACKED), ()) if word != _UNTRACKED else ():
-                    way = (
-                        owner if code.owner is None else code.owner,
-                        kinds if code.kinds is None else code.kinds,
-                        written or code.written,
-                    )
-                    new = code.words - found[way]
-                    found[way] |= new
-                    pending += [(way, one) for one in new]
-            self._reached[part] = found
-        return self._reached[part]
-
-    def _read_signs(self) -> Mapping[tuple[str, str], int]:
-        """Return what the statistics say about tables and views. The plan for a view has all tables below it."""
-        tables = self._usage.tables
-        by_part: dict[str, int] = {}
-        for table in tables:
-            if table.sign:
-                part = get_part(table.name)
-                by_part[part] = min(table.sign, by_part.get(part, table.sign))
-        signs = {(table.schema, table.name): table.sign for table in tables}
-        for table in tables:
-            if not table.sign:
-                below = {word for words in self._reach(get_part(table.name)).values() for word in words}
-                unplanned = any(by_part[word] == _NOT_PLANNED for word in below & by_part.keys())
-                signs[table.schema, table.name] = _NOT_PLANNED if unplanned else 1
-        return signs
-
-    # ---- what statements used
-
-    def _read_statements(self, statements: Iterable[Statement]) -> dict[int, _Trace]:
-        """Return what statements can have used, by the role whose privileges they took."""
-        traces: dict[int, _Trace] = defaultdict(_Trace)
-        owners = {code.owner for codes in self._code.values() for code in codes if code.owner is not None}
-        merges = self._state.server.version >= MERGES_RENAMED
-        for owner in self._usage.subscribers:
-            traces[owner].problem = "a subscription may use it"
-        for statement in statements:
-            role = self._state.roles.get(statement.role)
-            user = _ANY_ROLE if role is None else role.oid
-            if statement.text is None or statement.text == _HIDDEN or hides_names(statement.text):
-                for oid in (user, *owners):
-                    traces[oid].problem = "the admin login cannot read all statements"
-                continue
-            self._add(traces, statement, statement.text, user)
-            if merges:
-                traces[user].hide(find_hidden(statement.text))
-        for user, trace in list(traces.items()):
-            if trace.hidden:
-                self._add_hidden(traces, user, max(trace.hidden.values()))
-        return traces
-
-    def _add(self, traces: dict[int, _Trace], statement: Statement, text: str, user: int) -> None:
-        """Add what a statement can have used."""
-        words = find_words(text)
-        kinds = _find_kinds(words)
-        found: dict[tuple[int, frozenset[str]], set[str]] = defaultdict(set)
-        for word in words & self._code.keys():
-            for (owner, taken, written), reached in self._reach(word).items():
-                if not written or kinds & _WRITES:
-                    found[user if owner is None else owner, kinds if taken is None else taken] |= reached
-        # Who only adds rows to a table does not read it.
-        added = find_added(text)
-        found[user, frozenset((_ALWAYS,))] |= words - added
-        found[user, kinds - {_ALWAYS}] |= words
-        changes_role = any("set_config" in reached for reached in found.values())
-        for (oid, taken), reached in found.items():
-            for trace in (traces[oid], *([traces[_ANY_ROLE]] if changes_role and oid == user else [])):
-                for privilege in (_ANY, *taken):
-                    trace.words[privilege] |= reached
-                if _UNTRACKED in reached:
-                    trace.problem = "it can be used in a function"
-                elif not self._usage.all_levels and self._runs_others(words, reached, own=oid == user):
-                    trace.problem = "it can be used in a function: set pg_stat_statements.track to all"
-        self._add_references(traces[user], statement, text, words)
-
-    def _add_references(self, trace: _Trace, statement: Statement, text: str, words: Set[str]) -> None:
-        """Record the objects that a statement names, and the functions that it calls, as used."""
-        verb = find_verb(text)
-        last = int(self._state.server.clock or 0) if self._usage.stored and statement.new else 0
-        for reference in find_references(text):
-            trace.add_use(reference, {verb: last})
-        for word in words & self._functions:
-            if f"{word}(" in text.lower():
-                trace.add_use(("EXECUTE", None, word), {verb: last})
-
-    def _runs_others(self, words: Collection[str], reached: set[str], *, own: bool) -> bool:
-        """Return whether other statements can run inside of one. ``own``: with the rights of who ran it."""
-        return bool(reached & self._sources or (own and (self._functions | _RUNNERS).intersection(words)))
-
-    def _add_hidden(self, traces: dict[int, _Trace], user: int, level: int) -> None:
-        """Add what tables and views use that the texts do not show."""
-        if level not in self._hidden_code:
-            found: dict[_Way, set[str]] = defaultdict(set)
-            for (_schema, name), sign in self._signs.items():
-                if sign <= level and get_part(name) in self._code:
-                    for key, reached in self._reach(get_part(name)).items():
-                        found[key] |= reached
-            self._hidden_code[level] = found
-        for (owner, taken, _written), reached in self._hidden_code[level].items():
-            for privilege in (_ANY, *(taken or traces[user].hidden)):
-                traces[user if owner is None else owner].words[privilege] |= reached
-
-    def _find_unexplained(self) -> set[tuple[str, str | None]]:
-        """Return the tables that were read although no statement names them, and their schemas.
-
-        The server does not count a statement whose cursor is still open at a ROLLBACK.
-        """
-        named = {word for trace in self._traces.values() for words in trace.words.values() for word in words}
-        for one, other, inherits in self._usage.related:
-            if not inherits and {get_part(one), get_part(other)} & named:
-                named |= {get_part(one), get_part(other)}
-        children: dict[str, list[str]] = defaultdict(list)
-        for parent, child, inherits in self._usage.related:
-            if inherits:
-                children[get_part(parent)].append(get_part(child))
-        # A query on a table reads its partitions and children.
-        pending = list(named & children.keys())
-        for parent in pending:
-            new = [child for child in children[parent] if child not in named]
-            named.update(new)
-            pending += new
-        return {
-            place
-            for table in self._usage.tables
-            if table.last > self._usage.since and get_part(table.name) not in named
-            for place in ((table.schema, table.name), (table.schema, None))
-        }
-
-    def _add_seen(self, seen: Seen) -> None:
-        """Add what an earlier run noted."""
-        oid = self._state.role_oid(seen.role) if seen.role else _ANY_ROLE
-        if oid is None or (not seen.object and seen.last < self._usage.since):
-            # All statements since then are known.
-            if oid is not None:
-                self._traces.setdefault(oid, _Trace()).doubted = True
-            return
-        trace = self._traces.setdefault(oid, _Trace())
-        if not (seen.privilege or seen.object):
-            trace.problem = trace.problem or seen.statements
-        elif not seen.object:
-            trace.hide({seen.privilege: max(map(int, seen.statements.split(", ")))})
-        else:
-            for privilege in {_ANY, seen.privilege}:
-                trace.words[privilege].add(get_part(seen.object))
-            if seen.statements:
-                key = (seen.privilege, seen.schema or None, seen.object)
-                trace.add_use(key, dict.fromkeys(seen.statements.split(", "), seen.last))
-
-    def list_seen(self) -> Iterator[Seen]:
-        """Return what roles have used since the last note of it. The bootstrap superuser needs no privileges, ever."""
-        names = {get_part(name) for schema, names in self._usage.names.items() for name in (schema, *names)}
-        names |= _SEQUENCES | self._finders | self._readers | {"cascade"}
-        statements = [statement for statement in self._usage.statements if statement.new]
-        renamed = {get_part(old): new for statement in statements for old, new in find_renamed(statement.text or "")}
-        if renamed:
-            # What was noted before has the old names.
-            statements = list(self._usage.statements)
-            for seen in self._usage.seen:
-                if get_part(seen.object) in renamed:
-                    yield seen._replace(object=fold(renamed[get_part(seen.object)]))
-        for oid, trace in self._read_statements(statements).items():
-            if oid == BOOTSTRAP_OID:
-                continue
-            role = self._state.roles.get(oid)
-            name = "" if role is None else role.name
-            yield from self._list_seen_by_role(name, trace, names)
-
-    def _list_seen_by_role(self, name: str, trace: _Trace, names: Set[str]) -> Iterator[Seen]:
-        """Yield the usage records of one role. ``names`` has the identifiers that are worth recording."""
-        if trace.problem:
-            yield Seen(name, "", "", "", trace.problem)
-        for privilege, level in trace.hidden.items():
-            yield Seen(name, privilege, "", "", str(level))
-        used = {key: ", ".join(sorted(verbs)) for key, verbs in trace.used.items() if key[2] in self._places}
-        for (privilege, schema, used_name), verbs in used.items():
-            yield Seen(name, privilege, schema or "", used_name, verbs)
-        for privilege, words in trace.words.items():
-            # What every statement can use is in the notes of its privileges, too.
-            others = trace.words[_ALWAYS] if privilege == _ANY else frozenset()
-            for word in words & names - {ANYWHERE} - others:
-                if (privilege, None, word) not in used:
-                    yield Seen(name, privilege, "", word, "")
-
-    # ---- answers
-
-    @property
-    def since(self) -> str | None:
-        """Since when all statements are known, None if they are not."""
-        return None if self._usage.problem else instant(self._usage.since)
-
-    def describe(
-        self, grantee: int, kind: str, schema: str | None, names: Iterable[str], privilege: str
-    ) -> dict[str, str]:
-        """Return whether a role's privilege on objects is used, by their names.
-
-        Each text begins with ``used``, ``not_seen`` or ``unknown``.
-        """
-        usage = self._usage
-        problem = usage.problem
-        if problem is None and privilege not in _SHOWN.get(kind, ()):
-            problem = "PostgreSQL keeps no trace of it"
-        if problem is not None:
-            return dict.fromkeys(names, f"unknown: {problem}")
-        trace = self._merge(grantee)
-        problem = trace.problem
-        if problem is None and usage.standby and privilege in ("SELECT", "USAGE", "EXECUTE"):
-            problem = "it can be used on a standby"
-        unused = f"not_seen since {write_time(usage.since)}"
-        if 0 < usage.began // 60_000_000 < usage.since // 60_000_000 and not trace.doubted:
-            unused += f", nor in the notes from {write_time(usage.began)} to {write_time(usage.noted)}"
-        found: dict[str, str] = {}
-        reads = privilege in ("SELECT", "UPDATE", "DELETE", "USAGE")
-        for name in names:
-            verbs = self._find_use(trace, kind, schema, name, privilege)
-            if verbs:
-                last = max(verbs.values())
-                found[name] = f"used: {', '.join(sorted(verbs))}" + (f", last seen {write_time(last)}" if last else "")
-            elif problem is not None:
-                found[name] = f"unknown: {problem}"
-            elif reads and ((name, None) if kind == "schema" else (schema, name)) in self._unexplained:
-                found[name] = "unknown: a table was read, but by no known statement"
-            else:
-                doubt = self._find_doubt(trace, kind, str(schema), name, privilege)
-                found[name] = f"unknown: {doubt}" if doubt else unused
-        return found
-
-    def _merge(self, grantee: int) -> _Trace:
-        """Return what everybody can have used who has a role's privileges. Superusers need those of no other role."""
-        if grantee not in self._merged:
-            roles, trace = self._roles, _Trace()
-            own = roles.bits[grantee] if grantee in self._state.roles else 0
-            members = (roles.find_members(roles.bits[grantee]) & ~roles.superusers[HAS]) | own
-            for oid, other in self._traces.items():
-                if oid == _ANY_ROLE or roles.bits.get(oid, 0) & members:
-                    trace.add(other)
-            self._merged[grantee] = trace
-        return self._merged[grantee]
-
-    def _find_use(self, trace: _Trace, kind: str, schema: str | None, name: str, privilege: str) -> Mapping[str, int]:
-        """Return the kinds of statements that certainly used a privilege, with when they were last seen."""
-        found: dict[str, int] = {}
-        if kind == "schema":
-            for (_privilege, place, used), verbs in trace.used.items():
-                if place == fold(name) or (place is None and self._places.get(used) == {name}):
-                    found.update({verb: max(last, found.get(verb, 0)) for verb, last in verbs.items()})
-        elif kind != "sequence" and trace.used:
-            plain = fold(name.partition("(")[0])
-            found.update(trace.used.get((privilege, fold(str(schema)), plain), {}))
-            if len(self._places.get(plain, ())) == 1:
-                found.update(trace.used.get((privilege, None, plain), {}))
-        return found
-
-    def _find_doubt(self, trace: _Trace, kind: str, schema: str, name: str, privilege: str) -> str | None:
-        """Return why a statement can have used a privilege, or None."""
-        if self._names(trace, kind, name, privilege):
-            return _NAMED
-        if kind == "schema":
-            names = self._usage.names.get(name, ())
-            hidden = any(self._is_hidden(trace, taken, name, one) for taken in trace.hidden for one in names)
-        else:
-            hidden = kind == "sequence" and "SELECT" in trace.hidden
-            hidden = hidden or self._is_hidden(trace, privilege, schema, name)
-        return _MERGED if hidden else None
-
-    def _names(self, trace: _Trace, kind: str, name: str, privilege: str) -> bool:
-        """Return whether a statement names an object, or something that leads to it."""
-        words = trace.words[_ANY]
-        part = get_part(name.partition("(")[0])
-        if kind == "function":
-            return part in words
-        if kind == "sequence":
-            return part in words or not _SEQUENCES.isdisjoint(words)
-        if kind == "schema":
-            names = [name, *self._usage.names.get(name, ())]
-            by_constant = not (self._finders | self._readers).isdisjoint(words)
-            if by_constant or not words.isdisjoint(map(get_part, names)):
-                return True
-            # What was created there can be gone.
-            return "create" in words and not {"temp", "temporary"} & words
-        words = trace.words[privilege]
-        if part in words or (privilege == "SELECT" and not self._readers.isdisjoint(words)):
-            return True
-        if (privilege == "TRUNCATE" and "cascade" in words) or (privilege == "MAINTAIN" and words):
-            return True
-        return privilege == "REFERENCES" and {"alter", "type"} <= words
-
-    def _is_hidden(self, trace: _Trace, privilege: str, schema: str, name: str) -> bool:
-        """Return whether a statement with another table can stand for one with this table."""
-        sign = self._signs.get((schema, name))
-        return sign is not None and sign <= trace.hidden.get(privilege, 0)
-
-
-def say_use(usage: str) -> str:
-    """Return what is known about the use of a privilege, for people."""
-    return usage.replace("not_seen", "not seen", 1)
-
-
-def write_time(microseconds: int) -> str:
-    """Return a point in time to the minute."""
-    return f"{instant(microseconds // 60_000_000 * 60_000_000)[:16]} UTC"
+    content = b"" if _CONSTANT.search(text or "") else (text or "").encode("utf-8", "surrogateescape")
+    return f"{server} {role} {crc32(content):x} {len(content)}".lstrip()

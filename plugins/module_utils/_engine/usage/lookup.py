@@ -16,17 +16,17 @@ from ..model.records import StoreStatus, UsageSnapshot
 from ..model.state import State
 from ..model.state_changes import RecordUsage
 from ..store.store import Store
-from .evidence import UsageReport
-from .statistics import Seen, Statements, Usage, key_of, read_statements, read_usage
+from .evidence import Seen, Statements, UsageEvidence, key_of, read_statements, read_usage
+from .report import UsageReport
 
 
 def look_up_usage(
     connection: Connection, store: Store, status: StoreStatus, state: State, options: RunOptions
-) -> Usage:
+) -> UsageEvidence:
     """Return the usage evidence from the primary, the standbys and earlier snapshots. Raises Failure."""
     if status.read_problem is not None and status.reachable:
         # Without the snapshots, a privilege that is in use could look unused.
-        return Usage(status.read_problem.message)
+        return UsageEvidence(status.read_problem.message)
     snapshot = store.read_usage() if status.exists else None
     if options.standbys is None or options.connect_standby is None:
         return read_usage(connection, state, snapshot)
@@ -40,7 +40,7 @@ def look_up_usage(
     return read_usage(connection, state, snapshot, found)
 
 
-def plan_snapshot(usage: Usage, state: State) -> RecordUsage:
+def plan_snapshot(usage: UsageEvidence, state: State) -> RecordUsage:
     """Return the change that records the usage. Raises Failure if the server has no statement statistics."""
     if usage.counters is None:
         raise Failure("not_supported", f"could not take a usage snapshot: {usage.problem}")

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.explain import survey
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.overview import build_overview
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.access_loss import (
     AccessLossGuard,
@@ -57,7 +57,7 @@ def data_of(world: World, raw: dict[str, Any], *, database: str = "", **options:
         impact=assess_impact(
             outcome.plan.changes, (access.before, access.after), access.changes, losses.get_marks(), {}
         ),
-        survey=survey(policy, access, outcome, Lookups()),
+        survey=build_overview(policy, access, outcome, Lookups()),
         behind=tuple(composed),
     )
     name = database or state.server.database

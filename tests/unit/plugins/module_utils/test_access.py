@@ -9,10 +9,13 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.compare_access import compare
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.differences import WITHOUT_SET_ROLE
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.effective import Access
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.role_sets import CAN_GET, list_bits
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.changes import WITHOUT_SET_ROLE
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.compare_access import compare_access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.effective import EffectiveAccess
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.role_sets import (
+    AFTER_SELF_GRANT,
+    list_bits,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import RoleMarks, assess_impact
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.wording import describe
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
@@ -42,8 +45,8 @@ def build_shop(
 
 def list_changes(before: World, after: World) -> list[Told]:
     """Compare the access to objects."""
-    old = Access(before.state)
-    new = Access(after.state, old.roles.names)
+    old = EffectiveAccess(before.state)
+    new = EffectiveAccess(after.state, old.roles.names)
     return [
         (
             change.lost,
@@ -52,7 +55,7 @@ def list_changes(before: World, after: World) -> list[Told]:
             change.object_count,
             change.key[2],
         )
-        for change in compare(old, new)
+        for change in compare_access(old, new)
         if change.key[0] != "role"
     ]
 
@@ -77,9 +80,9 @@ def test_a_column_counts_if_nothing_gives_the_table() -> None:
 
 
 def test_access_that_now_takes_set_role_is_said_as_such() -> None:
-    old = Access(build_shop().state)
-    changes = compare(old, Access(build_shop(inherit=False).state, old.roles.names))
-    assert {(change.privileges, change.lost, change.how) for change in changes} == {
+    old = EffectiveAccess(build_shop().state)
+    changes = compare_access(old, EffectiveAccess(build_shop(inherit=False).state, old.roles.names))
+    assert {(change.privileges, change.lost, change.qualifier) for change in changes} == {
         (("MEMBER",), True, WITHOUT_SET_ROLE),
         (("SELECT",), True, WITHOUT_SET_ROLE),
     }
@@ -92,9 +95,9 @@ def test_nothing_changes_if_the_same_is_there() -> None:
 def test_whoever_can_run_programs_on_the_server_can_become_superuser() -> None:
     world = build_shop()
     world.member("bob", "pg_execute_server_program")
-    roles = Access(world.state).roles
-    assert roles.superusers[CAN_GET] & roles.bits[world.oid("bob")]
-    assert not roles.superusers[CAN_GET] & roles.bits[world.oid("ann")]
+    roles = EffectiveAccess(world.state).roles
+    assert roles.superusers[AFTER_SELF_GRANT] & roles.bits[world.oid("bob")]
+    assert not roles.superusers[AFTER_SELF_GRANT] & roles.bits[world.oid("ann")]
 
 
 def build_office(**options: Any) -> World:
@@ -121,10 +124,11 @@ def build_office(**options: Any) -> World:
 
 
 def describe_changes(old: World, new: World) -> list[str]:
-    before = Access(old.state)
-    after = Access(new.state, before.roles.names)
+    before = EffectiveAccess(old.state)
+    after = EffectiveAccess(new.state, before.roles.names)
     return [
-        describe(line) for line in assess_impact((), (before, after), compare(before, after), RoleMarks(), {}).lines
+        describe(line)
+        for line in assess_impact((), (before, after), compare_access(before, after), RoleMarks(), {}).lines
     ]
 
 

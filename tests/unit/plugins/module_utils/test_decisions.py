@@ -11,7 +11,7 @@ import io
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.answers import DECLARED, KEPT
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.model import DECLARED, SUPPRESSED
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.decisions import (
     Decided,
     decide,
@@ -85,7 +85,7 @@ def make_item(number: int, usage: str = "", **changes: Any) -> dict[str, Any]:
         "object": {"type": "table", "schema": "s", "name": ["t"]},
         "all": False,
         "way": "granted",
-        "because": KEPT,
+        "because": SUPPRESSED,
         "rule": None,
         "usage": usage,
         "effective": True,

@@ -9,8 +9,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.flat import flat_manifest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.options import Choice
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.build import build_manifest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.options import Selection
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.queries import Extras
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World
@@ -19,7 +19,7 @@ SECRET = "SCRAM-SHA-256$4096:c2FsdA==$a:b"
 
 
 def exported(world: World) -> dict[str, Any]:
-    return flat_manifest(world.state, Extras(), Choice(), lambda _text: False, Records()).manifest
+    return build_manifest(world.state, Extras(), Selection(), lambda _text: False, Records()).manifest
 
 
 def test_a_grant_option_on_one_table_is_one_on_that_table_only() -> None:

@@ -558,7 +558,7 @@ def test_long_chains_leave_out_what_is_farthest_and_no_privilege(most: int, monk
     world.table("s", "t", "o", *((name, "SELECT", "o") for name in names))
     whole = reports.data_of(world, {"roles": [{"name": "new"}]})
     if most:
-        monkeypatch.setattr(BOUNDS + "explain.explain.MOST_TOLD", most)
+        monkeypatch.setattr(BOUNDS + "explain.overview.MAX_CHAINS", most)
         for name in ("held", "ways"):
             monkeypatch.setitem(access.MOST, name, most)
     found = reports.data_of(world, {"roles": [{"name": "new"}]})

@@ -7,7 +7,8 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.statements import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.evidence import key_of
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.statement_text import (
     find_added,
     find_hidden,
     find_references,
@@ -16,7 +17,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.
     get_part,
     hides_names,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.statistics import key_of
 
 
 @pytest.mark.parametrize(

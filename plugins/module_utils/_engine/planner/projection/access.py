@@ -8,9 +8,9 @@
 
 from __future__ import annotations
 
-from ...access.compare_access import compare
-from ...access.differences import AccessChange
-from ...access.effective import Access
+from ...access.changes import AccessChange
+from ...access.compare_access import compare_access
+from ...access.effective import EffectiveAccess
 from ...model.state import State
 from ..decision import Decision
 from .state import apply_plan
@@ -23,9 +23,9 @@ class PlannedAccess:
     """
 
     def __init__(self, everything: State, decision: Decision) -> None:
-        self.before = Access(everything)
+        self.before = EffectiveAccess(everything)
         self.after = self.before
         self.changes: list[AccessChange] = []
         if decision.plan.changes:
-            self.after = Access(apply_plan(everything, decision), self.before.roles.names)
-            self.changes = compare(self.before, self.after)
+            self.after = EffectiveAccess(apply_plan(everything, decision), self.before.roles.names)
+            self.changes = compare_access(self.before, self.after)

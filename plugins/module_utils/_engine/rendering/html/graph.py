@@ -17,7 +17,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ...explain.answers import GAINED, LOST, UNCHANGED
+from ...explain.model import GAINED, LOST, UNCHANGED
 from .model import Access, Edge
 from .text import MINUS, counted, cut, escaped
 

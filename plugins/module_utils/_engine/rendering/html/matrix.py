@@ -12,8 +12,8 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from ...common.privileges import KINDS, LETTERS, is_system_schema
-from ...explain.answers import EVERYTHING
-from ...explain.matrix import EVERYWHERE, LATER, PARTLY, WHOLE
+from ...explain.matrix import ALL_OBJECTS, NEEDS_SET_ROLE, NO_SCHEMA, SOME_OBJECTS
+from ...explain.model import EVERYTHING
 from .model import Access, Cell
 from .text import counted, escaped, more, named
 
@@ -47,7 +47,7 @@ def matrix(access: Access, ident: str, links: Mapping[str, str]) -> str:
     if not roles:
         return '<p class="soft">Only PostgreSQL\'s own roles have a privilege here.</p>'
     found = {schema for places in cells.values() for schema in places}
-    schemas = sorted(found, key=lambda name: (name != EVERYWHERE, is_system_schema(name), name))
+    schemas = sorted(found, key=lambda name: (name != NO_SCHEMA, is_system_schema(name), name))
     parts = [_legend(cells)]
     tables = [schemas[start : start + COLUMNS] for start in range(0, len(schemas), COLUMNS)]
     for number, columns in enumerate(tables[:MOST_TABLES]):
@@ -71,11 +71,11 @@ def _span(columns: Sequence[str]) -> str:
 
 
 def _heading(schema: str) -> str:
-    return "outside schemas" if schema == EVERYWHERE else schema
+    return "outside schemas" if schema == NO_SCHEMA else schema
 
 
 def _table(columns: Sequence[str], roles: Sequence[str], cells: Cells, label: str, links: Mapping[str, str]) -> str:
-    head = "".join(f'<th scope="col">{named(name) if name != EVERYWHERE else _heading(name)}</th>' for name in columns)
+    head = "".join(f'<th scope="col">{named(name) if name != NO_SCHEMA else _heading(name)}</th>' for name in columns)
     lines = [
         f'<div class="scroll" tabindex="0" role="region" aria-label="{escaped(label)}"><table class="matrix">',
         f'<thead><tr><th scope="col">role</th>{head}</tr></thead><tbody>',
@@ -103,7 +103,7 @@ def _letters(before: Mapping[str, str], after: Mapping[str, str]) -> str:
     """The privileges on one kind of objects: those that stay, those that come, and those that go."""
     texts: list[str] = []
     words = [word for word in (*LETTERS, *after, *before) if word in before or word in after]
-    for reach, around in ((WHOLE, "{}"), (PARTLY, "({})"), (LATER, "[{}]")):
+    for reach, around in ((ALL_OBJECTS, "{}"), (SOME_OBJECTS, "({})"), (NEEDS_SET_ROLE, "[{}]")):
         sorts: tuple[list[str], list[str], list[str]] = ([], [], [])
         for word in dict.fromkeys(words):
             there = (before.get(word) == reach, after.get(word) == reach)

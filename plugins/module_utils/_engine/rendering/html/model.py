@@ -13,8 +13,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ...access.role_sets import list_bits
-from ...explain.answers import EVERYTHING, GAINED, LOST, OWNS, ROLE, UNCHANGED
-from ...explain.matrix import EVERYWHERE, REACHES
+from ...explain.matrix import EXTENTS
+from ...explain.model import EVERYTHING, GAINED, LOST, OWNS, ROLE, UNCHANGED
 
 #: The format of the data, as the module counts it.
 FORMAT = 4
@@ -119,7 +119,7 @@ class Access:
         names = self.data["names"]
         found: dict[str, dict[str, Cell]] = defaultdict(lambda: defaultdict(lambda: defaultdict(dict)))
         for place, kind, privilege, *sides in self.data["matrix"]:
-            for reach, text in zip(REACHES, sides[0 if before else 1]):
+            for reach, text in zip(EXTENTS, sides[0 if before else 1]):
                 for number in list_bits(int(text, 16)):
                     if names[number] in shown:
                         found[names[number]][place][kind][privilege] = reach
@@ -157,4 +157,4 @@ def rows(items: Iterable[Item]) -> list[Row]:
     ]
 
 
-__all__ = ["EVERYWHERE", "OWNS", "Access", "Edge", "Row", "Unreadable", "Way", "rows"]
+__all__ = ["NO_SCHEMA", "OWNS", "Access", "Edge", "Row", "Unreadable", "Way", "rows"]

@@ -12,14 +12,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
-from ...explain.answers import (
+from ...explain.model import (
     ABSENT,
     BY_PUBLIC,
     DECLARED,
     EVERYTHING,
     GAINED,
-    KEPT,
-    LENT,
     LOST,
     MEMBERSHIP,
     OWNER,
@@ -27,10 +25,12 @@ from ...explain.answers import (
     PREDEFINED,
     RETIRED,
     ROLE,
+    SKIPPED,
     SUPERUSER,
-    SURPLUS,
+    SUPPRESSED,
+    TEMPORARY,
+    UNDECLARED,
     UNMANAGED,
-    WITHHELD,
 )
 from .model import PUBLIC, Access, Edge, Item, Row, Way
 from .text import MINUS, code, counted, escaped, few, more, named
@@ -47,13 +47,13 @@ OPEN = 20
 _BEHIND: Mapping[str, str] = {
     DECLARED: "declared: {}",
     PERMITTED: "allowed by default privileges: {}",
-    KEPT: "undeclared, kept by {}",
-    LENT: "lent {}",
-    WITHHELD: "undeclared, left alone: {}",
+    SUPPRESSED: "undeclared, kept by {}",
+    TEMPORARY: "lent {}",
+    SKIPPED: "undeclared, left alone: {}",
     OWNER: "belongs to the owner: {}",
     UNMANAGED: "the manifest does not speak of it",
     PREDEFINED: "what a predefined role of PostgreSQL brings",
-    SURPLUS: "undeclared, and managed by {}",
+    UNDECLARED: "undeclared, and managed by {}",
     ABSENT: "revoked by {}",
     MEMBERSHIP: "the membership ends: {}",
     RETIRED: "the role is retired: {}",
@@ -77,7 +77,7 @@ def behind(because: str, rule: str | None) -> str:
     words = _BEHIND.get(because, because)
     if rule is None:
         return words.partition(":")[0].replace(" by {}", "").replace("{}", "").strip()
-    shown = escaped(rule.replace("_", " ") if because == WITHHELD else rule)
+    shown = escaped(rule.replace("_", " ") if because == SKIPPED else rule)
     return words.format(f"<code>{shown}</code>") if "{}" in words else words
 
 

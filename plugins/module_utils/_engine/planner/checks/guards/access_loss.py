@@ -13,10 +13,10 @@ from collections.abc import Collection, Iterable, Mapping
 from functools import partial
 from typing import Callable
 
-from ....access.differences import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, AccessChange
-from ....access.effective import Access
-from ....access.grants import Key
-from ....access.role_sets import AFTER_SET_ROLE, EVERYBODY, RoleSet, list_bits
+from ....access.changes import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, AccessChange
+from ....access.effective import EffectiveAccess
+from ....access.grants import GroupKey
+from ....access.role_sets import AFTER_SET_ROLE, PUBLIC_BIT, RoleSet, list_bits
 from ....common.grouping import select
 from ....common.patterns import matches
 from ....common.privileges import KINDS, PUBLIC_OID
@@ -65,7 +65,7 @@ class AccessLossGuard:
         over |= unite(change.grantee.oid for change in select(plan.changes, Revoke) if change.expired)
         over |= unite(state.role_oid(name) for name, role in policy.roles.items() if role.ended)
         retired = unite(change.role.oid for change in select(plan.changes, DropRole))
-        self._undeclared &= ~(roles.unseen | over | retired)
+        self._undeclared &= ~(roles.unreported | over | retired)
         patterns = [pattern for pattern in policy.ignore_roles if "*" in pattern and pattern.strip("*")]
         self._patterns = tuple(sorted(patterns))
         self._short_lived = _find_short_lived_logins(access.before, policy, self._patterns)
@@ -87,7 +87,7 @@ class AccessLossGuard:
         #: People who change their groups. That happens every day, also while they are connected.
         self._moving = unite(_find_moving(plan, policy))
         #: What the manifest takes by name: for each key and role, the objects by privilege.
-        self._meant: dict[Key, dict[RoleSet, dict[str, set[str]]]] = defaultdict(
+        self._meant: dict[GroupKey, dict[RoleSet, dict[str, set[str]]]] = defaultdict(
             lambda: defaultdict(lambda: defaultdict(set))
         )
         self._record_intended_losses(plan)
@@ -197,7 +197,7 @@ class AccessLossGuard:
         for change in self._access.changes:
             if not change.lost and change.key[0] in KINDS:
                 roles |= change.roles
-        closed = roles & after.roles.logins & ~after.find_connecting() & ~EVERYBODY
+        closed = roles & after.roles.logins & ~after.find_connecting() & ~PUBLIC_BIT
         return sorted(after.roles.names[number] for number in list_bits(closed))
 
     def _list_losses(self, find: Callable[[AccessChange], RoleSet]) -> list[PrivilegeLine]:
@@ -212,7 +212,7 @@ class AccessLossGuard:
                 continue  # No query depends on future objects or on a grant option.
             if change.privileges == (ADMIN,) and all(after.state.role_oid(name) is None for name in change.names):
                 continue  # A dropped role needs no administrator.
-            roles = find(change) & ~EVERYBODY
+            roles = find(change) & ~PUBLIC_BIT
             if change.key[0] in KINDS:
                 roles &= logins if "CONNECT" in change.privileges else connecting
             if roles:
@@ -281,9 +281,9 @@ def _find_moving(plan: Plan, policy: Policy) -> list[int]:
     return [member.oid for member in members]
 
 
-def _find_users(access: Access) -> RoleSet:
+def _find_users(access: EffectiveAccess) -> RoleSet:
     """Return the roles that have more in this database than everybody has. Not all of them can log in."""
-    holders = access.roles.unseen
+    holders = access.roles.unreported
     for role in access.state.roles.values():
         holders |= access.roles.bits[role.oid] if role.replication else 0
     for (kind, _schema, _column), found in access.objects.items():
@@ -291,15 +291,15 @@ def _find_users(access: Access) -> RoleSet:
             if kind != "database" or alike.members.objects()[0].oid == access.state.server.database_oid:
                 for roles in (alike.owner, *alike.holders.values()):
                     holders |= roles
-    return access.roles.reach(AFTER_SET_ROLE, holders & ~EVERYBODY)
+    return access.roles.reach(AFTER_SET_ROLE, holders & ~PUBLIC_BIT)
 
 
-def _unite(access: Access, oids: Iterable[int | None]) -> RoleSet:
+def _unite(access: EffectiveAccess, oids: Iterable[int | None]) -> RoleSet:
     """Return the roles with these OIDs as a set, without PUBLIC and roles that do not exist."""
     found: RoleSet = 0
     for oid in oids:
         found |= access.roles.bits.get(oid or PUBLIC_OID, 0)
-    return found & ~EVERYBODY
+    return found & ~PUBLIC_BIT
 
 
 def _find_switching_logins(access: PlannedAccess, excluded: RoleSet) -> dict[RoleSet, RoleSet]:
@@ -315,7 +315,7 @@ def _find_switching_logins(access: PlannedAccess, excluded: RoleSet) -> dict[Rol
     return switching
 
 
-def _find_short_lived_logins(access: Access, policy: Policy, patterns: Collection[str]) -> dict[str, str]:
+def _find_short_lived_logins(access: EffectiveAccess, policy: Policy, patterns: Collection[str]) -> dict[str, str]:
     """Return the logins that match one of these ``ignore_roles`` patterns, each with its first pattern."""
     logins = {}
     for role in access.state.roles.values() if patterns else ():

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Set
 from dataclasses import replace
 
-from ....access.grants import EVERYWHERE
+from ....access.grants import PREDEFINED_PRIVILEGES
 from ....common.privileges import PUBLIC_OID
 from ....model.changes import Change, Grant, LendUsage
 from ....model.memberships import Memberships
@@ -19,7 +19,7 @@ from ....model.state import RoleRef, State
 from ...diff.roles.memberships import with_membership_changes
 
 #: Predefined roles that have USAGE on every schema (PostgreSQL documentation, "Predefined Roles").
-USE_EVERY_SCHEMA = {name for name, rights in EVERYWHERE.items() if ("USAGE", ("schema",)) in rights}
+USE_EVERY_SCHEMA = {name for name, rights in PREDEFINED_PRIVILEGES.items() if ("USAGE", ("schema",)) in rights}
 
 
 class Authority(Memberships):

@@ -160,7 +160,7 @@ class SystemGrant(NamedTuple):
 
 
 @dataclass(frozen=True)
-class WaysIn:
+class ObjectLinks:
     """The links between a database's objects. All objects are OIDs.
 
     Attributes:
@@ -188,14 +188,14 @@ class WaysIn:
     secured: Mapping[int, bool] = field(default_factory=dict)
 
 
-def read_ways_in(connection: Connection) -> WaysIn:
+def read_object_links(connection: Connection) -> ObjectLinks:
     """Read the links in one round trip. Rows are sorted, so that messages do not depend on a query plan."""
     plain = (_DEFINERS, _AGGREGATES, _TRIGGERS, _EVENT_TRIGGERS, _CASCADES, _INHERITANCE, _RULES, _DEPENDENCIES)
     queries = [*((query, ()) for query in (*plain, _SECURED)), (_SYSTEM_GRANTS, ([*DATA_READERS, *FILE_WRITERS],))]
     definers, aggregates, triggers, events, cascades, inheritance, rules, dependencies, secured, grants = (
         sorted(rows) for rows in fetch(connection, queries)
     )
-    return WaysIn(
+    return ObjectLinks(
         definers=frozenset(oid for (oid,) in definers),
         aggregates=tuple(aggregates),
         triggers=tuple(TriggerCall(table, function, _list_events(bits)) for table, function, bits in triggers),

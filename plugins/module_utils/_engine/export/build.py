@@ -26,21 +26,23 @@ from ..planner.diff.privileges.future_objects import Creators
 from ..result.lines import TYPES
 from .defaults import SchemaDefaults, default_entries
 from .grants import Grants, Said
-from .model import Flat, Skipped
+from .model import ExportedManifest, Skipped
 from .names import Roles, matches, role_name
-from .options import Choice
+from .options import Selection
 from .queries import Extras
 from .roles import Attributes, membership_entries, unread_records
 
 
-def flat_manifest(state: State, extras: Extras, choice: Choice, leaks: Callable[[str], bool], records: Records) -> Flat:
+def build_manifest(
+    state: State, extras: Extras, choice: Selection, leaks: Callable[[str], bool], records: Records
+) -> ExportedManifest:
     """The manifest of a state, what it does not hold, and what exists. ``leaks``: whether a text holds a secret."""
     return _Export(state, extras, choice, leaks, records).flat()
 
 
 class _Export:
     def __init__(
-        self, state: State, extras: Extras, choice: Choice, leaks: Callable[[str], bool], records: Records
+        self, state: State, extras: Extras, choice: Selection, leaks: Callable[[str], bool], records: Records
     ) -> None:
         self._state = state
         self._extras = extras
@@ -56,7 +58,7 @@ class _Export:
             if row.schema is not None:
                 self._defaults[row.schema].append(row)
 
-    def flat(self) -> Flat:
+    def flat(self) -> ExportedManifest:
         said = self._grants.outside()
         self._skipped += said.skipped
         lines = said.lines
@@ -94,7 +96,7 @@ class _Export:
         }
         manifest = {section: value for section, value in manifest.items() if value}
         # A file without any section would be refused.
-        return Flat(manifest or {"roles": []}, tuple(sorted(self._skipped, key=_order)))
+        return ExportedManifest(manifest or {"roles": []}, tuple(sorted(self._skipped, key=_order)))
 
     def _schemas(self) -> list[int]:
         """The schemas that are asked for, in the order of their names."""

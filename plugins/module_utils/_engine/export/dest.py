@@ -35,7 +35,7 @@ class Before(NamedTuple):
         return _HIDDEN if _PASSWORD.search(self.content) else self.content.decode("utf-8", "replace")
 
 
-def look(path: str) -> Before:
+def read_existing_file(path: str) -> Before:
     """What the file holds now. Raises Failure."""
     if not os.path.lexists(path):
         return Before(None)

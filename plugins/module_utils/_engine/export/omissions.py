@@ -11,18 +11,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from ..common.problems import LONGEST_NAME, join_names, shortened
-from .model import Flat, Skipped
+from .model import ExportedManifest, Skipped
 
 #: How many schemas or other items are named.
 _NAMED = 5
 
 
-def notes(flat: Flat) -> list[str]:
+def list_warnings(flat: ExportedManifest) -> list[str]:
     """The texts of warnings."""
     return list(_schemas_left_out(flat))
 
 
-def left_out(skipped: Sequence[Skipped]) -> list[str]:
+def summarize_omissions(skipped: Sequence[Skipped]) -> list[str]:
     """What is not in the manifest as lines for people: of each reason the first few."""
     by_reason: dict[str, list[str]] = {}
     for item in skipped:
@@ -42,7 +42,7 @@ def _name(item: Skipped) -> str:
     return shortened(f"{who}{about['type'].replace('_', ' ')} {dotted}".rstrip() + columns, LONGEST_NAME) or ""
 
 
-def _schemas_left_out(flat: Flat) -> Iterator[str]:
+def _schemas_left_out(flat: ExportedManifest) -> Iterator[str]:
     found = [item for item in flat.skipped if item.kind == "schema" and item.object is not None]
     for item in found[:_NAMED]:
         name = (item.object or {})["name"]

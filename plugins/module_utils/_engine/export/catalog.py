@@ -29,7 +29,7 @@ from ..reconcile.inspect import inspect
 from .queries import Extras, read_extras
 
 
-def read(connection: Connection) -> tuple[State, Extras]:
+def read_catalog(connection: Connection) -> tuple[State, Extras]:
     """The whole state of the connected database: five or six round trips. With 10,000 tables that have equal ACLs they
     take some 0.2 s, because the server groups what is alike.
     """

@@ -14,10 +14,10 @@ from typing import Any
 from ..common.names import describe_object
 from ..common.problems import join_names
 from ..model.statement import SHOWN
-from .answers import EVERYTHING, Explained
+from .model import EVERYTHING, Explanation
 
 
-def explained_items(explained: Iterable[Explained], *, brief: bool) -> list[dict[str, Any]]:
+def build_items(explained: Iterable[Explanation], *, brief: bool) -> list[dict[str, Any]]:
     """Return one item for each way to a privilege on objects that are alike. ``brief``: with the names of three
     objects.
     """
@@ -31,9 +31,9 @@ def explained_items(explained: Iterable[Explained], *, brief: bool) -> list[dict
     ]
 
 
-def describe_privilege(item: Explained, *, brief: bool) -> dict[str, Any]:
+def describe_privilege(item: Explanation, *, brief: bool) -> dict[str, Any]:
     """Return the keys that ``explain`` and the HTML report share."""
-    answer = item.answer
+    answer = item.held
     labels = [one.label for one in item.objects]
     shown = labels[:SHOWN] if brief else labels
     return {
@@ -44,16 +44,16 @@ def describe_privilege(item: Explained, *, brief: bool) -> dict[str, Any]:
         "privilege": answer.privilege,
         "grant_option": answer.grant_option,
         "grantor": answer.grantor,
-        "how": answer.how,
+        "how": answer.source,
         "via": list(answer.via),
         "set_role": answer.set_role,
-        "because": answer.because,
-        "rule": answer.rule,
+        "because": answer.status,
+        "rule": answer.entry,
         "plan": answer.plan,
     }
 
 
-def _name(item: Explained, labels: list[str]) -> str:
-    if item.whole or item.answer.kind == EVERYTHING:
+def _name(item: Explanation, labels: list[str]) -> str:
+    if item.whole or item.held.kind == EVERYTHING:
         return "*"
     return join_names(labels, most=SHOWN)

@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ..access.grants import EVERYWHERE, REACHED_SINCE
+from ..access.grants import PREDEFINED_PRIVILEGES, REACHED_SINCE
 from ..common.privileges import ALL, COVERS, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ..common.problems import MISSING_RIGHT, Problem
 from ..model.acl import Entry
@@ -30,7 +30,9 @@ from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.diff.roles.retirements import Leaving
 from ..planner.projection.access import PlannedAccess
-from .answers import (
+from .inheritance import WORDS, Ways
+from .matrix import MatrixCell, read_matrix
+from .model import (
     BY_PUBLIC,
     DIRECT,
     EVERYTHING,
@@ -43,11 +45,9 @@ from .answers import (
     ROLE,
     SUPERUSER,
     UNCHANGED,
-    Answer,
-    Explained,
+    Explanation,
+    HeldPrivilege,
 )
-from .inheritance import WORDS, Ways
-from .matrix import Cells, read_matrix
 from .objects import ComparedObjects, compare_acls
 from .reasons import Reason, Reasons
 from .usability import mark_unusable
@@ -59,10 +59,10 @@ _THROUGH_PARENT = frozenset({"SELECT", "UPDATE", "DELETE", "TRUNCATE", OWNS})
 
 #: The most memberships, and the most ways, that a survey makes answers of. A chain of groups has as many as its members
 #: times its length.
-MOST_TOLD = 60_000
+MAX_CHAINS = 60_000
 
 
-class Asked(NamedTuple):
+class ComparedRole(NamedTuple):
     """A role that the user asked for: its OID before and after the plan, None if it does not exist then."""
 
     name: str
@@ -72,14 +72,14 @@ class Asked(NamedTuple):
 
 def find_asked_roles(
     names: Sequence[str], before: State, after: State, plan: Plan
-) -> tuple[list[Asked], list[Problem]]:
+) -> tuple[list[ComparedRole], list[Problem]]:
     """Return the roles that the user asked for, each once, and a problem for each that does not exist."""
-    found: dict[str, Asked] = {}
+    found: dict[str, ComparedRole] = {}
     problems: list[Problem] = []
     gone = Leaving.of(plan.changes).roles
     for number, name in enumerate(names):
         if name.lower() == PUBLIC:
-            found[PUBLIC_REF.name] = Asked(PUBLIC_REF.name, PUBLIC_OID, PUBLIC_OID)
+            found[PUBLIC_REF.name] = ComparedRole(PUBLIC_REF.name, PUBLIC_OID, PUBLIC_OID)
             continue
         old, new = before.role_oid(name), after.role_oid(name)
         if old is None and new is None:
@@ -93,13 +93,13 @@ def find_asked_roles(
                 )
             )
         else:
-            found[name] = Asked(name, old, None if new in gone else new)
+            found[name] = ComparedRole(name, old, None if new in gone else new)
     return list(found.values()), problems
 
 
 def explain_access(
     questions: Sequence[str], before: State, outcome: Decision, lookups: Lookups, access: PlannedAccess | None
-) -> tuple[tuple[Explained, ...], list[Problem]]:
+) -> tuple[tuple[Explanation, ...], list[Problem]]:
     """Return what roles have, and who has something on objects, with a problem for each that does not exist.
 
     ``questions``: names of roles, and objects such as ``table shop.orders``. A plan with problems is not explained.
@@ -126,11 +126,11 @@ def explain_access(
     roles = find_asked_roles([PUBLIC, *everybody], before, after, plan)[0] if chosen else []
     for text, matching in chosen.items():
         every = _Explanation(policy, before, after, plan, lookups).of(roles, matching)
-        relevant = [item for item in every if item.answer.kind in (*objects[text][0], EVERYTHING)]
+        relevant = [item for item in every if item.held.kind in (*objects[text][0], EVERYTHING)]
         answers += mark_unusable(relevant, access, matching)
         for parent, privileges in _find_ancestors(before, matching, found):
             every = _Explanation(policy, before, after, plan, lookups).of(roles, [parent])
-            relevant = [item for item in every if item.answer.kind == "table" and item.answer.privilege in privileges]
+            relevant = [item for item in every if item.held.kind == "table" and item.held.privilege in privileges]
             child = text.partition(" ")[2]
             answers += mark_unusable((_attribute_to(parent, item, child) for item in relevant), access)
     return tuple(answers), []
@@ -157,10 +157,10 @@ def _find_ancestors(
                 yield replace(group, objects=[item]), privileges
 
 
-def _attribute_to(parent: ComparedObjects, item: Explained, child: str) -> Explained:
+def _attribute_to(parent: ComparedObjects, item: Explanation, child: str) -> Explanation:
     """Return an answer about a parent table. It names the table even if a predefined role reaches all tables."""
-    answer = item.answer._replace(schema=parent.schema)
-    return item._replace(answer=answer, objects=tuple(parent.objects), whole=False, child=child)
+    answer = item.held._replace(schema=parent.schema)
+    return item._replace(held=answer, objects=tuple(parent.objects), whole=False, child=child)
 
 
 def find_place(text: str) -> tuple[tuple[str, ...], str | None, str] | None:
@@ -184,7 +184,7 @@ def _select(found: Iterable[ComparedObjects], place: tuple[tuple[str, ...], str 
     return chosen
 
 
-class WayThrough(NamedTuple):
+class RoleChain(NamedTuple):
     """A role that has what another one holds. ``via``: the groups on the way, that one last. ``set_role``: the group
     that has to be set first, or None. ``plan``: what the plan does to the way.
     """
@@ -195,18 +195,18 @@ class WayThrough(NamedTuple):
     plan: str
 
 
-class Edge(NamedTuple):
+class MembershipOption(NamedTuple):
     """One option of a membership, and why it is there. Roles are names."""
 
     group: str
     member: str
     option: str
-    because: str
-    rule: str | None
+    status: str
+    entry: str | None
     plan: str
 
 
-class Survey(NamedTuple):
+class AccessOverview(NamedTuple):
     """What all roles hold themselves, their memberships, and the ways to what others hold.
 
     Together that is what an explanation of each role says, but it does not grow with roles times privileges.
@@ -216,17 +216,17 @@ class Survey(NamedTuple):
     room for. Those are the ones that lead farthest.
     """
 
-    roles: tuple[Asked, ...]
+    roles: tuple[ComparedRole, ...]
     after: State
-    held: tuple[Explained, ...]
-    ways: tuple[WayThrough, ...]
-    edges: tuple[Edge, ...]
+    privileges: tuple[Explanation, ...]
+    chains: tuple[RoleChain, ...]
+    memberships: tuple[MembershipOption, ...]
     names: tuple[str, ...]
-    matrix: tuple[Cells, ...]
-    left_out: Mapping[str, int] = {}
+    matrix: tuple[MatrixCell, ...]
+    omitted: Mapping[str, int] = {}
 
 
-def survey(policy: Policy, access: PlannedAccess, outcome: Decision, lookups: Lookups) -> Survey:
+def build_overview(policy: Policy, access: PlannedAccess, outcome: Decision, lookups: Lookups) -> AccessOverview:
     """Return the access of all roles. PostgreSQL's own roles are left out if they have no members and hold nothing.
 
     This takes 0.3 s with 10,000 tables and 120 roles, after the 0.3 s of with_everything().
@@ -243,13 +243,13 @@ def survey(policy: Policy, access: PlannedAccess, outcome: Decision, lookups: Lo
     made.farthest = _farthest(len(way.path) for role in asked for way in made.reached_by(role).values())
     ways = [way for role in asked for way in made.ways_of(role)]
     left_out["ways"] = made.left_out
-    used = {item.answer.role for item in held if item.answer.how != PREDEFINED} | {way.via[-1] for way in ways}
+    used = {item.held.role for item in held if item.held.source != PREDEFINED} | {way.via[-1] for way in ways}
     roles = [role for role in asked if role.name in used or not role.name.startswith("pg_")]
     kept = {role.name for role in roles}
     edges = tuple(edge for role in asked for edge in made.edges_of(role))
-    shown = tuple(item for item in held if item.answer.role in kept)
+    shown = tuple(item for item in held if item.held.role in kept)
     numbers = tuple(access.after.roles.names)
-    return Survey(tuple(roles), after, shown, tuple(ways), edges, numbers, read_matrix(access), left_out)
+    return AccessOverview(tuple(roles), after, shown, tuple(ways), edges, numbers, read_matrix(access), left_out)
 
 
 def _farthest(lengths: Iterable[int]) -> int:
@@ -258,7 +258,7 @@ def _farthest(lengths: Iterable[int]) -> int:
     total = 0
     for length in sorted(counts):
         total += counts[length]
-        if total > MOST_TOLD:
+        if total > MAX_CHAINS:
             return max(length - 1, 1)
     return max(counts, default=1)
 
@@ -283,13 +283,15 @@ class _Explanation:
         self._reasons = Reasons(policy, after, plan, lookups)
         self._old = Ways(before, Authority(before))
         self._new = Ways(after, Authority(after, plan.changes))
-        self._found: dict[Answer, list[Object]] = defaultdict(list)
+        self._found: dict[HeldPrivilege, list[Object]] = defaultdict(list)
         self._names = _Names(before, after)
         #: Answers about longer ways are only counted.
         self.farthest: int | None = None
         self.left_out = 0
 
-    def of(self, asked: Iterable[Asked], found: Sequence[ComparedObjects], *, alone: bool = False) -> list[Explained]:
+    def of(
+        self, asked: Iterable[ComparedRole], found: Sequence[ComparedObjects], *, alone: bool = False
+    ) -> list[Explanation]:
         """Return the answers. ``alone``: without what comes from other roles and PUBLIC."""
         roles = list(asked)
         ways = [
@@ -314,11 +316,11 @@ class _Explanation:
                 self._entries(compared, column, ways, reached)
         return self._in_order([role.name for role in roles], _counts(found))
 
-    def ways_of(self, role: Asked) -> Iterator[WayThrough]:
+    def ways_of(self, role: ComparedRole) -> Iterator[RoleChain]:
         """Return the ways to what other roles hold, except PUBLIC."""
         old, new = self._old.of(role.before), self._new.of(role.after)
         found = [
-            WayThrough(role.name, self._path(way), self._set_role(way), plan)
+            RoleChain(role.name, self._path(way), self._set_role(way), plan)
             for holder in {**old, **new}
             if holder not in (PUBLIC_OID, role.before, role.after)
             for way, plan in _sides(old.get(holder), new.get(holder))
@@ -326,11 +328,11 @@ class _Explanation:
         ]
         return iter(sorted(found, key=lambda way: (way.set_role is not None, len(way.via), way.via, way.plan)))
 
-    def groups_of(self, role: Asked) -> Mapping[tuple[int, str], tuple[int, ...]]:
+    def groups_of(self, role: ComparedRole) -> Mapping[tuple[int, str], tuple[int, ...]]:
         """Return the groups of a role after the plan, and the way to each."""
         return self._new.memberships(role.after)
 
-    def reached_by(self, role: Asked) -> Mapping[int, Way]:
+    def reached_by(self, role: ComparedRole) -> Mapping[int, Way]:
         """Return whose privileges a role has after the plan, and the way to each."""
         return self._new.of(role.after)
 
@@ -339,7 +341,7 @@ class _Explanation:
         self.left_out += not near
         return near
 
-    def edges_of(self, role: Asked) -> Iterator[Edge]:
+    def edges_of(self, role: ComparedRole) -> Iterator[MembershipOption]:
         """Return each option of a role's own memberships, by the names of the groups."""
         old, new = self._old.direct(role.before), self._new.direct(role.after)
         for name, group in sorted((self._name(group), group) for group in {*old, *new}):
@@ -347,10 +349,10 @@ class _Explanation:
                 before, after = word in old.get(group, ()), word in new.get(group, ())
                 if after:
                     reason = self._reasons.of_edge((group, role.after or 0))
-                    yield Edge(name, role.name, word, *reason, UNCHANGED if before else GAINED)
+                    yield MembershipOption(name, role.name, word, *reason, UNCHANGED if before else GAINED)
                 elif before:
                     reason = self._reasons.of_lost_edge([(group, role.before or 0)])
-                    yield Edge(name, role.name, word, *reason, LOST)
+                    yield MembershipOption(name, role.name, word, *reason, LOST)
 
     def _set_role(self, way: Way) -> str | None:
         return None if way.set_role is None else self._name(way.set_role)
@@ -361,7 +363,7 @@ class _Explanation:
         self,
         compared: ComparedObjects,
         column: str | None,
-        ways: Sequence[tuple[Asked, Mapping[int, Way], Mapping[int, Way]]],
+        ways: Sequence[tuple[ComparedRole, Mapping[int, Way], Mapping[int, Way]]],
         reached: Mapping[int, Sequence[int]],
     ) -> None:
         was, is_ = compared.before.get(column, {}), compared.after.get(column, {})
@@ -392,7 +394,7 @@ class _Explanation:
 
     def _answer(
         self,
-        role: Asked,
+        role: ComparedRole,
         compared: ComparedObjects,
         column: str | None,
         privilege: str,
@@ -401,7 +403,7 @@ class _Explanation:
         owner: int | None,
         reason: Reason,
         plan: str,
-    ) -> Answer:
+    ) -> HeldPrivilege:
         how = GROUP if way.path else DIRECT
         if holder == owner:
             how = OWNER
@@ -411,15 +413,15 @@ class _Explanation:
 
     def _made(
         self,
-        role: Asked,
+        role: ComparedRole,
         place: tuple[str, str | None, str | None],
         privilege: str,
         way: Way,
         how: str,
         reason: Reason,
         plan: str,
-    ) -> Answer:
-        return Answer(
+    ) -> HeldPrivilege:
+        return HeldPrivilege(
             role.name, *place, privilege, False, None, how, self._path(way), self._set_role(way), *reason, plan
         )
 
@@ -430,7 +432,7 @@ class _Explanation:
         return tuple(map(self._names.__getitem__, way.path))
 
     def _ownership(
-        self, compared: ComparedObjects, role: Asked, old: Mapping[int, Way], new: Mapping[int, Way]
+        self, compared: ComparedObjects, role: ComparedRole, old: Mapping[int, Way], new: Mapping[int, Way]
     ) -> None:
         since = old.get(compared.owner) if compared.owner is not None else None
         until = new.get(compared.heir) if compared.heir is not None else None
@@ -446,16 +448,16 @@ class _Explanation:
 
     # ---- what no ACL says
 
-    def _as_superuser(self, role: Asked) -> None:
+    def _as_superuser(self, role: ComparedRole) -> None:
         since, until = self._old.superuser(role.before), self._new.superuser(role.after)
         for way, plan in _sides(since, until):
             holder = self._name(way.path[-1]) if way.path else role.name
             reason = self._reasons.of_role(holder)
             self._add(self._made(role, (EVERYTHING, None, None), ALL, way, SUPERUSER, reason, plan))
 
-    def _predefined(self, role: Asked, old: Mapping[int, Way], new: Mapping[int, Way]) -> None:
+    def _predefined(self, role: ComparedRole, old: Mapping[int, Way], new: Mapping[int, Way]) -> None:
         version = self._after.server.version
-        for name, rights in EVERYWHERE.items():
+        for name, rights in PREDEFINED_PRIVILEGES.items():
             oid = self._after.role_oid(name)
             if oid is None or PUBLIC_OID in (role.before, role.after):
                 continue
@@ -472,7 +474,7 @@ class _Explanation:
                         if since <= version:
                             self._add(self._made(role, (kind, None, None), privilege, way, PREDEFINED, reason, plan))
 
-    def _memberships(self, role: Asked) -> None:
+    def _memberships(self, role: ComparedRole) -> None:
         old, new = self._old.memberships(role.before), self._new.memberships(role.after)
         for group, word in sorted({**old, **new}):
             since, until = old.get((group, word)), new.get((group, word))
@@ -489,16 +491,16 @@ class _Explanation:
                 # The group itself is the object.
                 self._found[answer._replace(via=answer.via[:-1])].append(Object(group, self._name(group)))
 
-    def _add(self, answer: Answer) -> None:
+    def _add(self, answer: HeldPrivilege) -> None:
         self._found[answer].append(_NO_OBJECT)
 
     # ---- order
 
-    def _in_order(self, names: Sequence[str], counts: Mapping[tuple[str, str | None], int]) -> list[Explained]:
+    def _in_order(self, names: Sequence[str], counts: Mapping[tuple[str, str | None], int]) -> list[Explanation]:
         """Return what was found by role, kind, schema, objects and privilege. Columns of the same objects share an
         item.
         """
-        columns: dict[tuple[Answer, tuple[Object, ...]], set[str]] = defaultdict(set)
+        columns: dict[tuple[HeldPrivilege, tuple[Object, ...]], set[str]] = defaultdict(set)
         for answer, objects in self._found.items():
             unique = tuple(sorted(set(objects), key=lambda item: (item.label, item.oid)))
             # What is on a relation is not put together with what is on columns of it.
@@ -506,22 +508,22 @@ class _Explanation:
             columns[key].update(() if answer.column is None else (answer.column,))
         rank = {name: number for number, name in enumerate(names)}
         kinds = {kind: number for number, kind in enumerate((EVERYTHING, ROLE, *KINDS))}
-        result: list[Explained] = []
+        result: list[Explanation] = []
         for (answer, named), found in columns.items():
             everywhere = named == (_NO_OBJECT,)
             count = 0 if is_system_schema(answer.schema or "") else counts.get((answer.kind, answer.schema), 0)
             whole = everywhere or (answer.schema is not None and not found and 1 < len(named) == count)
             shown = () if everywhere else named
-            result.append(Explained(answer._replace(column=None), shown, tuple(sorted(found)), whole))
+            result.append(Explanation(answer._replace(column=None), shown, tuple(sorted(found)), whole))
         result.sort(
             key=lambda item: (
-                rank[item.answer.role],
-                kinds[item.answer.kind],
-                item.answer.schema or "",
+                rank[item.held.role],
+                kinds[item.held.kind],
+                item.held.schema or "",
                 [one.label for one in item.objects],
                 item.columns,
-                _privilege_rank(item.answer),
-                tuple(str(value or "") for value in item.answer),
+                _privilege_rank(item.held),
+                tuple(str(value or "") for value in item.held),
             )
         )
         return result
@@ -539,7 +541,7 @@ def _alone(role: int | None) -> Mapping[int, Way]:
     return {} if role is None else {role: Way()}
 
 
-def _privilege_rank(answer: Answer) -> int:
+def _privilege_rank(answer: HeldPrivilege) -> int:
     words = list(KINDS[answer.kind].privileges) if answer.kind in KINDS else []
     return words.index(answer.privilege) if answer.privilege in words else len(words)
 

@@ -16,9 +16,9 @@ from ..model.state import Object
 DIRECT, GROUP, OWNER, BY_PUBLIC, SUPERUSER, PREDEFINED = "direct", "group", "owner", "public", "superuser", "predefined"
 
 #: What stands behind it. The last four: why the plan takes it.
-DECLARED, PERMITTED, KEPT, WITHHELD, UNMANAGED = "declared", "permitted", "kept", "left_alone", "unmanaged"
-LENT = "lent"
-ABSENT, SURPLUS, RETIRED, MEMBERSHIP = "absent", "surplus", "retired", "membership"
+DECLARED, PERMITTED, SUPPRESSED, SKIPPED, UNMANAGED = "declared", "permitted", "kept", "left_alone", "unmanaged"
+TEMPORARY = "lent"
+ABSENT, UNDECLARED, RETIRED, MEMBERSHIP = "absent", "surplus", "retired", "membership"
 
 #: What the plan does about it.
 UNCHANGED, GAINED, LOST = "unchanged", "gained", "lost"
@@ -31,7 +31,7 @@ OWNS = "OWNER"
 ROLE, EVERYTHING = "role", "*"
 
 
-class Answer(NamedTuple):
+class HeldPrivilege(NamedTuple):
     """One way in which a role has one privilege. Roles are names.
 
     ``via``: the groups on the way, the one that holds the privilege last. ``set_role``: the group that has to be set
@@ -46,11 +46,11 @@ class Answer(NamedTuple):
     privilege: str
     grant_option: bool
     grantor: str | None
-    how: str
+    source: str
     via: tuple[str, ...]
     set_role: str | None
-    because: str
-    rule: str | None
+    status: str
+    entry: str | None
     plan: str
 
 
@@ -61,14 +61,14 @@ class Unusable(NamedTuple):
     message: str
 
 
-class Explained(NamedTuple):
+class Explanation(NamedTuple):
     """The same answer for objects that are alike. ``columns`` has the columns, and ``answer.column`` is None.
 
     ``whole``: these are all objects of their kind in the schema, and more than one. Without objects: all of the kind
     anywhere. ``child``: the partition or inheritance child that was asked for, if the object is an ancestor of it.
     """
 
-    answer: Answer
+    held: HeldPrivilege
     objects: tuple[Object, ...]
     columns: tuple[str, ...] = ()
     whole: bool = False

@@ -12,9 +12,9 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from .effective import Access
-from .grants import Key
-from .role_sets import AFTER_SET_ROLE, EVERYBODY, HAS, RoleSet
+from .effective import EffectiveAccess
+from .grants import GroupKey
+from .role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet
 
 #: The role could do it without SET ROLE, and now needs that; or the other way round.
 WITHOUT_SET_ROLE = 3
@@ -23,7 +23,7 @@ WITHOUT_SET_ROLE = 3
 ONLY_COLUMNS = 4
 
 #: The role keeps the privilege, but row security starts or stops hiding every row from it.
-ROWS = 5
+ROW_VISIBILITY = 5
 
 #: The role keeps the privilege and USAGE on the schema, but something that its statements need indirectly changes.
 INDIRECT = 6
@@ -35,7 +35,7 @@ BY_NAME = 7
 MEMBER, SET_ROLE, ADMIN = "MEMBER", "SET ROLE", "ADMIN"
 
 #: The key of attributes of roles, which are about no object.
-ATTRIBUTES: Key = ("", None, None)
+ATTRIBUTES: GroupKey = ("", None, None)
 
 #: The ability of a login to connect at all, which CONNECTION LIMIT 0 removes.
 CONNECTION_LIMIT = "CONNECTION LIMIT"
@@ -51,10 +51,10 @@ class AccessChange(NamedTuple):
     """
 
     lost: bool
-    how: int
+    qualifier: int
     roles: RoleSet
     privileges: tuple[str, ...]
-    key: Key
+    key: GroupKey
     object_count: int
     names: tuple[str, ...]
     creator: str | None = None
@@ -96,7 +96,7 @@ class Found:
             gone = has & ~other_able
             partly = gone & columns if lost else 0
             for how, roles in (
-                (HAS, gone & ~(partly | indirect | by_name)),
+                (IMMEDIATE, gone & ~(partly | indirect | by_name)),
                 (ONLY_COLUMNS, partly),
                 (INDIRECT, gone & indirect & ~partly),
                 (BY_NAME, gone & by_name),
@@ -106,7 +106,7 @@ class Found:
                 _add(self._sets[lost, how], roles, privilege)
 
     def list_changes(
-        self, key: Key, names: tuple[str, ...] = (), object_count: int = 0, creator: str | None = None
+        self, key: GroupKey, names: tuple[str, ...] = (), object_count: int = 0, creator: str | None = None
     ) -> Iterator[AccessChange]:
         """Return what was found, as changes on the same objects."""
         for (lost, how), sets in self._sets.items():
@@ -114,18 +114,18 @@ class Found:
                 yield AccessChange(lost, how, roles, privileges, key, object_count, names, creator)
 
 
-def find_ignored(before: Access, after: Access, sides: Sequence[Able]) -> RoleSet:
+def find_ignored(before: EffectiveAccess, after: EffectiveAccess, sides: Sequence[Able]) -> RoleSet:
     """Return the roles that are not compared. Superusers can do everything, and have a change of their own.
 
     A dropped role does not lose what PUBLIC had, and a new role does not gain what PUBLIC has all along.
     """
-    ignored = after.roles.unseen
-    for level in (HAS, AFTER_SET_ROLE):
+    ignored = after.roles.unreported
+    for level in (IMMEDIATE, AFTER_SET_ROLE):
         supers: list[RoleSet] = [access.roles.superusers[level] for access in (before, after)]
-        ignored |= supers[0] | supers[1] if level == HAS else supers[0] ^ supers[1]
-    if sides[0][1] & EVERYBODY:
+        ignored |= supers[0] | supers[1] if level == IMMEDIATE else supers[0] ^ supers[1]
+    if sides[0][1] & PUBLIC_BIT:
         ignored |= before.roles.all & ~after.roles.all
-        if sides[1][1] & EVERYBODY:
+        if sides[1][1] & PUBLIC_BIT:
             ignored |= after.roles.all & ~before.roles.all
     return ignored
 

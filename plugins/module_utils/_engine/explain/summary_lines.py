@@ -24,7 +24,7 @@ _MARKS = {"unchanged": " ", "gained": "+", "lost": "-"}
 _HOW = {"owner": "owner", "superuser": "superuser", "public": "everybody (PUBLIC)", "direct": "granted directly"}
 
 
-def describe_answers(items: Sequence[Mapping[str, Any]], questions: Sequence[str], *, reasons: bool) -> list[str]:
+def format_explanations(items: Sequence[Mapping[str, Any]], questions: Sequence[str], *, reasons: bool) -> list[str]:
     """Return the lines, by role or by object as the questions are. Answers that differ only in the privilege share one.
 
     ``reasons``: whether to name the lines of the manifest.

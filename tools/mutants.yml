@@ -556,12 +556,14 @@ rendering/psql_script.py:
     with: if frame.leaks(end)
     tests: tests/unit/plugins/module_utils/test_script.py::test_a_statement_with_a_secret_is_left_out_and_so_is_a_comment
 
-rendering/files.py:
+plugin_utils/_rendering/files.py:
   - fault: Everybody on the host can read the plan file
     in: Draft.__init__
     replace: '0o600'
     with: '0o644'
     tests: tests/server/test_plan_file.py::test_file_is_private_and_written_completely_or_not_at_all
+
+rendering/files.py:
   - fault: A check run overwrites the undo file of the last apply
     in: Scripts.undo
     replace: self.digest.partition(":")[2][:12]
@@ -587,10 +589,10 @@ explain/inheritance.py:
     with: "return ways"
     tests: tests/unit/plugins/module_utils/test_explain.py::test_what_is_both_direct_and_public_is_there_twice
 
-rendering/report_data.py:
+result/report/access.py:
   - fault: The report file shows a secret
     in: without_leaks
-    replace: MASK if isinstance(data, str) and settings.leaks(data) else data
+    replace: MASK if isinstance(data, str) and leaks(data) else data
     with: data
     tests: tests/server/test_report_file.py::test_report_contains_no_password
 
@@ -875,7 +877,7 @@ plugin_utils/plans.py:
     with: name == host
     tests: tests/unit/plugins/plugin_utils/test_plans.py::test_names_that_awx_made_numbers_of_are_found
 
-rendering/html/text.py:
+plugin_utils/_rendering/html/text.py:
   - fault: A role's name runs as script in the report page
     in: named
     replace: escaped(name)

@@ -30,7 +30,7 @@ def chromium() -> Iterator[Chromium]:
 @pytest.fixture(scope="session")
 def pages(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     """Write the pages of all samples, and return their paths."""
-    from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.page import page
+    from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.page import page
     from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils import reports
 
     folder = tmp_path_factory.mktemp("pages")

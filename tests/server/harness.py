@@ -865,7 +865,7 @@ class Database:
         `output_dir`, ``report_file`` that of the data for the page.
         """
         if options.get("report_file"):
-            patch = f"engine('tasks.reconcile').page = str\n{patch}"
+            patch = f"import importlib; importlib.import_module('ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.reports').page = str\n{patch}"
         with self._copy_output(options):
             return self._run_module(manifest, process, environment, blocked, prelude, patch, timeout, started, options)
 

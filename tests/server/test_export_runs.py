@@ -87,7 +87,12 @@ def test_previous_content_that_could_be_a_password_is_not_shown(db: Database, tm
 
 @pytest.mark.parametrize(
     ("path", "word"),
-    [("access.yml", "absolute"), ("{folder}", "not a file"), ("{folder}/no/x", "no folder"), ("{link}", "link")],
+    [
+        ("access.yml", "absolute"),
+        ("{folder}", "not a regular file"),
+        ("{folder}/no/x", "does not exist"),
+        ("{link}", "link"),
+    ],
 )
 def test_impossible_destination_is_refused(db: Database, tmp_path: Path, path: str, word: str) -> None:
     link = tmp_path / "link"

@@ -311,7 +311,7 @@ def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) ->
     assert "lent until " in (tmp_path / f"{shop.name}-review.csv").read_text(encoding="utf-8")
     lend(shop, 0)
     reconcile(shop, output_dir=str(tmp_path))
-    history = (tmp_path / f"{shop.name}-loans.csv").read_text(encoding="utf-8-sig").splitlines()
+    history = (tmp_path / f"{shop.name}-temporary-access.csv").read_text(encoding="utf-8-sig").splitlines()
     assert history[1].startswith("shop_editor,alice,")
     assert history[1].endswith(",'=INC-4711,,carol")
 

@@ -409,7 +409,7 @@ def test_full_disk_is_reported_before_the_first_statement(table: Database, tmp_p
         before = table.snapshot()
         result = table.reconcile(READER, prelude=prelude, **{option: str(tmp_path / "x.sql")})
         assert result.error_code == "manifest_invalid", result
-        assert ".sql cannot be written: No space left on device" in result.msg
+        assert '.sql": No space left on device' in result.msg
         assert table.snapshot() == before
         assert list(tmp_path.iterdir()) == [], "a draft was left"
 

@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.model import Access
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.page import page
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.model import Access
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.page import page
 from harness import Database
 from strategies import quote
 

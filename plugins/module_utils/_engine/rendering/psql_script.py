@@ -20,8 +20,8 @@ from typing import Callable
 
 from ..common.driver import sql
 from ..common.grouping import select
-from ..common.problems import Problem, join_names, visible
-from ..model.changes import Change, ReassignOwned, select_sent_passwords
+from ..common.problems import Problem, visible
+from ..model.changes import ReassignOwned, select_sent_passwords
 from ..model.options import PolicyOptions, RunOptions
 from ..model.quoting import compose, quote, to_text
 from ..model.session_settings import PIN, TRY_TURN, pins, set_role, waits
@@ -29,12 +29,12 @@ from ..model.state import State
 from ..model.state_changes import OpenTemporaryAccess, SetExpiry, StateChange
 from ..model.statement import Statement
 from ..planner.undo.compose import DROP_ROLES, Undo
+from ..result.reasons import list_reasons
 
 #: The collection's version as in galaxy.yml, which is missing on the hosts where modules run.
 VERSION = "1.0.0"
 
-#: How many rules a comment names, and how many problems.
-FEW_RULES = 3
+#: How many problems a comment names.
 MOST_PROBLEMS = 20
 
 #: Problems that stop a plan although it is complete.
@@ -246,17 +246,3 @@ def _write(frame: Frame, statement: Statement) -> list[str]:
     if frame.leaks(text):
         return comments(["A statement is left out here: it would show a secret."])
     return [text + ";"]
-
-
-def list_reasons(changes: Iterable[Change]) -> tuple[str, ...]:
-    """Return why a plan has these changes: in words, and with the first paths in the manifest."""
-    paths: dict[str, dict[str, None]] = {}
-    for change in changes:
-        words, sources = change.explain()
-        paths.setdefault(words, {}).update(dict.fromkeys(filter(None, sources)))
-    reasons: list[str] = []
-    for words, found in paths.items():
-        # grants[10] comes after grants[9].
-        ordered = sorted(found, key=lambda path: re.sub(r"\d+", lambda number: number[0].zfill(9), path))
-        reasons.append(words + join_names(ordered, most=FEW_RULES) if found else words.rstrip(": "))
-    return tuple(filter(None, reasons))

@@ -32,10 +32,8 @@ from ..export.roles import count_entries
 from ..manifest.spec import CONNECTION_OPTIONS, Options
 from ..model.options import RunOptions
 from ..model.state import State
-from ..rendering.files import find_fault, write
 from ..result.result import get_server_facts, names_of
 from ..store.store import Store
-from .options import for_database
 from .task import Task
 
 #: The options of the module.
@@ -44,6 +42,11 @@ OPTIONS: Options = {**CONNECTION_OPTIONS, **EXPORT_OPTIONS}
 
 def export_manifest(task: Task, signals: Signals) -> dict[str, Any]:
     """Do what the module ``pg_role_export`` is asked for, and return its result. Raises Failure and ManifestInvalid."""
+    from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.files import (  # noqa: PLC0415
+        expand_database,
+        find_fault,
+    )
+
     problems = task.read_options()
     params = task.params
     for number, pattern in enumerate(params["ignore_roles"] or ()):
@@ -67,7 +70,7 @@ def export_manifest(task: Task, signals: Signals) -> dict[str, Any]:
     )
     try:
         where = f"{describe_server(connection)}: "
-        dest = for_database(params["dest"], connection.info.dbname) if params["dest"] else None
+        dest = expand_database(params["dest"], connection.info.dbname) if params["dest"] else None
         fault = find_fault(dest) if dest else None
         if fault is not None:
             raise as_failure([Problem(path="dest", message=f"{dest!r} {fault}")])
@@ -96,6 +99,8 @@ def export_manifest(task: Task, signals: Signals) -> dict[str, Any]:
 
 def _write_manifest(task: Task, dest: str, result: dict[str, Any]) -> None:
     """Write the manifest to ``dest``, except in check mode, and add what changed to the result."""
+    from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.files import write  # noqa: PLC0415
+
     before, after = read_existing_file(dest), result["yaml"]
     # Not as ``dest`` or ``path``, which Ansible would take as a request to describe the file.
     result.update(file=dest, changed=before.content != after.encode("utf-8"))

@@ -80,22 +80,16 @@ def find_approved(task: Task, database: str) -> tuple[Mapping[str, Any], ...] | 
     return tuple(approved)
 
 
-def for_database(path: str, database: str) -> str:
-    """Return a path with the name of a database in the place of ``{database}``, written as in a URL if needed."""
-    word = database.replace("%", "%25").replace("/", "%2F")
-    if word in (".", ".."):
-        word = word.replace(".", "%2E")
-    return path.replace("{database}", word)
-
-
 def name_files(options: RunOptions, folder: Any, database: str) -> RunOptions:
     """Return the options with the files of a database in a folder, which is created. Raises Failure."""
     if not folder:
         return options
+    from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.files import expand_database  # noqa: PLC0415
+
     try:
         os.makedirs(folder, mode=0o700, exist_ok=True)
     except (OSError, ValueError) as exc:
         message = f"{folder} cannot be created: {getattr(exc, 'strerror', None) or exc}"
         raise as_failure([Problem(path="output_dir", message=message)]) from None
-    files: Any = {name: os.path.join(folder, for_database(file, database)) for name, file in _FILES.items()}
+    files: Any = {name: os.path.join(folder, expand_database(file, database)) for name, file in _FILES.items()}
     return replace(options, **files)

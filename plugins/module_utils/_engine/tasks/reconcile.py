@@ -38,10 +38,7 @@ from ..reconcile.goals import ApplyManifest, DisableRemovedUsers, Goal
 from ..reconcile.inspect import check_cluster
 from ..reconcile.pipeline import reconcile
 from ..reconcile.temporary_access import GrantTemporaryAccess, check_retained_access, find_records_to_revoke
-from ..rendering.files import write
-from ..rendering.html.page import page
-from ..rendering.report_data import describe_access
-from ..rendering.write_review import write_review
+from ..result.report.build import build_report
 from ..result.result import FACTS, LONGEST_SUMMARY, list_all_state_changes, list_warnings, names_of, result_of
 from ..result.run_result import RunResult
 from ..result.summary import collect_lines, list_rows, list_temporary_access, write_header
@@ -373,7 +370,7 @@ class _DatabaseRun:
         if options.page_file:
             rows = list_rows(result, render(lines, schemas, applied=applied))
             task.allow_in_output(lambda: [row.text for row in rows])
-            result["summary"] += self._write_page(run, result, [*rows, *temporary_access], options, history)
+            result["summary"] += self._write_page(run, [*rows, *temporary_access], options, history)
         return result
 
     @contextmanager
@@ -415,21 +412,21 @@ class _DatabaseRun:
             warn=lambda text: task.warn(f"{server}: {text}"),
         )
 
-    def _write_page(
-        self, run: RunResult, result: Mapping[str, Any], rows: list[Row], options: RunOptions, history: Sequence[Any]
-    ) -> list[str]:
-        """Write the page about everybody's access and the files for a review. Return lines for the summary.
+    def _write_page(self, run: RunResult, rows: list[Row], options: RunOptions, history: Sequence[Any]) -> list[str]:
+        """Write the HTML report and the review files, and return lines for the summary."""
+        from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.reports import write_reports  # noqa: PLC0415
 
-        ``rows`` are the complete summary, and ``history`` lists temporary memberships. A failure is only a warning,
-        because the run is over.
-        """
-        try:
-            text = describe_access(run, options.policy_options, self._policy, options, rows)
-            write("output_dir", str(options.page_file), page(text))
-            return write_review(run, result["suppressed_revokes"], options, self._policy, history)
-        except Failure as failure:
-            options.warn(failure.message)
-        except Exception as exc:
-            # A spreadsheet can save anything.
-            options.warn(f"{options.page_file} cannot be written: {type(exc).__name__}")
-        return []
+        report = build_report(
+            run,
+            self._policy,
+            mode=options.policy_options.mode,
+            check_mode=options.check_mode,
+            address=options.where,
+            leaks=options.leaks,
+            summary_rows=rows,
+            history=history,
+        )
+        written = write_reports(self._task.params["output_dir"], run.server.database, report)
+        for warning in written.warnings:
+            options.warn(warning)
+        return written.summary

@@ -21,7 +21,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.report_data import collect_report
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report.access import collect_report
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.summary import collect_lines
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import assess_impact

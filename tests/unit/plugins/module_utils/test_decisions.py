@@ -12,12 +12,12 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.model import DECLARED, SUPPRESSED
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.decisions import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report.review import write_table
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.decisions import (
     Decided,
     decide,
     read_decisions,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.review import write_table
 
 TABLE = "no,who,can,on,use,decision,reviewer,id\r\n7,app,SELECT,table s.t,not seen,{},Ännchen,abc\r\n"
 

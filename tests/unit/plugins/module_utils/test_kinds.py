@@ -20,9 +20,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.undo.compose import compose_undo
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.psql_script import list_reasons
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import write_diff
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.items import list_withheld
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.reasons import list_reasons
 from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import World, kinds_of_changes
 
 pytest.importorskip("psycopg")

@@ -20,16 +20,16 @@ from typing import Any
 from xml.etree import ElementTree
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering import report_data as access
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html import model, sections
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.graph import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report import access
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html import model, sections
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.graph import (
     MOST_NODES,
     picture,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.look import SCRIPT, STYLE
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.model import Access, Unreadable
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.page import page
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.html.text import (
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.look import SCRIPT, STYLE
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.model import Access, Unreadable
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.page import page
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.text import (
     cut,
     escaped,
     visible,
@@ -185,7 +185,7 @@ def test_a_name_is_cut_in_the_middle_where_its_place_is_too_small(name: str, sho
 PROGRAM = """
 import hashlib, sys
 from {package}.tests.unit.plugins.module_utils import reports
-from {package}.plugins.module_utils._engine.rendering.html.page import page
+from {package}.plugins.plugin_utils._rendering.html.page import page
 text = page([reports.text_of(reports.shop()), reports.text_of(reports.hostile())])
 print(hashlib.sha256(text.encode()).hexdigest())
 """

@@ -11,99 +11,116 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Any
 
-from ..common.problems import add_lines, visible
-from ..common.read_file import read_whole
-from ..common.timestamps import instant
-from ..common.yaml_text import to_yaml
-from ..model.options import RunOptions
-from ..model.policy import Policy
-from ..planner.diff.filters import is_ignored
-from ..result.backlog import write_rules
-from ..result.run_result import RunResult
+from ...module_utils._engine.common.failure import Failure
+from ...module_utils._engine.common.problems import add_lines, visible
+from ...module_utils._engine.common.read_file import read_whole
+from ...module_utils._engine.common.yaml_text import to_yaml
+from ...module_utils._engine.result.report.review import FORMAT, Item, write_loans, write_table
 from .decisions import decide, read_decisions
-from .files import write
-from .report_data import without_leaks
-from .review import FORMAT, Item, find_reach, list_review, write_loans, write_table
+from .files import escape_file_name, write
+from .html.page import page
 
 _FILES = ("review.csv", "review.json", "decisions.yml", "backlog.yml")
-_LOANS = "loans.csv"
+_LOANS = "temporary-access.csv"
 
 _BACKLOG = """# This takes what was not used since {since} UTC, and declares the rest.
 # Is that long enough for jobs that run rarely?
 """
 
 
-def write_review(
-    run: RunResult, kept: list[dict[str, Any]], options: RunOptions, policy: Policy, history: Sequence[Any] = ()
-) -> list[str]:
-    """Write the files beside the page. Return lines for the summary. Raises Failure.
+@dataclass
+class WrittenReports:
+    """What the task tells the user about the files.
 
-    A table that was changed stays as it is, and what follows from its decisions is written. ``kept``: the lines in
-    ``suppressed_revokes``. ``run`` has a survey. ``history``: what was lent, see ``read_history``.
+    Attributes:
+        summary: Lines to append to the plan summary.
+        warnings: Files that could not be written or read, without the database's address.
     """
-    base = str(options.page_file)[: -len(".html")]
-    if history:
-        write("output_dir", f"{base}-{_LOANS}", write_loans(without_leaks(history, options)))
+
+    summary: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+
+
+def write_reports(directory: str, database: str, report: Mapping[str, Any]) -> WrittenReports:
+    """Write the HTML report and the review files of one database.
+
+    The plan may already be committed, so a file that cannot be written causes only a warning.
+
+    Args:
+        directory: An existing directory.
+        database: The name of the database, with which each file name starts.
+        report: The return value of ``build_report``.
+    """
+    base = os.path.join(directory, escape_file_name(database))
+    try:
+        write("output_dir", f"{base}.html", render_html(report["access"]))
+        return WrittenReports(summary=write_review(base, report))
+    except Failure as failure:
+        return WrittenReports(warnings=[failure.message])
+
+
+def render_html(access: Mapping[str, Any]) -> str:
+    return page(json.dumps(access))
+
+
+def write_review(base: str, report: Mapping[str, Any]) -> list[str]:
+    review = report["review"]
+    if report["temporary_access"]:
+        write("output_dir", f"{base}-{_LOANS}", write_loans(report["temporary_access"]))
     table, data, answer, rules = (f"{base}-{name}" for name in _FILES)
-    if run.survey is None:
-        raise ValueError("the run has no survey")
-    state = run.state if options.check_mode else run.survey.after
-    changes = run.plan.changes if options.check_mode else ()
-    found = list_review(run.survey, run.usage, state, changes, planned=options.check_mode)
-    items: list[Item] = without_leaks(found, options)
-    if kept:
-        since = run.usage.since if run.usage else None
+    items = review["rows"]
+    if report["backlog"] is not None:
+        since = review["usage_since"]
         head = _BACKLOG.format(since=since[:16]) if since else ""
-        write("output_dir", rules, head + to_yaml(without_leaks(write_rules(kept, find_reach(state)), options)))
+        write("output_dir", rules, head + to_yaml(report["backlog"]))
     elif os.path.isfile(rules) and not os.path.islink(rules):
         os.unlink(rules)
     content = read_whole(table)[0] if os.path.isfile(table) else b""
     reviewed = _read_reviewed(data)
-    days = {rule: instant(end - 1)[:10] for rule, end in run.ends.items()}
+    days = review["last_days"]
     if not content or (reviewed is not None and reviewed.get("table") == _hash(content)):
         ends = {rule: f"{rule}, until {day}" for rule, day in days.items()}
-        lines = policy.lines
+        lines = review["line_numbers"]
         named = [{**item, "rule": add_lines(ends.get(item["rule"], item["rule"] or ""), lines)} for item in items]
-        text, server = write_table(named), run.state.server
-        about = {"format": FORMAT, "database": server.database, "system_identifier": server.system_identifier}
-        about.update(time=instant(server.clock or 0), usage_since=run.usage.since if run.usage else None)
+        text = write_table(named)
+        about = {name: review[name] for name in ("database", "system_identifier", "time", "usage_since")}
+        about.update(format=FORMAT)
         about.update(table=_hash(text.encode("utf-8", "backslashreplace")))
         write("output_dir", data, json.dumps({**about, "lines": items}, indent=1) + "\n")
         write("output_dir", table, text)
         return []
-    return _answer(run, content, reviewed, (table, answer), items, days, policy)
+    return _answer(review, content, reviewed, (table, answer), items, days)
 
 
 def _answer(
-    run: RunResult,
+    review: Mapping[str, Any],
     content: bytes,
     reviewed: Mapping[str, Any] | None,
     paths: tuple[str, str],
     items: list[Item],
     days: Mapping[str, str],
-    policy: Policy,
 ) -> list[str]:
     """Write what follows from the decisions in a table. ``paths``: those of the table and of the answer."""
     table, answer = map(os.path.basename, paths)
-    server = run.state.server
     if reviewed is None or (reviewed["database"], reviewed["system_identifier"]) != (
-        server.database,
-        server.system_identifier,
+        review["database"],
+        review["system_identifier"],
     ):
         return [f"  * {table} was changed, but the JSON file that belongs to it is missing"]
-    decisions, wrong = read_decisions(content, instant(run.state.server.clock or 0)[:10])
-    if any(rule.startswith(f"{answer}: ") for rule in policy.lines):
+    decisions, wrong = read_decisions(content, review["time"][:10])
+    if any(rule.startswith(f"{answer}: ") for rule in review["line_numbers"]):
         return [f"  * {answer} is not written, because the manifest has a file of this name: rename that"]
-    additive = {name for name, role in policy.roles.items() if role.additive}
+    additive = set(review["additive_roles"])
     decided = decide(
         decisions,
         reviewed["lines"],
         items,
         days,
-        lambda name: name != "PUBLIC" and is_ignored(name, policy),
+        set(review["ignored_roles"]).__contains__,
         additive,
     )
     notes = (
@@ -119,7 +136,9 @@ def _answer(
         text += "\n# All of them are in effect.\n"
     for title, found in notes:
         if found:
-            text += f"\n# {title}\n" + "".join(f"# - {visible(add_lines(note, policy.lines))}\n" for note in found)
+            text += f"\n# {title}\n" + "".join(
+                f"# - {visible(add_lines(note, review['line_numbers']))}\n" for note in found
+            )
     write("output_dir", paths[1], text)
     count = f"{len(decisions)} decision{'' if len(decisions) == 1 else 's'}"
     unclear = len(wrong) + len(decided.unclear)

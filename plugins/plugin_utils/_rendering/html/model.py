@@ -12,9 +12,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ...access.role_sets import list_bits
-from ...explain.matrix import EXTENTS
-from ...explain.model import EVERYTHING, GAINED, LOST, OWNS, ROLE, UNCHANGED
+from ....module_utils._engine.access.role_sets import list_bits
+from ....module_utils._engine.explain.matrix import EXTENTS
+from ....module_utils._engine.explain.model import EVERYTHING, GAINED, LOST, ROLE, UNCHANGED
 
 #: The format of the data, as the module counts it.
 FORMAT = 4
@@ -155,6 +155,3 @@ def rows(items: Iterable[Item]) -> list[Row]:
         )
         for alike in found.values()
     ]
-
-
-__all__ = ["NO_SCHEMA", "OWNS", "Access", "Edge", "Row", "Unreadable", "Way", "rows"]

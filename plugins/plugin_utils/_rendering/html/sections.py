@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
-from ...explain.model import (
+from ....module_utils._engine.explain.model import (
     ABSENT,
     BY_PUBLIC,
     DECLARED,

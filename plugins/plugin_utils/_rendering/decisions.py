@@ -22,15 +22,24 @@ from typing import (
     Optional,
 )
 
-from ..common.grouping import group_by
-from ..common.names import holds
-from ..common.problems import join_names
-from ..common.text_checks import is_evaluated
-from ..common.yaml_text import Entry
-from ..explain.model import ABSENT, DECLARED, MEMBERSHIP, OWNER, RETIRED, ROLE, SUPPRESSED, UNDECLARED
-from ..result.lines import TYPES, Lines, in_order
-from ..usage.report import format_usage
-from .review import LATER, Item, can_be_granted, get_cells, say_where
+from ...module_utils._engine.common.grouping import group_by
+from ...module_utils._engine.common.names import holds
+from ...module_utils._engine.common.problems import join_names
+from ...module_utils._engine.common.text_checks import is_evaluated
+from ...module_utils._engine.common.yaml_text import Entry
+from ...module_utils._engine.explain.model import (
+    ABSENT,
+    DECLARED,
+    MEMBERSHIP,
+    OWNER,
+    RETIRED,
+    ROLE,
+    SUPPRESSED,
+    UNDECLARED,
+)
+from ...module_utils._engine.result.lines import TYPES, Lines, in_order
+from ...module_utils._engine.result.report.review import LATER, Item, can_be_granted, get_cells, say_where
+from ...module_utils._engine.usage.report import format_usage
 
 #: The columns that say who can do what. Texts can be shortened, so a row also has an ``id``.
 _ABOUT = ("who", "can", "on", "id")

@@ -12,7 +12,7 @@ import html
 import unicodedata
 from collections.abc import Sequence
 
-from ...common.problems import visible
+from ....module_utils._engine.common.problems import visible
 
 #: As wide as a plus.
 MINUS = "\u2212"

@@ -8,24 +8,23 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, Callable
 
-from ..common.problems import shortened
-from ..common.secrets import MASK
-from ..explain.items import describe_privilege
-from ..explain.model import GAINED, LOST, ROLE, UNCHANGED, Explanation
-from ..explain.overview import MAX_CHAINS, AccessOverview, ComparedRole, RoleChain
-from ..model.options import PolicyOptions, RunOptions
-from ..model.policy import Policy
-from ..model.state import Role
-from ..result.backlog import list_backlog
-from ..result.items import list_withheld
-from ..result.result import count_suppressed, list_warnings, summary
-from ..result.run_result import RunResult
-from ..summary.output import Row
-from .psql_script import list_reasons
+from ...common.problems import shortened
+from ...common.secrets import MASK
+from ...explain.items import describe_privilege
+from ...explain.model import GAINED, LOST, ROLE, UNCHANGED, Explanation
+from ...explain.overview import MAX_CHAINS, AccessOverview, ComparedRole, RoleChain
+from ...model.options import PolicyOptions
+from ...model.policy import Policy
+from ...model.state import Role
+from ...summary.output import Row
+from ..backlog import list_backlog
+from ..items import list_withheld
+from ..reasons import list_reasons
+from ..result import count_suppressed, list_warnings, summary
+from ..run_result import RunResult
 
 #: What the filter on the controller has to know. Counts up when older data can no longer be read.
 FORMAT = 4
@@ -49,14 +48,6 @@ _NAMED = ("schema", "database")
 _WORDS = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login")
 
 Item = dict[str, Any]
-
-
-def describe_access(
-    run: RunResult, options: PolicyOptions, policy: Policy, settings: RunOptions, rows: Sequence[Row]
-) -> str:
-    """Return the data for the page as JSON. ``run`` has a survey, and ``rows`` are the complete summary."""
-    data = collect_report(run, options, policy, rows, check_mode=settings.check_mode, where=settings.where)
-    return json.dumps(without_leaks(data, settings), ensure_ascii=True, separators=(",", ":"))
 
 
 def collect_report(
@@ -170,10 +161,10 @@ def _plain(item: Mapping[str, Any]) -> Item:
     return {**item, "sql": shortened(item["sql"], LONGEST_STATEMENT)}
 
 
-def without_leaks(data: Any, settings: RunOptions) -> Any:
+def without_leaks(data: Any, leaks: Callable[[str], bool]) -> Any:
     """Return data with a mask for each text that contains a secret."""
     if isinstance(data, dict):
-        return {without_leaks(name, settings): without_leaks(value, settings) for name, value in data.items()}
+        return {without_leaks(name, leaks): without_leaks(value, leaks) for name, value in data.items()}
     if isinstance(data, (list, tuple)):
-        return [without_leaks(item, settings) for item in data]
-    return MASK if isinstance(data, str) and settings.leaks(data) else data
+        return [without_leaks(item, leaks) for item in data]
+    return MASK if isinstance(data, str) and leaks(data) else data

@@ -11,9 +11,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from ...common.privileges import KINDS, LETTERS, is_system_schema
-from ...explain.matrix import ALL_OBJECTS, NEEDS_SET_ROLE, NO_SCHEMA, SOME_OBJECTS
-from ...explain.model import EVERYTHING
+from ....module_utils._engine.common.privileges import KINDS, LETTERS, is_system_schema
+from ....module_utils._engine.explain.matrix import ALL_OBJECTS, NEEDS_SET_ROLE, NO_SCHEMA, SOME_OBJECTS
+from ....module_utils._engine.explain.model import EVERYTHING
 from .model import Access, Cell
 from .text import counted, escaped, more, named
 

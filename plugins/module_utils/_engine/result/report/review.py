@@ -22,10 +22,10 @@ from typing import (
 )
 from zlib import crc32
 
-from ..access.role_sets import RoleGraph, list_bits
-from ..common.privileges import COVERS, KINDS, PUBLIC_OID, is_predefined, is_system_schema
-from ..common.problems import join_names, visible
-from ..explain.model import (
+from ...access.role_sets import RoleGraph, list_bits
+from ...common.privileges import COVERS, KINDS, PUBLIC_OID, is_predefined, is_system_schema
+from ...common.problems import join_names, visible
+from ...explain.model import (
     BY_PUBLIC,
     DIRECT,
     EVERYTHING,
@@ -40,12 +40,12 @@ from ..explain.model import (
     UNDECLARED,
     Explanation,
 )
-from ..explain.overview import AccessOverview, MembershipOption
-from ..model.changes import Change, RevokeDefault
-from ..model.state import State
-from ..planner.checks.permissions.authority import Authority
-from ..result.lines import TYPES, in_order
-from ..usage.report import UsageReport, format_usage
+from ...explain.overview import AccessOverview, MembershipOption
+from ...model.changes import Change, RevokeDefault
+from ...model.state import State
+from ...planner.checks.permissions.authority import Authority
+from ...usage.report import UsageReport, format_usage
+from ..lines import TYPES, in_order
 
 #: Counts up when older files can no longer be read.
 FORMAT = 1

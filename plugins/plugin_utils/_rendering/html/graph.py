@@ -17,7 +17,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ...explain.model import GAINED, LOST, UNCHANGED
+from ....module_utils._engine.explain.model import GAINED, LOST, UNCHANGED
 from .model import Access, Edge
 from .text import MINUS, counted, cut, escaped
 

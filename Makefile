@@ -53,7 +53,7 @@ playbooks:
 
 # The environment for contributors; what follows runs in it.
 DEV = bin=$$($(PYTHON) tools/environments.py dev) &&
-SERVERS = $(DEV) "$$bin/python" tests/server/servers.py prepare $(subst $(comma), ,$(PG)) &&
+SERVERS = $(DEV) "$$bin/python" tests/support/servers.py prepare $(subst $(comma), ,$(PG)) &&
 
 generate:
 	@$(DEV) "$$bin/python" tools/generate.py
@@ -65,13 +65,13 @@ mutants:
 	@$(SERVERS) "$$bin/python" tools/mutants.py
 
 faults:
-	@$(SERVERS) FAULTS=long "$$bin/pytest" -q --pg $(or $(PG),all) tests/server/test_faults.py
+	@$(SERVERS) FAULTS=long "$$bin/pytest" -q --pg $(or $(PG),all) tests/server/resilience/test_faults.py
 
 load:
-	@$(SERVERS) LOAD=long "$$bin/pytest" -q --pg $(or $(PG),all) -k test_twenty_runs_at_once tests/server/test_load.py
+	@$(SERVERS) LOAD=long "$$bin/pytest" -q --pg $(or $(PG),all) -k test_twenty_runs_at_once tests/server/resilience/test_load.py
 
 fuzz:
-	@$(SERVERS) FUZZ=long FUZZ_EXAMPLES=$(FUZZ_EXAMPLES) "$$bin/pytest" -q -s --pg $(or $(PG),all) tests/fuzz tests/server/test_bad_input.py
+	@$(SERVERS) FUZZ=long FUZZ_EXAMPLES=$(FUZZ_EXAMPLES) "$$bin/pytest" -q -s --pg $(or $(PG),all) tests/fuzz tests/server/manifest/test_bad_input.py
 
 bench:
 	@$(DEV) "$$bin/python" tests/bench/bench.py

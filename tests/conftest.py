@@ -2,67 +2,8 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Select one fixed case of each ``slow`` test for CI, and seed Hypothesis from the test ID."""
+"""Load the plugins that every suite uses."""
 
 from __future__ import annotations
 
-import os
-import sys
-from collections import defaultdict
-from pathlib import Path
-from typing import Any
-
-import pytest
-
-sys.path.insert(0, str(Path(__file__).resolve().parent / "server"))
-
-import share
-
-
-def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--share", action="store_true", help="run the fixed selection of versions and cases of make test")
-    parser.addoption("--slow", action="store_true", help="with --share, run every case of the slow tests")
-
-
-# Runs last, so that it never picks a case that the PostgreSQL version rules out.
-@pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """With ``--share``, keep one case of each slow test function on each of its PostgreSQL versions."""
-    if not config.getoption("--share") or config.getoption("--slow"):
-        return
-
-    cases_by_test: dict[tuple[str, int | None], list[pytest.Item]] = defaultdict(list)
-    deselected = []
-    for item in items:
-        marks = list(item.iter_markers("slow"))
-        if not marks:
-            continue
-        if not all(mark.kwargs.get("ci", True) for mark in marks):
-            deselected.append(item)
-            continue
-        function_id = item.nodeid.partition("[")[0]
-        parameters = item.callspec.params if hasattr(item, "callspec") else {}
-        cases_by_test[function_id, parameters.get("server")].append(item)
-
-    for cases in cases_by_test.values():
-        cases.sort(key=lambda case: share.derive_number(case.nodeid))
-        deselected.extend(cases[1:])
-    config.hook.pytest_deselected(items=deselected)
-    items[:] = [item for item in items if item not in deselected]
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_runtest_call(item: pytest.Item) -> None:
-    """Seed Hypothesis with the test's name, which includes the version of PostgreSQL."""
-    test: Any = getattr(item, "obj", None)
-    hypothesis = sys.modules.get("hypothesis")
-    if (
-        hypothesis
-        and hypothesis.is_hypothesis_test(test)
-        and "long"
-        not in (
-            os.environ.get("PROPERTIES"),
-            os.environ.get("FUZZ"),
-        )
-    ):
-        hypothesis.seed(share.derive_number(item.nodeid))(test)
+pytest_plugins = ["tests.support.selection"]

@@ -37,7 +37,7 @@ import website
 from environments import Core
 from layout import BUILD, NAME, NAMESPACE, ROOT, hold_lock
 
-sys.path.insert(0, str(ROOT / "tests" / "server"))
+sys.path.insert(0, str(ROOT / "tests" / "support"))
 
 import servers
 
@@ -219,7 +219,7 @@ def run_ansible_test(job: Job, tools: Path, command: str, *words: str | Path) ->
 
 
 def prepare_servers(job: Job, *versions: int) -> None:
-    job.run(job.get_tools() / "python", "tests/server/servers.py", "prepare", *map(str, versions))
+    job.run(job.get_tools() / "python", "tests/support/servers.py", "prepare", *map(str, versions))
 
 
 # ---- parts
@@ -238,7 +238,7 @@ def lint(job: Job) -> None:
     collection = tree.refresh(job.name)
     mypy = ("mypy", "--config-file", str(ROOT / "pyproject.toml"))
     package = f"ansible_collections.{NAMESPACE}.{NAME}"
-    folders = ("server", "fuzz", "bench", "awx", "browser", "runner", "packaging", "site")
+    folders = ("support", "server", "fuzz", "bench", "awx", "browser", "runner", "packaging", "site")
     steps: list[tuple[tuple[str, ...], Path]] = [
         (("ruff", "check", "."), ROOT),
         (("ruff", "format", "--check", "."), ROOT),
@@ -297,8 +297,8 @@ def run_unit_tests(job: Job) -> None:
 EDGE = (
     "tests/unit/plugins/action",
     "tests/unit/plugins/plugin_utils",
-    "tests/server/test_ways_to_run.py",
-    "tests/server/test_secrets.py::test_playbook_shows_and_keeps_no_password",
+    "tests/server/execution/test_controller_and_host.py",
+    "tests/server/passwords/test_secrets.py::test_playbook_shows_and_keeps_no_password",
 )
 
 
@@ -359,8 +359,8 @@ def create_comparison(fetch: Callable[[TextIO], Path], script: str) -> Callable[
         except companions.Unavailable as error:
             job.skip(f"{job.name}: {error}")
             return
-        path = {"PYTHONPATH": str(tree.refresh("server-tests").parents[2])}
-        job.run(job.get_tools() / "python", f"tests/server/{script}", program, env=path)
+        path = {"PYTHONPATH": os.pathsep.join((str(tree.link_checkout()), str(ROOT / "tools")))}
+        job.run(job.get_tools() / "python", "-m", f"tests.support.{script.removesuffix('.py')}", program, env=path)
 
     return check
 

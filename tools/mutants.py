@@ -5,7 +5,7 @@
 
 """Seed the faults of `mutants.yml` into the code, one at a time, and show which test finds each of them.
 
-The tests run with the same Python as this script. Server tests need `python tests/server/servers.py prepare`, or
+The tests run with the same Python as this script. Server tests need `python tests/support/servers.py prepare`, or
 PG_SERVERS_DIR.
 """
 
@@ -108,7 +108,7 @@ class Copy:
 
     def __init__(self, number: int) -> None:
         self._folder = tree.refresh(f"mutants-{number}")
-        servers = runpy.run_path(str(ROOT / "tests" / "server" / "servers.py"))["choose_servers_directory"]()
+        servers = runpy.run_path(str(ROOT / "tests" / "support" / "servers.py"))["choose_servers_directory"]()
         self._environment = {
             **os.environ,
             "PYTHONPATH": str(self._folder.parents[2]),
@@ -147,7 +147,7 @@ class Copy:
         if not tests:
             return ""
         # The same options as in `make test`, because that has to find the faults.
-        words = ["--share", "--slow"] if tests[0].startswith("tests/server") else ["--import-mode=importlib"]
+        words = ["--share", "--slow"] if tests[0].startswith("tests/server") else []
         command = [sys.executable, "-m", "pytest", "-q", "-x", "--cache-clear", *words, *tests]
         process = subprocess.Popen(
             command, cwd=self._folder, env=self._environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL

@@ -18,26 +18,26 @@ model/policy.py:
     in: ATTRIBUTE_DEFAULTS
     replace: '"inherit": True'
     with: '"inherit": False'
-    tests: tests/unit/plugins/module_utils/test_grantors.py::test_a_grantor_without_usage_on_the_schema_is_lent_it
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_a_grantor_without_usage_on_the_schema_is_lent_it
 
 manifest/passwords.py:
   - fault: A password enables a login that the manifest disables
     in: add_passwords
     replace: and role.login_disabled
     with: and False
-    tests: tests/unit/plugins/module_utils/test_password_policy.py::test_a_password_does_not_enable_a_disabled_login
+    tests: tests/unit/plugins/module_utils/_engine/manifest/test_password_policy.py::test_a_password_does_not_enable_a_disabled_login
 
 common/text_checks.py:
   - fault: A schema that is called like a placeholder gets a role with the wrong name
     in: fill_pattern
     replace: 'return re.sub(r"\{(?:schema|profile)\}", lambda match: words[match.group()], pattern)'
     with: 'return pattern.replace("{schema}", schema).replace("{profile}", profile)'
-    tests: tests/unit/plugins/module_utils/test_policy.py::test_a_pattern_is_filled_in_once
+    tests: tests/unit/plugins/module_utils/_engine/manifest/test_policy.py::test_a_pattern_is_filled_in_once
   - fault: PostgreSQL cuts a name with umlauts, and the next run makes the role again
     in: check_name
     replace: size = len(_not_empty(text).encode("utf-8"))
     with: size = len(_not_empty(text))
-    tests: tests/unit/plugins/module_utils/test_manifest_options.py::test_a_mistake_is_one_problem_at_its_place
+    tests: tests/unit/plugins/module_utils/_engine/manifest/test_manifest_options.py::test_a_mistake_is_one_problem_at_its_place
   - fault: Any login runs commands on the controller through an exported manifest
     in: _EVALUATED
     replace: '|\A#jinja2:'
@@ -48,258 +48,258 @@ manifest/secrets.py:
     in: _spellings
     replace: doubled = secret.replace("'", "''")
     with: doubled = secret
-    tests: tests/unit/plugins/module_utils/test_task.py::test_secrets_in_messages_of_the_server_are_masked
+    tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_messages_of_the_server_are_masked
   - fault: The output shows a password that stands under a misspelt key of a role
     in: of_roles
     replace: if key not in _ROLE_KEYS and
     with: if key in _ROLE_KEYS and
-    tests: tests/unit/plugins/module_utils/test_masking.py::test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at
+    tests: tests/unit/plugins/module_utils/_engine/manifest/test_masking.py::test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at
 
 model/settings.py:
   - fault: Each run sets the same search_path again
     in: _elements
     replace: fold(plain.rstrip()) if folded else plain.rstrip()
     with: plain.rstrip()
-    tests: tests/unit/plugins/module_utils/test_settings.py::test_what_the_catalog_holds_is_compared
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_what_the_catalog_holds_is_compared
 
 manifest/foreign/pgroles.py:
   - fault: A pgroles file that keeps undeclared grants loses them
     in: PgrolesBuilder.add_role
     replace: fields.values.setdefault("privilege_reconciliation", "additive")
     with: fields.values.get("privilege_reconciliation", "additive")
-    tests: tests/unit/plugins/module_utils/test_pgroles_files.py::test_undeclared_grants_are_preserved_by_the_override
+    tests: tests/unit/plugins/module_utils/_engine/manifest/test_pgroles_files.py::test_undeclared_grants_are_preserved_by_the_override
 
 model/memberships.py:
   - fault: On PostgreSQL 16 a run takes a role for one that it can act as, and fails halfway
     in: Memberships.find_direct_groups
     replace: if counts is None
     with: if counts is not None
-    tests: tests/unit/plugins/module_utils/test_grantors.py::test_from_16_on_each_membership_decides_for_itself
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_from_16_on_each_membership_decides_for_itself
 
 catalog/objects.py:
   - fault: One range type in a schema stops function rules with * for logins without superuser
     in: _ROUTINES
     replace: "deptype = 'i'"
     with: "deptype = '-'"
-    tests: tests/server/test_functions.py::test_wildcards_skip_constructors_of_ranges
+    tests: tests/server/privileges/test_functions.py::test_wildcards_skip_constructors_of_ranges
   - fault: Undeclared privileges on foreign tables stay
     in: _RELATIONS
     replace: "('r', 'p', 'f', 'v', 'm', 'S')"
     with: "('r', 'p', 'v', 'm', 'S')"
-    tests: tests/server/test_tables_and_sequences.py::test_foreign_tables_are_granted_as_tables
+    tests: tests/server/privileges/test_tables_and_sequences.py::test_foreign_tables_are_granted_as_tables
   - fault: Undeclared privileges on domains stay
     in: _TYPES
     replace: "('b', 'c', 'd', 'e', 'r')"
     with: "('b', 'c', 'e', 'r')"
-    tests: tests/server/test_object_types.py::test_declared_privilege_is_granted_and_others_are_revoked
+    tests: tests/server/privileges/test_object_types.py::test_declared_privilege_is_granted_and_others_are_revoked
 
 access/role_sets.py:
   - fault: A member that needs SET ROLE counts as one that has the access
     in: RoleGraph._add_ways
     replace: IMMEDIATE if group in inherited else AFTER_SET_ROLE
     with: IMMEDIATE
-    tests: tests/unit/plugins/module_utils/test_access.py::test_access_that_now_takes_set_role_is_said_as_such
+    tests: tests/unit/plugins/module_utils/_engine/access/test_access.py::test_access_that_now_takes_set_role_is_said_as_such
 
 access/changes.py:
   - fault: Access that remains by another way counts as lost
     in: Found.add
     replace: gone = has & ~other_able
     with: gone = has
-    tests: tests/unit/plugins/module_utils/test_access.py::test_what_remains_by_another_way_is_not_lost
+    tests: tests/unit/plugins/module_utils/_engine/access/test_access.py::test_what_remains_by_another_way_is_not_lost
 
 access/compare_access.py:
   - fault: A missing prerequisite hides a gain that the role can use
     in: _find_sides
     replace: _prefer_changed(direct, _prefer_changed(working, _prefer_changed(indirect, direct)))
     with: _prefer_changed(working, _prefer_changed(indirect, direct))
-    tests: tests/server/test_indirect_access.py::test_missing_prerequisite_does_not_hide_a_gain
+    tests: tests/server/access/test_indirect_access.py::test_missing_prerequisite_does_not_hide_a_gain
 
 access/view_access.py:
   - fault: A view counts as readable although its owner has lost the table
     in: ViewAccess._check_source
     replace: self._lookup.find_failing(able, owner)
     with: self._lookup.find_failing(-1, owner)
-    tests: tests/server/test_guards.py::test_view_stops_working_with_its_owner
+    tests: tests/server/checks/test_guards.py::test_view_stops_working_with_its_owner
 
 model/acl.py:
   - fault: A grant option is lost when a schema changes its owner
     in: grant
     replace: option or entries.get(entry, False)
     with: option and entries.get(entry, True)
-    tests: tests/unit/plugins/module_utils/test_acl.py::test_entries_that_become_equal_merge_and_keep_the_grant_option
+    tests: tests/unit/plugins/module_utils/_engine/model/test_acl.py::test_entries_that_become_equal_merge_and_keep_the_grant_option
   - fault: A run expects CASCADE to take what its grantor can still grant, and fails halfway
     in: can_grant
     replace: has_privs(role, holder)
     with: role == holder
-    tests: tests/unit/plugins/module_utils/test_acl.py::test_cascade_keeps_what_a_role_can_still_grant_as_a_member_of_another
+    tests: tests/unit/plugins/module_utils/_engine/model/test_acl.py::test_cascade_keeps_what_a_role_can_still_grant_as_a_member_of_another
 
 catalog/dependencies.py:
   - fault: A policy that other roles need as well is said to be deleted with a role
     in: _POLICIES
     replace: p.polroles <@ %s::oid[]
     with: p.polroles && %s::oid[]
-    tests: tests/server/test_retirements_in_all_databases.py::test_run_empties_other_databases_first
+    tests: tests/server/retirement/test_retirements_in_all_databases.py::test_run_empties_other_databases_first
 
 common/privileges.py:
   - fault: ALL leaves out MAINTAIN on PostgreSQL 17
     in: _RELATION
     replace: MAINTAIN=17
     with: MAINTAIN=18
-    tests: tests/unit/plugins/module_utils/test_privilege_changes.py::test_all_means_what_the_server_has
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_privilege_changes.py::test_all_means_what_the_server_has
   - fault: Views lose what default privileges on tables gave
     in: DEFAULT_COVERS
     replace: ("table", "view", "materialized_view")
     with: ("table",)
-    tests: tests/unit/plugins/module_utils/test_privilege_changes.py::test_default_privileges_are_allowed_but_not_required_on_existing_objects
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_privilege_changes.py::test_default_privileges_are_allowed_but_not_required_on_existing_objects
 
 common/signatures.py:
   - fault: A function with a double precision argument is not found
     in: _TWO_WORDS
     replace: double precision|
     with: ''
-    tests: tests/unit/plugins/module_utils/test_signatures.py::test_only_the_input_types_are_left
+    tests: tests/unit/plugins/module_utils/_engine/common/test_signatures.py::test_only_the_input_types_are_left
 
 common/verifiers.py:
   - fault: A role that is dropped and made again gets no password
     in: fingerprint
     replace: (system_identifier, str(oid), role, encryption, password)
     with: (system_identifier, role, encryption, password)
-    tests: tests/unit/plugins/module_utils/test_passwords.py::test_every_part_changes_the_fingerprint
+    tests: tests/unit/plugins/module_utils/_engine/common/test_verifiers.py::test_every_part_changes_the_fingerprint
 
 common/problems.py:
   - fault: A line break in a name runs as a command of psql
     in: _shows
     replace: return shows(char)
     with: return char == "\n" or shows(char)
-    tests: tests/unit/plugins/module_utils/test_script.py::test_a_comment_stays_on_its_line
+    tests: tests/unit/plugins/module_utils/_engine/rendering/test_psql_script.py::test_a_comment_stays_on_its_line
 
 common/read_file.py:
   - fault: A symbolic link among the manifests reads any file on the controller
     in: is_inside
     replace: '!= os.pardir'
     with: '!= ""'
-    tests: tests/unit/plugins/module_utils/test_manifest_files.py::test_a_link_stays_in_its_folder
+    tests: tests/unit/plugins/module_utils/_engine/manifest/test_manifest_files.py::test_a_link_stays_in_its_folder
 
 common/failure.py:
   - fault: A failure shows the password that the server repeats in its hint
     in: Failure.masked
     replace: hint=self.hint and mask(self.hint),
     with: hint=self.hint,
-    tests: tests/unit/plugins/module_utils/test_task.py::test_secrets_in_messages_of_the_server_are_masked
+    tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_messages_of_the_server_are_masked
 
 planner/diff/filters.py:
   - fault: Privileges that a managed service needs are revoked from its roles
     in: _find_origin
     replace: '"provider" if is_provider(role.name) else None'
     with: None
-    tests: tests/unit/plugins/module_utils/test_filters.py::test_reserved_roles_keep_what_no_rule_names
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_reserved_roles_keep_what_no_rule_names
   - fault: Privileges on an extension's own objects are revoked
     in: _keep_privileges
     replace: if change.target.extension
     with: if not change.target.extension
-    tests: tests/unit/plugins/module_utils/test_filters.py::test_an_extensions_object_keeps_its_surplus_but_not_what_a_rule_takes
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_an_extensions_object_keeps_its_surplus_but_not_what_a_rule_takes
   - fault: Undeclared roles lose CONNECT on other databases
     in: _is_shared
     replace: target.objects[0].name != database
     with: target.objects[0].name == database
-    tests: tests/unit/plugins/module_utils/test_filters.py::test_on_an_object_that_databases_share_undeclared_grantees_stay
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_on_an_object_that_databases_share_undeclared_grantees_stay
   - fault: The override keeps what a rule takes away by name
     in: override
     replace: and not change.explicit and
     with: and
-    tests: tests/unit/plugins/module_utils/test_filters.py::test_the_override_keeps_only_undeclared_revokes_whose_grantee_carries_it
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_the_override_keeps_only_undeclared_revokes_whose_grantee_carries_it
 
 model/changes.py:
   - fault: Additive mode removes memberships
     in: RemoveMember
     replace: only_adds = False
     with: only_adds = True
-    tests: tests/unit/plugins/module_utils/test_filters.py::test_each_mode_holds_back_what_the_table_says
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_each_mode_holds_back_what_the_table_says
 
 planner/diff/privileges/bound_entries.py:
   - fault: A line with state absent no longer wins over those that give
     in: combine
     replace: part -= wanted.absent
     with: part -= set()
-    tests: tests/server/test_language.py::test_absent_wins_over_all_lines
+    tests: tests/server/manifest/test_semantics.py::test_absent_wins_over_all_lines
 
 planner/diff/privileges/future_objects.py:
   - fault: Tables that members of the owner create are closed to readers
     in: Creators
     replace: found = find_inheriting(self._state, owners)
     with: found = owners
-    tests: tests/server/test_language.py::test_a_star_also_means_later_objects_of_everybody_who_creates_there
+    tests: tests/server/manifest/test_semantics.py::test_a_star_also_means_later_objects_of_everybody_who_creates_there
 
 planner/diff/privileges/differences.py:
   - fault: Of a privilege that two roles have granted, one grant stays
     in: _find_surplus
     replace: in grantors.items()
     with: in [*grantors.items()][:1]
-    tests: tests/unit/plugins/module_utils/test_privilege_changes.py::test_a_surplus_privilege_is_revoked_whoever_granted_it
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_privilege_changes.py::test_a_surplus_privilege_is_revoked_whoever_granted_it
 
 planner/diff/roles/memberships.py:
   - fault: member_of leaves other memberships of the role as they are
     in: _remove_undeclared
     replace: claimed = by_group or member.name in policy.member_of
     with: claimed = by_group
-    tests: tests/unit/plugins/module_utils/test_memberships.py::test_member_of_lists_all_groups_of_a_role
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_member_of_lists_all_groups_of_a_role
   - fault: Options of memberships do nothing on PostgreSQL 16
     in: _compare
     replace: before_16 = state.server.version < 16
     with: before_16 = state.server.version <= 16
-    tests: tests/unit/plugins/module_utils/test_memberships.py::test_a_new_membership_names_every_option_of_the_server
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_a_new_membership_names_every_option_of_the_server
 
 planner/diff/roles/membership_grantors.py:
   - fault: A member loses SET or INHERIT with the admin who granted it
     in: choose_grantors
     replace: if replaced and (missing or edge not in kept)
     with: if replaced and edge not in kept
-    tests: tests/unit/plugins/module_utils/test_memberships.py::test_the_creators_row_does_not_change_when_another_admin_leaves
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_the_creators_row_does_not_change_when_another_admin_leaves
 
 planner/diff/roles/membership_cycles.py:
   - fault: A membership cannot be turned round in one run
     in: prevent_cycles
     replace: if isinstance(change, RemoveMember) and change.group.oid in early
     with: if isinstance(change, RemoveMember) and change.member.oid in early
-    tests: tests/unit/plugins/module_utils/test_memberships.py::test_a_membership_that_would_close_a_cycle_is_revoked_first
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_a_membership_that_would_close_a_cycle_is_revoked_first
 
 planner/diff/privileges/columns.py:
   - fault: Who loses a privilege on a table loses the declared one on its columns as well
     in: keep_columns
     replace: ', *_compose_regrants(changes, revokes, state)'
     with: ''
-    tests: tests/unit/plugins/module_utils/test_grantors.py::test_columns_that_stay_are_granted_again_after_a_revoke_on_the_table
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_columns_that_stay_are_granted_again_after_a_revoke_on_the_table
 
 planner/diff/privileges/defaults.py:
   - fault: The undo file gives functions to nobody where PUBLIC could execute them
     in: find_layer_acl
     replace: default_acl(kind, owner, version) if schema is None else Acl()
     with: Acl()
-    tests: tests/unit/plugins/module_utils/test_undo.py::test_the_global_layer_is_what_it_was_built_in_parts_too
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_the_global_layer_is_what_it_was_built_in_parts_too
 
 planner/diff/roles/passwords.py:
   - fault: A password that no run has sent yet is never sent
     in: _must_be_sent
     replace: "if record is None or options.key is None:\n        return True"
     with: "if record is None or options.key is None:\n        return False"
-    tests: tests/unit/plugins/module_utils/test_password_changes.py::test_on_change_what_the_record_does_not_know_is_sent
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_on_change_what_the_record_does_not_know_is_sent
   - fault: A login without a password in the manifest loses the one it has
     in: _remove
     replace: desired.attributes.get("login") is True or
     with: ''
-    tests: tests/unit/plugins/module_utils/test_password_changes.py::test_with_login_true_the_stored_password_is_left_alone
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_with_login_true_the_stored_password_is_left_alone
   - fault: Another password_encryption is not applied
     in: compute_fingerprint
     replace: encryption="verifier" if password.verifier else password.encryption
     with: encryption="verifier"
-    tests: tests/unit/plugins/module_utils/test_password_changes.py::test_a_fingerprint_belongs_to_one_life_of_one_role_in_one_cluster
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_a_fingerprint_belongs_to_one_life_of_one_role_in_one_cluster
 
 planner/diff/roles/attributes.py:
   - fault: A setting that the manifest no longer has stays
     in: _set_config
     replace: if name not in desired.config
     with: if name in desired.config and not desired.config[name]
-    tests: tests/unit/plugins/module_utils/test_settings.py::test_only_what_differs_is_set_and_the_rest_is_reset
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_only_what_differs_is_set_and_the_rest_is_reset
 
 planner/diff/schemas.py:
   - fault: default_owner takes schemas that belong to somebody else
@@ -312,563 +312,563 @@ planner/diff/databases.py:
     in: find_wrong_databases
     replace: entry.connected and name != state.server.database
     with: entry.connected and name not in owners
-    tests: tests/unit/plugins/module_utils/test_scope.py::test_a_file_for_one_database_is_refused_in_another
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_scope.py::test_a_file_for_one_database_is_refused_in_another
 
 planner/diff/warnings.py:
   - fault: Nobody is warned of the one table that goes with a retired role
     in: swept_away
     replace: if change.destroyed_count
     with: if change.destroyed_count > 1
-    tests: tests/unit/plugins/module_utils/test_drops.py::test_warning_names_a_single_destroyed_table
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_warning_names_a_single_destroyed_table
 
 planner/checks/guards/access_loss.py:
   - fault: An undeclared login loses its privileges without a question
     in: AccessLossGuard._find_undeclared
     replace: "& self._undeclared &"
     with: "& ~self._undeclared &"
-    tests: tests/unit/plugins/module_utils/test_guards.py::test_an_undeclared_login_is_guarded_whether_connected_or_not
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_an_undeclared_login_is_guarded_whether_connected_or_not
   - fault: A connected login loses what a group gives it without a question
     in: AccessLossGuard._find_connected
     replace: "self._here if change.key[0] in KINDS"
     with: "0 if change.key[0] in KINDS"
-    tests: tests/unit/plugins/module_utils/test_guards.py::test_a_declared_login_is_guarded_while_it_is_connected
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_a_declared_login_is_guarded_while_it_is_connected
 
 planner/checks/new_owners.py:
   - fault: A superuser lends its rights to everybody who may call a function of a retired role
     in: check_new_owners
     replace: if group.opens
     with: if not group.opens
-    tests: tests/server/test_owners_rights.py::test_code_that_others_can_run_is_not_transferred_to_a_superuser
+    tests: tests/server/checks/test_owner_code.py::test_code_that_others_can_run_is_not_transferred_to_a_superuser
   - fault: A superuser inherits tables for which PostgreSQL calls functions by itself
     in: add_code
     replace: change.stronger and code.rows
     with: code.rows and not change.stronger
-    tests: tests/server/test_owners_rights.py::test_superuser_does_not_inherit_tables_that_run_code_automatically
+    tests: tests/server/checks/test_owner_code.py::test_superuser_does_not_inherit_tables_that_run_code_automatically
 
 planner/checks/guards/limits.py:
   - fault: max_revokes does not count default privileges
     in: check_max_revokes
     replace: isinstance(change, (Revoke, RevokeDefault))
     with: isinstance(change, Revoke)
-    tests: tests/unit/plugins/module_utils/test_guards.py::test_a_plan_beyond_its_limit_stops_the_apply
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_a_plan_beyond_its_limit_stops_the_apply
   - fault: An expiry on existing access bypasses max_revokes
     in: check_max_revokes
     replace: (*plan.changes, *plan.scheduled_revokes)
     with: plan.changes
-    tests: tests/unit/plugins/module_utils/test_expiry.py::test_an_expiry_on_existing_access_counts_as_a_revoke
+    tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_an_expiry_on_existing_access_counts_as_a_revoke
 
 planner/checks/guards/self_protection.py:
   - fault: The last superuser who can log in is dropped
     in: check_protected_roles
     replace: _able(after) - dropped
     with: _able(after)
-    tests: tests/unit/plugins/module_utils/test_protection.py::test_the_last_superuser_who_can_log_in_is_not_dropped
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_self_protection.py::test_the_last_superuser_who_can_log_in_is_not_dropped
   - fault: The login takes the membership from itself that session_role needs
     in: find_lockout
     replace: after.roles.find_becoming
     with: before.roles.find_becoming
-    tests: tests/unit/plugins/module_utils/test_protection.py::test_login_keeps_its_way_to_the_session_role
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_self_protection.py::test_login_keeps_its_way_to_the_session_role
 
 planner/checks/permissions/grantors.py:
   - fault: A privilege that another grantor gave stays although it is revoked
     in: _Settlement._revoke_of_others
     replace: ', run_as=change.grantor'
     with: ''
-    tests: tests/unit/plugins/module_utils/test_grantors.py::test_a_chain_of_grants_is_revoked_from_its_end
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_a_chain_of_grants_is_revoked_from_its_end
   - fault: A declared privilege goes with the role that granted it
     in: _Settlement.changes
     replace: '*make_grants(self._target, regranted, self._state, again=True),'
     with: ''
-    tests: tests/unit/plugins/module_utils/test_grantors.py::test_the_owner_grants_what_stays_before_its_grantor_loses_it
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_the_owner_grants_what_stays_before_its_grantor_loses_it
 
 planner/checks/permissions/privileges.py:
   - fault: A run without superuser gives a privilege in the wrong role's name
     in: _Rights.find_role
     replace: not self._may_act_as_other(change)
     with: 'True'
-    tests: tests/unit/plugins/module_utils/test_grantors.py::test_a_member_of_the_owner_with_a_grant_option_sets_the_owners_role
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_a_member_of_the_owner_with_a_grant_option_sets_the_owners_role
 
 planner/checks/permissions/roles.py:
   - fault: A run without CREATEDB fails halfway where it is to give CREATEDB
     in: _OWN_ONLY
     replace: '"createdb", '
     with: ''
-    tests: tests/unit/plugins/module_utils/test_authority.py::test_from_16_on_an_admin_login_gives_only_attributes_that_it_has
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_permissions.py::test_from_16_on_an_admin_login_gives_only_attributes_that_it_has
 
 planner/checks/drop_blockers.py:
   - fault: A retired role is dropped under its open session
     in: _DropBlockers.find
     replace: if sessions and not drop.terminate
     with: if sessions > 1 and not drop.terminate
-    tests: tests/unit/plugins/module_utils/test_drops.py::test_open_session_blocks_a_drop_unless_it_is_terminated
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_open_session_blocks_a_drop_unless_it_is_terminated
 
 planner/checks/permissions/retirements.py:
   - fault: On PostgreSQL 16 a drop without ADMIN OPTION fails halfway
     in: _DropRights.check_drop_role
     replace: version >= 16
     with: version > 16
-    tests: tests/unit/plugins/module_utils/test_drops.py::test_from_16_on_a_drop_needs_admin_option
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_from_16_on_a_drop_needs_admin_option
 
 planner/checks/other_databases.py:
   - fault: A role cannot be retired where a database allows no connections
     in: find_databases_to_clean
     replace: ' - state.belongings.closed_databases'
     with: ''
-    tests: tests/unit/plugins/module_utils/test_elsewhere.py::test_a_database_that_allows_no_connections_is_left_out
+    tests: tests/unit/plugins/module_utils/_engine/reconcile/test_other_databases.py::test_a_database_that_allows_no_connections_is_left_out
 
 planner/checks/passwords.py:
   - fault: A password goes over the network in clear text
     in: _cleartext_problems
     replace: if not options.cleartext
     with: if options.cleartext
-    tests: tests/unit/plugins/module_utils/test_password_changes.py::test_clear_text_goes_over_no_open_network
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_clear_text_goes_over_no_open_network
 
 planner/sql/order.py:
   - fault: Statements run in the name of the role before them
     in: switch_roles
     replace: yield Statement(set_role(session_role))
     with: pass
-    tests: tests/unit/plugins/module_utils/test_statements.py::test_a_role_is_set_for_its_own_schemas_only
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_a_role_is_set_for_its_own_schemas_only
   - fault: What a retired role owns is destroyed before its heir gets it
     in: ORDER
     replace: "    model.ReassignOwned,\n    model.DropOwned,"
     with: "    model.DropOwned,\n    model.ReassignOwned,"
-    tests: tests/unit/plugins/module_utils/test_elsewhere.py::test_the_changes_of_other_databases_come_first
+    tests: tests/unit/plugins/module_utils/_engine/reconcile/test_other_databases.py::test_the_changes_of_other_databases_come_first
 
 planner/sql/privileges.py:
   - fault: A grantor loses the schema before it can revoke what it gave there
     in: compose_revokes
     replace: for last in (False, True)
     with: for last in (True, False)
-    tests: tests/unit/plugins/module_utils/test_statements.py::test_statements_come_in_the_documented_order_whatever_the_order_of_the_changes
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_statements_come_in_the_documented_order_whatever_the_order_of_the_changes
   - fault: Functions that share their name with one that has result columns cannot be granted
     in: _quote_object
     replace: if item.arguments and item.overloaded
     with: if False
-    tests: tests/server/test_functions.py::test_overloads_with_result_columns_are_granted_and_revoked
+    tests: tests/server/privileges/test_functions.py::test_overloads_with_result_columns_are_granted_and_revoked
   - fault: A grant on all tables of a schema reaches an extension's tables on PostgreSQL 18
     in: count_inventory
     replace: if form and group.column is None and group.schema is not None
     with: if form and group.column is None and group.schema is not None and not group.extension
-    tests: tests/unit/plugins/module_utils/test_statements.py::test_the_inventory_counts_relations_once_and_no_columns
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_the_inventory_counts_relations_once_and_no_columns
   - fault: One table in 500 is forgotten
     in: _compose_objects
     replace: 'part = items[start : start + BATCH]'
     with: 'part = items[start : start + BATCH - 1]'
-    tests: tests/unit/plugins/module_utils/test_statements.py::test_a_statement_names_no_more_than_500_objects
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_a_statement_names_no_more_than_500_objects
 
 model/quoting.py:
   - fault: A policy's name ends the comment in DROP OWNED and runs as SQL
     in: make_comment
     replace: .replace("*/", "* /")
     with: ''
-    tests: tests/unit/plugins/module_utils/test_statements.py::test_no_name_ends_a_comment
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_no_name_ends_a_comment
 
 planner/sql/defaults.py:
   - fault: Default privileges for one schema count in every schema
     in: _form_of
     replace: change.schema is None,
     with: 'False,'
-    tests: tests/unit/plugins/module_utils/test_statements.py::test_alike_default_privileges_share_schemas_and_grantees_but_not_the_global_layer
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_alike_default_privileges_share_schemas_and_grantees_but_not_the_global_layer
 
 planner/sql/memberships.py:
   - fault: A membership cannot be removed because others depend on it
     in: sort_into_steps
     replace: -change.depth
     with: change.depth
-    tests: tests/unit/plugins/module_utils/test_memberships.py::test_memberships_that_depend_on_an_early_removal_are_revoked_before_it
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_memberships_that_depend_on_an_early_removal_are_revoked_before_it
 
 planner/sql/digest.py:
   - fault: An approved plan is applied with other options than those it was made with
     in: compute_digest
     replace: ', options.adopt_schema_owners]'
     with: ']'
-    tests: tests/unit/plugins/module_utils/test_report.py::test_a_digest_tells_servers_options_and_statements_apart
+    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_a_digest_tells_servers_options_and_statements_apart
   - fault: The plan digest ignores state changes
     in: compute_digest
     replace: what += list_state_to_approve(state_changes)
     with: pass
-    tests: tests/unit/plugins/module_utils/test_expiry.py::test_only_the_approved_expiry_is_accepted
+    tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
 model/session_settings.py:
   - fault: A function in the login's search_path runs with the rights of the admin
     in: PIN
     replace: search_path = pg_catalog, pg_temp
     with: application_name = 'pinned'
-    tests: tests/server/test_hostile_database.py::test_plan_and_apply_avoid_the_traps
+    tests: tests/server/resilience/test_hostile_database.py::test_plan_and_apply_avoid_the_traps
   - fault: The owner of a database decides how well the passwords of superusers are protected
     in: _FORGET_CHOICES
     replace: "source IN ('database', "
     with: "source IN ("
-    tests: tests/server/test_hostile_database.py::test_settings_of_the_database_are_ignored
+    tests: tests/server/resilience/test_hostile_database.py::test_settings_of_the_database_are_ignored
 
 db/sealed.py:
   - fault: A role's name ends the block that hides its password
     in: seal
     replace: while quote in first
     with: while quote == first
-    tests: tests/unit/plugins/module_utils/test_sealed.py::test_no_name_of_a_role_ends_the_block
+    tests: tests/unit/plugins/module_utils/_engine/db/test_sealed.py::test_no_name_of_a_role_ends_the_block
 
 planner/sql/locks.py:
   - fault: A plan that the server's lock table has no room for fails halfway
     in: find_lock_problems
     replace: 'if locks.total > '
     with: 'if locks.total > 10 * '
-    tests: tests/unit/plugins/module_utils/test_locks.py::test_above_half_is_a_warning_and_above_twice_an_error
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_locks.py::test_above_half_is_a_warning_and_above_twice_an_error
 
 planner/undo/compose.py:
   - fault: The undo file forgets a role's settings
     in: compose_undo
     replace: change.undo() for change in plan.changes if not change.created
     with: change.undo() for change in plan.changes if change.created
-    tests: tests/unit/plugins/module_utils/test_undo.py::test_attributes_settings_and_comments_come_back
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_attributes_settings_and_comments_come_back
   - fault: The undo file forgets default privileges
     in: compose_undo
     replace: '("restore default privileges", statements(defaults)),'
     with: ''
-    tests: tests/unit/plugins/module_utils/test_undo.py::test_what_is_made_goes_dependents_first
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_what_is_made_goes_dependents_first
 
 planner/undo/privileges.py:
   - fault: The undo file takes a schema away before what lies in it
     in: restore_privileges
     replace: 0 if step.stage == _GRANT else 2
     with: '0'
-    tests: tests/unit/plugins/module_utils/test_undo.py::test_a_schema_goes_after_what_lies_in_it
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_a_schema_goes_after_what_lies_in_it
 
 planner/undo/memberships.py:
   - fault: The undo file gives a membership back without its ADMIN option
     in: restore_memberships
     replace: '{name: name in was.options for name in MEMBERSHIP_OPTIONS}'
     with: '{name: name in was.options for name in MEMBERSHIP_OPTIONS[1:]}'
-    tests: tests/unit/plugins/module_utils/test_undo.py::test_a_membership_comes_back_from_its_grantor
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_a_membership_comes_back_from_its_grantor
 
 planner/undo/defaults.py:
   - fault: The undo file leaves default privileges that the plan gave
     in: restore_defaults
     replace: find_missing(now, was)
     with: '()'
-    tests: tests/unit/plugins/module_utils/test_undo.py::test_the_global_layer_is_what_it_was_built_in_parts_too
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_the_global_layer_is_what_it_was_built_in_parts_too
 
 rendering/psql_script.py:
   - fault: The plan file holds a secret from the catalog
     in: _write
     replace: if frame.leaks(text)
     with: if frame.leaks(end)
-    tests: tests/unit/plugins/module_utils/test_script.py::test_a_statement_with_a_secret_is_left_out_and_so_is_a_comment
+    tests: tests/unit/plugins/module_utils/_engine/rendering/test_psql_script.py::test_a_statement_with_a_secret_is_left_out_and_so_is_a_comment
 
 plugin_utils/_rendering/files.py:
   - fault: Everybody on the host can read the plan file
     in: Draft.__init__
     replace: '0o600'
     with: '0o644'
-    tests: tests/server/test_plan_file.py::test_file_is_private_and_written_completely_or_not_at_all
+    tests: tests/server/output/test_plan_script.py::test_file_is_private_and_written_completely_or_not_at_all
 
 rendering/files.py:
   - fault: A check run overwrites the undo file of the last apply
     in: Scripts.undo
     replace: self.digest.partition(":")[2][:12]
     with: '""'
-    tests: tests/server/test_undo_file.py::test_each_plan_has_its_own_undo_file
+    tests: tests/server/output/test_undo_script.py::test_each_plan_has_its_own_undo_file
 
 result/result.py:
   - fault: The result counts what is only taken for a moment as revoked
     in: summary
     replace: for change in changes[kind] if not change.again
     with: for change in changes[kind]
-    tests: tests/unit/plugins/module_utils/test_report.py::test_the_summary_counts_each_thing_once
+    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
   - fault: The backlog counts a thousand tables as one
     in: count_suppressed
     replace: + weight(change)
     with: + 1
-    tests: tests/unit/plugins/module_utils/test_report.py::test_the_summary_counts_each_thing_once
+    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
 
 explain/inheritance.py:
   - fault: An explanation forgets what PUBLIC can do
     in: Ways.of
     replace: "return {**ways, PUBLIC_OID: Way((PUBLIC_OID,))}"
     with: "return ways"
-    tests: tests/unit/plugins/module_utils/test_explain.py::test_what_is_both_direct_and_public_is_there_twice
+    tests: tests/unit/plugins/module_utils/_engine/explain/test_explain.py::test_what_is_both_direct_and_public_is_there_twice
 
 result/report/access.py:
   - fault: The report file shows a secret
     in: without_leaks
     replace: MASK if isinstance(data, str) and leaks(data) else data
     with: data
-    tests: tests/server/test_report_file.py::test_report_contains_no_password
+    tests: tests/server/output/test_report_data.py::test_report_contains_no_password
 
 usage/report.py:
   - fault: A privilege that code takes with its owner's rights is called unused
     in: UsageReport._add
     replace: user if owner is None else owner
     with: user
-    tests: tests/server/test_usage.py
+    tests: tests/server/usage/test_usage.py
   - fault: A privilege that a dropped login used is called unused
     in: UsageReport._merge
     replace: oid == _ANY_ROLE or
     with: ""
-    tests: tests/server/test_usage.py
+    tests: tests/server/usage/test_usage.py
 
 usage/statement_text.py:
   - fault: A privilege that a merged statement used is called unused
     in: find_hidden
     replace: 'return dict.fromkeys(privileges, level)'
     with: 'return {}'
-    tests: tests/unit/plugins/module_utils/test_statement_texts.py
+    tests: tests/unit/plugins/module_utils/_engine/usage/test_statement_texts.py
 
 db/transaction.py:
   - fault: A login that may do nothing holds up every run
     in: take_turn
     replace: if not holders or any(holder.able for holder in holders)
     with: if True
-    tests: tests/server/test_unattended.py::test_login_without_rights_cannot_block_runs
+    tests: tests/server/resilience/test_unattended.py::test_login_without_rights_cannot_block_runs
   - fault: A check run can write
     in: begin
     replace: REPEATABLE READ READ ONLY
     with: REPEATABLE READ READ WRITE
-    tests: tests/server/test_sessions.py::test_settings_are_set_before_the_first_query
+    tests: tests/server/execution/test_sessions.py::test_settings_are_set_before_the_first_query
 
 db/commit.py:
   - fault: A run that is told to stop leaves nobody knowing whether its COMMIT came through
     in: commit
     replace: options.committing()
     with: ''
-    tests: tests/server/test_faults.py::test_fault_during_commit_applies_all_or_nothing
+    tests: tests/server/resilience/test_faults.py::test_fault_during_commit_applies_all_or_nothing
 
 reconcile/pipeline.py:
   - fault: Two runs at once work on the same database
     in: _begin
     replace: take_turn(connection, options)
     with: pass
-    tests: tests/server/test_unattended.py::test_run_waits_for_its_turn
+    tests: tests/server/resilience/test_unattended.py::test_run_waits_for_its_turn
   - fault: A run fails where another session was quicker, and does not try again
     in: reconcile
     replace: '("collision", "not_converged")'
     with: ("not_converged",)
-    tests: tests/server/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
+    tests: tests/server/resilience/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
 
 reconcile/execute.py:
   - fault: A password that is chosen to be a statement hides it from the person who approves the plan
     in: execute
     replace: _check_secrets(plan, sql, run, options)
     with: pass
-    tests: tests/server/test_secrets.py::test_secret_in_the_plan_is_an_error
+    tests: tests/server/passwords/test_secrets.py::test_secret_in_the_plan_is_an_error
   - fault: A trigger undoes a part of the plan and the run succeeds
     in: _apply
     replace: verify(connection, policy, options, state, plan, statements)
     with: ''
-    tests: tests/server/test_load.py::test_only_changes_of_others_are_a_collision
+    tests: tests/server/resilience/test_load.py::test_only_changes_of_others_are_a_collision
   - fault: An approved plan that empties other databases is refused as another one
     in: execute
     replace: digest(state.server, policy_options, sql, statements, run.impact.digest, plan.state_changes)
     with: digest(state.server, policy_options, own, statements, run.impact.digest, plan.state_changes)
-    tests: tests/server/test_retirements_in_all_databases.py::test_approved_plan_covers_other_databases
+    tests: tests/server/retirement/test_retirements_in_all_databases.py::test_approved_plan_covers_other_databases
 
 summary/impact.py:
   - fault: A statement that the access model considers harmless is missing from the summary
     in: assess_impact
     replace: '[*effective, *unreported]'
     with: effective
-    tests: tests/server/test_summary.py::test_statements_without_effect_are_listed
+    tests: tests/server/output/test_summary.py::test_statements_without_effect_are_listed
   - fault: A pattern that is added to ignore_roles after the approval hides a login from the digest
     in: _compute_digest
     replace: '[marks.patterns, keys]'
     with: keys
-    tests: tests/server/test_summary_attacks.py::test_pattern_added_after_the_approval_makes_the_plan_stale
+    tests: tests/server/output/test_summary_attacks.py::test_pattern_added_after_the_approval_makes_the_plan_stale
 
 summary/grouping.py:
   - fault: The summary says "all tables" although some are missing
     in: Inventory.find_exceptions
     replace: tuple(sorted(existing - names))
     with: ()
-    tests: tests/server/test_summary.py::test_objects_are_abbreviated_only_without_loss
+    tests: tests/server/output/test_summary.py::test_objects_are_abbreviated_only_without_loss
 
 reconcile/verify.py:
   - fault: A view that appears while the plan runs is opened to whoever may read all tables
     in: _check_reach
     replace: "        if new:"
     with: "        if not new:"
-    tests: tests/server/test_lock_table.py::test_view_created_during_a_run_gets_no_grants
+    tests: tests/server/checks/test_lock_table.py::test_view_created_during_a_run_gets_no_grants
   - fault: A run fails because somebody made a table meanwhile
     in: _limit
     replace: tuple(item for item in change.target.objects if item.oid in objects)
     with: change.target.objects
-    tests: tests/unit/plugins/module_utils/test_guards.py::test_a_second_look_leaves_out_what_appeared_since
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_a_second_look_leaves_out_what_appeared_since
 
 db/send.py:
   - fault: A run succeeds although the server warned that a GRANT did nothing
     in: run_plan
     replace: if warnings
     with: if len(warnings) > 1
-    tests: tests/server/test_error_codes.py::test_server_warning_rolls_back_and_names_its_statement
+    tests: tests/server/output/test_error_codes.py::test_server_warning_rolls_back_and_names_its_statement
   - fault: A run fails where another session grants on the same table
     in: _COLLISIONS
     replace: '"XX000", '
     with: ''
-    tests: tests/server/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
+    tests: tests/server/resilience/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
 
 db/connection.py:
   - fault: A password goes over the company's network in clear text
     in: is_private
     replace: .is_loopback
     with: .is_private
-    tests: tests/unit/plugins/module_utils/test_connection.py::test_a_connection_is_private_where_no_network_sees_it
+    tests: tests/unit/plugins/module_utils/_engine/db/test_connection.py::test_a_connection_is_private_where_no_network_sees_it
 
 reconcile/other_databases.py:
   - fault: Behind a pooler a role is emptied on another server
     in: _connect
     replace: if identity != (database, expected[1])
     with: if False
-    tests: tests/server/test_retirements_in_all_databases.py::test_connection_to_another_server_is_refused
+    tests: tests/server/retirement/test_retirements_in_all_databases.py::test_connection_to_another_server_is_refused
 
 store/trust.py:
   - fault: A schema that is renamed away during the trust check is accepted
     in: check_store
     replace: if not owners
     with: if False
-    tests: tests/server/test_store.py::test_schema_swapped_in_during_the_trust_check_is_refused
+    tests: tests/server/store/test_store.py::test_schema_swapped_in_during_the_trust_check_is_refused
   - fault: A role that creates the state store first runs code as the admin login
     in: check_store
     replace: _check_owners(status) or _check_grants
     with: _check_grants
-    tests: tests/server/test_store.py::test_forged_store_is_never_used
+    tests: tests/server/store/test_store.py::test_forged_store_is_never_used
   - fault: A role with the TRIGGER privilege attaches its code to a state table
     in: _check_grants
     replace: grantee in status.trusted
     with: grantee is not None
-    tests: tests/server/test_store.py::test_altered_store_is_refused
+    tests: tests/server/store/test_store.py::test_altered_store_is_refused
   - fault: An altered version table is queried although it failed the trust check
     in: _check_tables
     replace: problem is None and tables
     with: tables
-    tests: tests/server/test_store.py::test_version_table_is_checked_before_it_is_read
+    tests: tests/server/store/test_store.py::test_version_table_is_checked_before_it_is_read
 
 store/store.py:
   - fault: An untrusted state store is read
     in: Store.read
     replace: status.read_problem is not None or not
     with: not
-    tests: tests/server/test_store.py::test_forged_store_is_never_used
+    tests: tests/server/store/test_store.py::test_forged_store_is_never_used
   - fault: A run writes to a state store that was swapped after planning
     in: Store._transaction
     replace: status.read_problem or status.write_problem
     with: status.write_problem
-    tests: tests/server/test_store.py::test_schema_swapped_in_during_the_run_is_refused
+    tests: tests/server/store/test_store.py::test_schema_swapped_in_during_the_run_is_refused
   - fault: The server log shows a password fingerprint
     in: _store_fingerprints
     replace: if has_plpgsql
     with: if not has_plpgsql
-    tests: tests/unit/plugins/module_utils/test_password_sending.py::test_records_are_written_under_a_lock_and_sealed
+    tests: tests/unit/plugins/module_utils/_engine/reconcile/test_password_sending.py::test_records_are_written_under_a_lock_and_sealed
 
 store/writes.py:
   - fault: An expiry is extended although the main transaction fails
     in: compose_prepare
     replace: return statements
     with: return statements + _confirm_expiries(write.changes)
-    tests: tests/server/test_store_recovery.py::test_crash_prolongs_nothing_and_skips_no_password
+    tests: tests/server/store/test_store_recovery.py::test_crash_prolongs_nothing_and_skips_no_password
   - fault: A stale fingerprint survives a crash, so a password change is skipped
     in: _invalidate_fingerprints
     replace: '"transaction_id", "fingerprint")'
     with: '"transaction_id")'
-    tests: tests/unit/plugins/module_utils/test_store.py::test_a_fingerprint_is_invalidated_before_the_main_commit
+    tests: tests/unit/plugins/module_utils/_engine/store/test_store.py::test_a_fingerprint_is_invalidated_before_the_main_commit
 
 reconcile/commit_plan.py:
   - fault: A grant is committed without its expiry
     in: commit_plan
     replace: store.prepare(write)
     with: pass
-    tests: tests/server/test_store_recovery.py::test_crash_prolongs_nothing_and_skips_no_password
+    tests: tests/server/store/test_store_recovery.py::test_crash_prolongs_nothing_and_skips_no_password
 
 db/sessions.py:
   - fault: A trial apply terminates sessions
     in: terminate_sessions
     replace: if options.check_mode
     with: if not options.writes
-    tests: tests/server/test_termination.py::test_only_an_apply_terminates_a_blocker_of_its_own_expiry
+    tests: tests/server/expiry/test_termination.py::test_only_an_apply_terminates_a_blocker_of_its_own_expiry
 
 model/terminations.py:
   - fault: A session is terminated for blocking the revocation of another role's access
     in: _find_common_holders
     replace: set.intersection
     with: set.union
-    tests: tests/unit/plugins/module_utils/test_terminations.py::test_a_blocker_is_terminated_only_for_its_own_temporary_access
+    tests: tests/unit/plugins/module_utils/_engine/model/test_terminations.py::test_a_blocker_is_terminated_only_for_its_own_temporary_access
   - fault: An open transaction prolongs temporary access
     in: _revokes_temporary_membership
     replace: change.lent or change.expired
     with: change.expired
-    tests: tests/unit/plugins/module_utils/test_terminations.py::test_a_blocker_is_terminated_only_for_its_own_temporary_access
+    tests: tests/unit/plugins/module_utils/_engine/model/test_terminations.py::test_a_blocker_is_terminated_only_for_its_own_temporary_access
 
 model/state_changes.py:
   - fault: An expiry date is changed after the approval
     in: SetExpiry.approval_key
     replace: self.until, self.before
     with: self.before
-    tests: tests/unit/plugins/module_utils/test_expiry.py::test_only_the_approved_expiry_is_accepted
+    tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
 reconcile/goals.py:
   - fault: Additive mode schedules the revocation of existing access
     in: ApplyManifest.plan_state
     replace: change.revokes and mode == "additive"
     with: change.revokes and mode == "adopt"
-    tests: tests/unit/plugins/module_utils/test_expiry.py::test_additive_mode_adds_no_expiry_to_existing_access
+    tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_additive_mode_adds_no_expiry_to_existing_access
 
 expiry/due.py:
   - fault: A concurrent run closes an expiry before its grant commits
     in: find_due
     replace: not expiry.revoked and not expiry.in_flight
     with: not expiry.revoked
-    tests: tests/unit/plugins/module_utils/test_expiry.py::test_an_expiry_is_due_once_and_only_after_its_grant_has_committed
+    tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_an_expiry_is_due_once_and_only_after_its_grant_has_committed
 
 tasks/fingerprint_key.py:
   - fault: Passwords are protected by a key that can be guessed
     in: read_key
     replace: len(key) < SHORTEST_KEY
     with: not key
-    tests: tests/server/test_fingerprints.py::test_short_key_is_refused_and_not_shown
+    tests: tests/server/passwords/test_fingerprints.py::test_short_key_is_refused_and_not_shown
 
 tasks/options.py:
   - fault: A run with the option plan applies what nobody approved
     in: find_approved
     replace: return tuple(approved)
     with: return tuple(approved) or None
-    tests: tests/unit/plugins/module_utils/test_task.py::test_options_reach_the_run
+    tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_options_reach_the_run
 
 reconcile/approval.py:
   - fault: Another plan is applied than the approved one
     in: check_approval
     replace: plan.get("digest") == actual
     with: plan.get("digest")
-    tests: tests/server/test_unattended.py::test_approved_plan_is_applied
+    tests: tests/server/resilience/test_unattended.py::test_approved_plan_is_applied
   - fault: A plan with only state changes needs no approval
     in: check_approval
     replace: run.impact.digest or list_state_to_approve(state_changes)
     with: run.impact.digest
-    tests: tests/unit/plugins/module_utils/test_expiry.py::test_only_the_approved_expiry_is_accepted
+    tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
 reconcile/inspect.py:
   - fault: A run changes another cluster than the expected one
     in: check_cluster
     replace: expected == identifier
     with: identifier
-    tests: tests/server/test_unattended.py::test_run_on_an_unexpected_cluster_is_refused
+    tests: tests/server/resilience/test_unattended.py::test_run_on_an_unexpected_cluster_is_refused
 
 planner/plan.py:
   - fault: A role that goes is said to keep privileges that go with it
     in: _ends_with_role
     replace: and change.grantee.oid in leaving.swept
     with: and False
-    tests: tests/unit/plugins/module_utils/test_drops.py::test_privileges_that_drop_owned_revokes_are_not_reported_as_kept
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_privileges_that_drop_owned_revokes_are_not_reported_as_kept
 
 export/roles.py:
   - fault: An export leaves out that a member may not SET ROLE
     in: _member
     replace: if all(row.set is False for row in rows)
     with: if not rows
-    tests: tests/unit/plugins/module_utils/test_export_manifest.py::test_a_member_that_may_not_set_the_role_stays_one
+    tests: tests/unit/plugins/module_utils/_engine/export/test_export_manifest.py::test_a_member_that_may_not_set_the_role_stays_one
   - fault: An export writes a verifier from a role's comment into a file
     in: _SECRET_TEXT
     replace: 'SCRAM-SHA-256\$|'
     with: ''
-    tests: tests/unit/plugins/module_utils/test_export_manifest.py::test_a_comment_with_a_verifier_stays_out
+    tests: tests/unit/plugins/module_utils/_engine/export/test_export_manifest.py::test_a_comment_with_a_verifier_stays_out
 
 plugin_utils/plans.py:
   - fault: AWX finds no approval for a host whose name is a number
@@ -882,7 +882,7 @@ plugin_utils/_rendering/html/text.py:
     in: named
     replace: escaped(name)
     with: visible(name)
-    tests: tests/unit/plugins/module_utils/test_page.py::test_no_name_becomes_markup
+    tests: tests/unit/plugins/module_utils/_engine/rendering/test_html_report.py::test_no_name_becomes_markup
 
 planner/checks/permissions/hints.py:
   - fault: A hint grants what the next run revokes

@@ -87,7 +87,7 @@ def list_collections(uv: Path) -> list[str]:
 def list_postgresql(uv: Path, python: Path, packages: list[str]) -> list[str]:
     """Return the newest release of each major version."""
     (rattler,) = (line for line in packages if line.startswith("py-rattler=="))
-    program = ROOT / "tests" / "server" / "servers.py"
+    program = ROOT / "tests" / "support" / "servers.py"
     return run(uv, "run", "--no-project", "--python", python, "--with", rattler, program, "newest").splitlines()
 
 

@@ -11,14 +11,12 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+import companions
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(Path(__file__).resolve().parent), str(ROOT / "tests" / "server"), str(ROOT / "tools")]
-
-import companions
-import servers
-from playbooks import Playbooks
+from tests.support import servers
+from tests.support.awx.playbooks import Playbooks
+from tests.support.paths import CHECKOUT
 
 
 @pytest.fixture(scope="session")
@@ -27,7 +25,7 @@ def collections(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("collections")
     place = folder / "ansible_collections"
     (place / "pg_access").mkdir(parents=True)
-    (place / "pg_access" / "reconcile").symlink_to(ROOT)
+    (place / "pg_access" / "reconcile").symlink_to(CHECKOUT)
     with (folder / "log").open("w") as log:
         companions.link_collections(place, companions.fetch_collections(Path(sys.executable), log))
     return folder
@@ -45,7 +43,7 @@ def newest() -> int:
     """The newest PostgreSQL that is there."""
     ready = servers.list_installed()
     if not ready:
-        pytest.fail("no PostgreSQL is there: run python tests/server/servers.py prepare 18")
+        pytest.fail("no PostgreSQL is there: run python tests/support/servers.py prepare 18")
     return ready[-1]
 
 

@@ -10,14 +10,15 @@ import re
 from pathlib import Path
 from typing import Any
 
-import injection
 import psycopg
 import pytest
-import servers
 import yaml
-from controller import Controller, serving
-from playbooks import ROLE, Playbooks
-from test_objects import argument_problems
+
+from tests.awx.test_objects import argument_problems
+from tests.support import servers
+from tests.support.awx import injection
+from tests.support.awx.controller import Controller, serving
+from tests.support.awx.playbooks import ROLE, Playbooks
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = (ROOT / "docs/awx.md", ROOT / "roles/awx_job_template/README.md")

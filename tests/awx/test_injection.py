@@ -18,12 +18,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import injection
 import psycopg
 import pytest
-import servers
-from harness import Result, Runner, module_environment, parse
-from playbooks import Playbooks
+
+from tests.support import servers
+from tests.support.awx import injection
+from tests.support.awx.playbooks import Playbooks
+from tests.support.harness import Result, Runner, module_environment, parse
 
 KEY = "0123456789abcdef-fingerprint"
 #: With everything that shells, templates and files of variables make something of.

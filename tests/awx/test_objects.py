@@ -13,10 +13,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import rules
 import yaml
 from ansible.module_utils.common.arg_spec import ModuleArgumentSpecValidator
-from playbooks import Playbooks
+
+from tests.support.awx import rules
+from tests.support.awx.playbooks import Playbooks
 
 ROOT = Path(__file__).resolve().parents[2]
 ROLE = ROOT / "roles" / "awx_job_template"

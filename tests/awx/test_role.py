@@ -17,8 +17,9 @@ from typing import Any
 
 import pytest
 import yaml
-from controller import Controller, serving
-from playbooks import Playbooks, Run, role_play
+
+from tests.support.awx.controller import Controller, serving
+from tests.support.awx.playbooks import Playbooks, Run, role_play
 
 # A run of the role takes 20 seconds or more. The scenario in the `steps` fixture is the fixed case for CI.
 pytestmark = pytest.mark.slow

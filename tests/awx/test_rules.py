@@ -13,7 +13,8 @@ from typing import Any
 
 import jsonschema
 import pytest
-import rules
+
+from tests.support.awx import rules
 
 TYPE = {
     "name": "PostgreSQL",

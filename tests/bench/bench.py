@@ -22,7 +22,6 @@ from pathlib import Path
 
 import paths
 import rivals as others
-import servers
 from cluster import DATABASE, Cluster, WrongEnd
 from delay import DelayedLine
 from inspection import apply_with_default_locks, check_result, describe_wire
@@ -43,6 +42,8 @@ from report import write_report
 from rivals import Command, Rival, Target
 from sizes import DELAYS, GRANTS, HUGE, Settings, choose_lock_limit, parse_size, read_settings
 from store import Round, Sample, Store, build_key
+
+from tests.support import servers
 
 #: The name of a tool, and the program to measure.
 Entry = tuple[str, Program]

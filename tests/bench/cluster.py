@@ -12,10 +12,11 @@ from collections.abc import Callable
 from typing import Any
 
 import psycopg
-import servers
 from endstate import Row, compute, describe_differences, read
 from paths import SCRATCH
 from scenario import Scenario
+
+from tests.support import servers
 
 DATABASE = "bench"
 

@@ -10,5 +10,5 @@ import sys
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-for folder in (HERE.parent / "server", HERE):
+for folder in (HERE.parents[1], HERE):
     sys.path.insert(0, str(folder))

@@ -15,7 +15,8 @@ from pathlib import Path
 
 import paths
 import psycopg
-import servers
+
+from tests.support import servers
 
 
 def describe_machine() -> dict[str, object]:

@@ -17,12 +17,13 @@ from pathlib import Path
 from typing import Any
 
 import paths
-import servers
 from cluster import DATABASE
 from measure import Failed, Run, build_environment, run
 from rivals import Command
 from scenario import Scenario
 from traffic import Statement, Traffic
+
+from tests.support import servers
 
 MODULE = "pg_access.reconcile.pg_role_reconcile"
 

@@ -12,8 +12,9 @@ from typing import Any
 import endstate
 import psycopg
 import pytest
-import servers
 from scenario import Scenario
+
+from tests.support import servers
 
 SCENARIO = Scenario(3, 12)
 

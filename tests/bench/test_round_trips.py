@@ -9,10 +9,11 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-import servers
 from cluster import Cluster
 from inspection import describe_wire
 from scenario import Scenario
+
+from tests.support import servers
 
 
 @pytest.mark.parametrize("version", sorted({*servers.list_installed()[:1], *servers.list_installed()[-1:]}))

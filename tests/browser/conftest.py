@@ -6,19 +6,14 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+import companions
 import pytest
 
-HERE = Path(__file__).resolve().parent
-for folder in (HERE, HERE.parent / "server", HERE.parents[1] / "tools"):
-    sys.path.insert(0, str(folder))
-
-import companions
-import harness
-from browser import Chromium
+from tests.support import harness
+from tests.support.browser import Chromium
 
 
 @pytest.fixture(scope="session")
@@ -31,7 +26,8 @@ def chromium() -> Iterator[Chromium]:
 def pages(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     """Write the pages of all samples, and return their paths."""
     from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.page import page
-    from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils import reports
+
+    from tests.support.unit import reports
 
     folder = tmp_path_factory.mktemp("pages")
     shop, hostile = reports.text_of(reports.shop()), reports.text_of(reports.hostile())

@@ -9,20 +9,13 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
-
 import pytest
 
-HERE = Path(__file__).resolve().parent
-for folder in (HERE, HERE.parent / "server"):
-    sys.path.insert(0, str(folder))
-
-import harness  # noqa: F401  makes the collection importable
+from tests.support import harness  # noqa: F401  makes the collection importable
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    from caller import OUTCOMES
+    from tests.support.fuzz.caller import OUTCOMES
 
     for kind, counted in sorted(OUTCOMES.items()):
         terminalreporter.write_line(f"{kind}: {sum(counted.values())} inputs")

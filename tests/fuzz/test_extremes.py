@@ -14,8 +14,9 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
-from caller import LARGEST, Answer, call_module, check_answer, check_paths, require
-from generators import LONG, MARKER, SEEDS, Call
+
+from tests.support.fuzz.caller import LARGEST, Answer, call_module, check_answer, check_paths, require
+from tests.support.fuzz.generators import LONG, MARKER, SEEDS, Call
 
 KEY = "k-0123456789abcdef0123"
 

@@ -10,10 +10,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from caller import call_module, check_answer, check_paths, require
-from generators import Call, calls, examples, files, foreign_files
 from hypothesis import given
 from hypothesis import strategies as st
+
+from tests.support.fuzz.caller import call_module, check_answer, check_paths, require
+from tests.support.fuzz.generators import Call, calls, examples, files, foreign_files
 
 
 @examples()

@@ -11,11 +11,20 @@ import re
 from collections import Counter
 from typing import Any
 
-from caller import OUTCOMES
-from generators import MARKER, SECRET_SPOTS, broken_manifests, examples, hide_secret, manifest, other_options
-from harness import ERROR_CODES, MODULE, Runner, module_environment
 from hypothesis import given
 from hypothesis import strategies as st
+
+from tests.support.fuzz.caller import OUTCOMES
+from tests.support.fuzz.generators import (
+    MARKER,
+    SECRET_SPOTS,
+    broken_manifests,
+    examples,
+    hide_secret,
+    manifest,
+    other_options,
+)
+from tests.support.harness import ERROR_CODES, MODULE, Runner, module_environment
 
 #: Other addresses could lead to another machine.
 _ADDRESS = ("login_host", "login_unix_socket", "connect_params", "ssl_mode", "ca_cert", "ssl_cert", "ssl_key")

@@ -23,11 +23,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manife
     format_of,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import ON_TYPES, SECTIONS
-from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
-from generators import SEEDS, apply_change, changes, examples, list_keys, spec_manifests
 from hypothesis import assume, given
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
+
+from tests.support.fuzz.generators import SEEDS, apply_change, changes, examples, list_keys, spec_manifests
+from tests.support.unit.arguments import read_policy
 
 ROOT = Path(__file__).resolve().parents[2]
 SCHEMA = json.loads((ROOT / "docs/manifest.schema.json").read_text(encoding="utf-8"))

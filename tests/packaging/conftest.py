@@ -9,18 +9,12 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(Path(__file__).resolve().parent), str(ROOT / "tools")]
-
 import tree
 
-#: Runs a program of this environment, and returns its output.
-RunResult = Callable[..., str]
+from tests.support.archive import RunResult, build_archive
 
 
 @pytest.fixture(scope="session")
@@ -48,13 +42,6 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> RunResult:
         return process.stdout
 
     return run
-
-
-def build_archive(run: RunResult, collection: Path, output: Path) -> Path:
-    """Build the archive of a collection's folder."""
-    run("ansible-galaxy", "collection", "build", "--output-path", output, cwd=collection)
-    (archive,) = output.glob("*.tar.gz")
-    return archive
 
 
 @pytest.fixture(scope="session")

@@ -13,7 +13,9 @@ import tarfile
 from pathlib import Path
 
 import tree
-from conftest import ROOT, RunResult, build_archive  # type: ignore[attr-defined]
+
+from tests.support.archive import RunResult, build_archive
+from tests.support.paths import CHECKOUT
 
 #: Added by ansible-galaxy.
 ADDED = {"MANIFEST.json", "FILES.json"}
@@ -52,7 +54,7 @@ def test_archive_has_exactly_the_tracked_files(archive: Path) -> None:
 
 
 def test_ignored_files_are_not_packed(run: RunResult, tmp_path: Path) -> None:
-    ignored = [line for line in (ROOT / ".gitignore").read_text(encoding="utf-8").splitlines() if line]
+    ignored = [line for line in (CHECKOUT / ".gitignore").read_text(encoding="utf-8").splitlines() if line]
     assert set(ignored) == set(LEFTOVERS), "files that git ignores must not be packed: add an example here"
     checkout = tmp_path / "checkout"
     shutil.copytree(tree.refresh("packaging"), checkout)
@@ -72,7 +74,7 @@ def test_archive_is_small_and_without_secrets_and_local_paths(archive: Path) -> 
     secret = re.compile(
         rb"-----BEGIN [A-Z ]*PRIVATE KEY-----\s+[A-Za-z0-9+/=]{20}|AKIA[0-9A-Z]{16}\b|ghp_[A-Za-z0-9]{36}"
     )
-    paths = [str(path).encode() for path in (ROOT, Path.home()) if len(path.parts) > 2]
+    paths = [str(path).encode() for path in (CHECKOUT, Path.home()) if len(path.parts) > 2]
     with tarfile.open(archive) as tar:
         for member in tar.getmembers():
             assert member.issym() or member.isdir() or member.isfile(), f"{member.name} is a {member.type!r}"
@@ -103,13 +105,13 @@ def test_installed_plugins_and_roles_have_documentation(run: RunResult, installe
 
 
 def test_ignored_sanity_tests_have_a_reason() -> None:
-    for file in (ROOT / "tests" / "sanity").glob("ignore*.txt"):
+    for file in (CHECKOUT / "tests" / "sanity").glob("ignore*.txt"):
         for line in file.read_text(encoding="utf-8").splitlines():
             assert re.search(r"\S #\s?\S.{15}", line), f"{file.name}: {line} has no comment that says why"
 
 
 def test_readme_command_installs_from_a_clone(run: RunResult, tmp_path: Path) -> None:
-    readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    readme = (CHECKOUT / "README.md").read_text(encoding="utf-8")
     (command,) = re.findall(r"^\$ (ansible-galaxy .*)$", readme, re.M)
     run(*command.split(), "--offline", "--collections-path", tmp_path, cwd=tree.refresh("packaging"))
     assert (tmp_path / "ansible_collections" / "pg_access" / "reconcile" / "MANIFEST.json").is_file()

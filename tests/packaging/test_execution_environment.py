@@ -12,13 +12,15 @@ import shutil
 from pathlib import Path
 
 import yaml
-from conftest import ROOT, RunResult  # type: ignore[attr-defined]
 from packaging.requirements import Requirement
 from packaging.version import Version
 
+from tests.support.archive import RunResult
+from tests.support.paths import CHECKOUT
+
 
 def read_requirements() -> list[Requirement]:
-    lines = (ROOT / "requirements.txt").read_text(encoding="utf-8").splitlines()
+    lines = (CHECKOUT / "requirements.txt").read_text(encoding="utf-8").splitlines()
     return [Requirement(line) for line in lines if line and not line.startswith("#")]
 
 
@@ -26,7 +28,7 @@ def test_requirements_match_the_modules() -> None:
     needed = {requirement.name: requirement for requirement in read_requirements()}
     assert set(needed) == {"psycopg", "PyYAML"}
     assert needed["psycopg"].extras == {"binary"}
-    text = (ROOT / "plugins" / "module_utils" / "_engine" / "db" / "connection.py").read_text(encoding="utf-8")
+    text = (CHECKOUT / "plugins" / "module_utils" / "_engine" / "db" / "connection.py").read_text(encoding="utf-8")
     match = re.search(r"^OLDEST_PSYCOPG = (\(.*\))$", text, re.M)
     assert match
     oldest = Version(".".join(map(str, ast.literal_eval(match.group(1)))))
@@ -48,7 +50,7 @@ def test_ansible_builder_finds_the_requirements(run: RunResult, installed: Path)
 
 
 def test_ansible_builder_accepts_the_definition(run: RunResult, archive: Path, tmp_path: Path) -> None:
-    shutil.copy(ROOT / "execution-environment.yml", tmp_path)
+    shutil.copy(CHECKOUT / "execution-environment.yml", tmp_path)
     shutil.copy(archive, tmp_path)
     run("ansible-builder", "create", "--output-filename", "Containerfile", cwd=tmp_path)
     pip, system = list_installs(run, tmp_path / "context")

@@ -10,24 +10,20 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
-from typing import NamedTuple
-
-import pytest
-from psycopg import sql
-
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(Path(__file__).resolve().parent), str(ROOT / "tests" / "server"), str(ROOT / "tools")]
 
 import environments
+import pytest
 import pythons
-import servers
 import tree
-from harness import Cluster, Database, Runner, start_another_server
-from jobs import PROJECT, Controller
-from leaks import make_secret
+from psycopg import sql
+
+from tests.support import servers
+from tests.support.harness import Cluster, Database, Runner, start_another_server
+from tests.support.paths import CHECKOUT
+from tests.support.runner.jobs import PROJECT, Controller
+from tests.support.runner.leaks import Secrets, make_secret
 
 #: The legacy database: one login has more than the manifest declares.
 BEFORE = """
@@ -42,20 +38,10 @@ GRANT SELECT ON inventory.item TO intern;
 """
 
 
-class Secrets(NamedTuple):
-    """Texts that must not be visible anywhere."""
-
-    login: str
-    key: str
-    vault: str
-    web: str
-    app: str
-
-
 @pytest.fixture(scope="session")
 def programs() -> Path:
     """Return the folder with the programs of an execution environment: ansible-runner, ansible-playbook and Python."""
-    lines = (ROOT / "requirements.txt").read_text(encoding="utf-8").splitlines()
+    lines = (CHECKOUT / "requirements.txt").read_text(encoding="utf-8").splitlines()
     needed = ("ansible-core", "ansible-runner", *(line for line in lines if line and not line.startswith("#")))
     python = pythons.find_newest(low=(3, 10))
     assert python
@@ -134,7 +120,7 @@ def controller(programs: Path, collections: Path, project: Path) -> Controller:
 def cluster() -> Iterator[Cluster]:
     ready = servers.list_installed()
     if not ready:
-        pytest.fail("no PostgreSQL is there: run python tests/server/servers.py prepare 18")
+        pytest.fail("no PostgreSQL is there: run python tests/support/servers.py prepare 18")
     with start_another_server(ready[-1], "log_statement = all\n") as cluster:
         yield cluster
 

@@ -12,10 +12,10 @@ from typing import Any
 
 import psycopg
 import pytest
-from conftest import Secrets
-from harness import Database
-from jobs import Controller, Job, Template
-from leaks import find_leaks
+
+from tests.support.harness import Database
+from tests.support.runner.jobs import Controller, Job, Template
+from tests.support.runner.leaks import Secrets, find_leaks
 
 STORED = "SELECT rolpassword FROM pg_authid WHERE rolpassword IS NOT NULL"
 

@@ -15,19 +15,14 @@ from __future__ import annotations
 import os
 import re
 import signal
-import sys
 from collections.abc import Callable, Iterable, Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-
-import faults
-import servers
-import share
-from harness import Cluster, Database, Runner
+from tests.support import faults, servers
+from tests.support.harness import Cluster, Database, Runner
+from tests.support.selection import derive_number
 
 _clusters: dict[int, Cluster] = {}
 
@@ -67,7 +62,7 @@ def _choose_versions(metafunc: pytest.Metafunc) -> list[int]:
     if not sharing:
         return fitting if asked else fitting[-1:]
     if fitting and not metafunc.definition.get_closest_marker("each_version"):
-        fitting = [fitting[share.derive_number(metafunc.definition.nodeid) % len(fitting)]]
+        fitting = [fitting[derive_number(metafunc.definition.nodeid) % len(fitting)]]
     return [version for version in fitting if version in asked or not asked]
 
 

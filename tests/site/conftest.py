@@ -6,19 +6,15 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+import companions
 import pytest
 
-CHECKOUT = Path(__file__).resolve().parents[2]
-for folder in ("tools", "tests/browser", "tests/server"):
-    sys.path.insert(0, str(CHECKOUT / folder))
-
-import companions  # noqa: E402
-from browser import Chromium  # noqa: E402
-from harness import fetch_or_skip  # noqa: E402
+from tests.support.browser import Chromium
+from tests.support.harness import fetch_or_skip
+from tests.support.paths import CHECKOUT
 
 
 @pytest.fixture(name="site", scope="session")

@@ -40,7 +40,7 @@ def test_tools_exist() -> None:
     paths = {
         path for text in _read_texts().values() for path in re.findall(r"(?:tools|tests)/[\w/]+\.(?:py|yml)\b", text)
     }
-    assert "tests/server/documented_examples.yml" in paths
+    assert "tests/data/documented_examples.yml" in paths
     assert {path for path in paths if not (CHECKOUT / path).is_file()} == set()
 
 

@@ -10,8 +10,9 @@ import re
 from pathlib import Path
 
 import pytest
-from browser import Chromium, Tab
 from links import Page
+
+from tests.support.browser import Chromium, Tab
 
 #: The width of a small phone, of a tablet, and of a usual desktop.
 NARROW, MIDDLE, WIDE, HEIGHT = 360, 768, 1600, 800

@@ -17,8 +17,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.versions import SUPPORTED_SERVERS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
-from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.arguments import read_policy
-from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.engine import kinds_of_changes
+from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import kinds_of_changes
 
 yaml = pytest.importorskip("yaml")
 

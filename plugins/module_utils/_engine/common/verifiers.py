@@ -7,7 +7,7 @@
 """Recognize, check and compare verifiers of passwords, and compute fingerprints.
 
 No message from here contains a password or a part of one. What PostgreSQL does is named after its source files;
-``tests/server/test_verifiers.py`` compares it with servers and with libpq.
+``tests/server/passwords/test_verifiers.py`` compares it with servers and with libpq.
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@
 """Define the kinds of changes in a plan: one class each, with everything that is special about the kind.
 
 To add a kind, write its class here, give it a place in the order of execution (``planner/sql/order.py``), and add an
-example to ``test_kinds.py``, which tests every kind.
+example to ``test_change_kinds.py``, which tests every kind.
 """
 
 from __future__ import annotations

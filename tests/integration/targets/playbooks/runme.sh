@@ -1,4 +1,4 @@
 #!/usr/bin/env bash
 set -eux
-export PYTHONPATH="../setup_playbooks:${PYTHONPATH:-}"
+export PYTHONPATH="../setup_playbooks:../../../..:${PYTHONPATH:-}"
 exec python by_name.py

@@ -28,6 +28,9 @@ from typing import Any
 
 import psycopg
 
+from tests.support import servers
+from tests.support.playbook_zygote import Zygote
+
 HERE = Path(__file__).resolve().parent
 INTEGRATION = HERE.parents[1]
 
@@ -120,9 +123,7 @@ class Sandbox:
         say(f"{playbook.name} {' '.join(map(str, words))}: {status} after {time.monotonic() - begun:.0f} s")
         return Run(status, output, written)
 
-    def _get_zygote(self) -> Any:
-        from playbook_zygote import Zygote
-
+    def _get_zygote(self) -> Zygote:
         settings = {name: value for name, value in self.environment.items() if name.startswith("ANSIBLE_")}
         key = json.dumps([settings, self.environment["HOME"]], sort_keys=True)
         if key not in self._zygotes:
@@ -194,9 +195,6 @@ def open_sandbox() -> Iterator[Sandbox]:
     config = json.loads(file.read_text(encoding="utf-8")) if file.is_file() else {}
     if config.get("setup_postgresql_servers"):
         os.environ["PG_SERVERS_DIR"] = config["setup_postgresql_servers"]
-    sys.path.insert(0, str(INTEGRATION.parent / "server"))
-    import servers
-
     servers.prepare([18])
     # Short, because gpg-agent creates sockets in it.
     folder = Path(tempfile.mkdtemp(prefix="pgar-play-", dir="/tmp"))

@@ -11,7 +11,7 @@ from unittest import mock
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.ldap import BadAnswer, make_manifest, normalize
-from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils.declared import read
+from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
 
 
 def person(login: str, **more: Any) -> dict[str, Any]:

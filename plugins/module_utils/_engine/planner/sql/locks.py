@@ -6,7 +6,7 @@
 
 """Count the locks that a plan holds until its transactions end, and compare them with the server's lock table.
 
-What locks what was measured with pg_locks on PostgreSQL 14 to 19 (tests/server/test_lock_table.py). An object takes one
+What locks what was measured with pg_locks on PostgreSQL 14 to 19 (test_lock_table.py). An object takes one
 entry in the table, however often and in whatever mode it is locked. The count leaves out what does not grow with the
 plan: the lock for runs, the transaction itself and some catalogs.
 

@@ -9,7 +9,7 @@
   ansible.builtin.command:
     argv:
       - "{{ ansible_python_interpreter }}"
-      - "{{ role_path }}/../../../server/servers.py"
+      - "{{ role_path }}/../../../support/servers.py"
       - prepare
       - "{{ setup_postgresql_version }}"
   environment: "{{ setup_postgresql_environment }}"
@@ -22,7 +22,7 @@
   ansible.builtin.shell:
     cmd: >-
       echo $$ > pid;
-      exec {{ ansible_python_interpreter | quote }} {{ (role_path ~ "/../../../server/servers.py") | quote }}
+      exec {{ ansible_python_interpreter | quote }} {{ (role_path ~ "/../../../support/servers.py") | quote }}
       run {{ setup_postgresql_version }} > address 2> problem
     chdir: "{{ setup_postgresql_folder.path }}"
   environment: "{{ setup_postgresql_environment }}"

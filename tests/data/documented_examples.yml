@@ -1,0 +1,32 @@
+---
+# YAML blocks of the documentation that tests/server/manifest/test_documented_examples.py does not run as it stands, by page and first line
+# (`*`: every block of the page). `by` is the test that runs it: it reads the page, or has the words `same`. `not run` is a reason.
+# `before` is SQL that a block needs beside what it names, `from` the PostgreSQL version before which it is refused.
+docs/get-started.md:
+  "*": {by: tests/server/manifest/test_guides.py}
+docs/take-over.md:
+  "*": {by: tests/server/manifest/test_guides.py}
+docs/awx.md:
+  "*": {by: tests/awx/test_examples.py}
+roles/awx_job_template/README.md:
+  "*": {by: tests/awx/test_examples.py}
+docs/move.md:
+  "# before.yml": {by: tests/integration/targets/from_community_postgresql/before_and_after.py}
+  "# after.yml": {by: tests/integration/targets/from_community_postgresql/before_and_after.py}
+  "# ldap2pg.yml": {by: tests/support/ldap2pg_recipe.py}
+docs/everyday-jobs.md:
+  "schemas: [{name: inventory}]":
+    before: CREATE TABLE inventory.items (id int); GRANT SELECT ON inventory.items TO pgloader_pg
+docs/lend-access.md:
+  "# lend.yml": {by: tests/awx/test_temporary_access.py}
+  "# take_back.yml": {by: tests/awx/test_temporary_access.py}
+  "awx_job_template_lend:": {by: tests/awx/test_role.py}
+  "# people.yml": {by: tests/server/roles/test_ldap_sync.py}
+docs/what-changes.md:
+  "schemas: [{name: inventory}]":
+    before: GRANT CREATE ON SCHEMA public TO PUBLIC
+docs/who-has-access.md:
+  "- name: Explain the access of a role, and to a table":
+    before: CREATE SCHEMA inventory; CREATE TABLE inventory.items (id int)
+  "- name: Compare the database with its manifest":
+    before: CREATE SCHEMA inventory; CREATE ROLE app LOGIN; CREATE ROLE dashboard LOGIN

@@ -1,0 +1,383 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Compare who can do what in random databases with what the server says, and with what roles get when they try.
+
+Each example is one transaction that is rolled back, so that it takes milliseconds. ``ACCESS_EXAMPLES`` is the number of
+examples. ``PROPERTIES=long`` makes them random.
+"""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+import psycopg
+import pytest
+from hypothesis import given, note
+from hypothesis import strategies as st
+
+from tests.server.properties.test_admin_privileges import run_under_savepoint
+from tests.support.harness import Cluster, Database, Runner
+from tests.support.hypothesis_settings import create_settings
+from tests.support.zygote import engine
+
+LONG = os.environ.get("PROPERTIES") == "long"
+EXAMPLES = int(os.environ.get("ACCESS_EXAMPLES", "2000" if LONG else "60"))
+
+ROLES = [f"r{number}" for number in range(7)]
+PREDEFINED = ["pg_database_owner", "pg_read_all_data", "pg_write_all_data", "pg_monitor", "pg_execute_server_program"]
+
+#: By kind: what CREATE and GRANT call an example, and the function that says who has a privilege.
+OBJECTS = {
+    "table": ("TABLE", "t", "CREATE TABLE {}.t (a int, b int)", "has_table_privilege"),
+    "view": ("TABLE", "v", "CREATE VIEW {0}.v AS SELECT a FROM {0}.t", "has_table_privilege"),
+    "sequence": ("SEQUENCE", "q", "CREATE SEQUENCE {}.q", "has_sequence_privilege"),
+    "function": (
+        "FUNCTION",
+        "f()",
+        "CREATE FUNCTION {}.f() RETURNS int LANGUAGE sql AS 'SELECT 1'",
+        "has_function_privilege",
+    ),
+    "type": ("TYPE", "e", "CREATE TYPE {}.e AS ENUM ('x')", "has_type_privilege"),
+}
+FUNCTIONS = {
+    "database": "has_database_privilege",
+    "schema": "has_schema_privilege",
+    **{kind: function for kind, (*_words, function) in OBJECTS.items()},
+}
+
+#: A role grants itself every other role that it can, from each role that it can become, until nothing new works. Its
+#: members would be in the way, because a role cannot be a member of its members.
+TAKE_ROLES = """
+DO $$ DECLARE x name; attempt text; before int := -1; now int := 0; BEGIN
+  WHILE now > before LOOP
+    before := now;
+    FOR x IN SELECT rolname FROM pg_roles WHERE pg_has_role(session_user, oid, '{set}') LOOP
+      FOR attempt IN
+        SELECT format('REVOKE %I FROM %s', session_user, member::regrole)
+          FROM pg_auth_members WHERE roleid = session_user::regrole
+        UNION ALL SELECT format('GRANT %I TO %I {options}', rolname, session_user)
+          FROM pg_roles WHERE NOT (pg_has_role(session_user, oid, '{set}') AND pg_has_role(session_user, oid, 'USAGE'))
+      LOOP
+        BEGIN
+          EXECUTE format('SET LOCAL ROLE %I', x);
+          EXECUTE attempt;
+        EXCEPTION WHEN OTHERS THEN NULL;
+        END;
+        SET LOCAL ROLE NONE;
+      END LOOP;
+    END LOOP;
+    now := count(*) FROM pg_roles WHERE pg_has_role(session_user, oid, '{set}');
+  END LOOP;
+END $$
+"""
+
+
+@st.composite
+def databases(draw: st.DrawFn, version: int) -> list[str]:
+    """Draw the statements that create roles and objects with privileges."""
+    role, some = st.sampled_from(ROLES), st.booleans()
+    rarely = st.sampled_from([False] * 9 + [True])
+    setup = [
+        f"CREATE ROLE {name} {'LOGIN' if draw(some) else ''} {'NOINHERIT' if draw(rarely) else ''} "
+        f"{'CREATEROLE' if draw(rarely) else ''} {'SUPERUSER' if draw(rarely) and draw(some) else ''}"
+        for name in ROLES
+    ]
+    if draw(some):
+        setup.append(f"ALTER DATABASE @ OWNER TO {draw(role)}")
+    for _number in range(draw(st.integers(2, 12))):
+        group = draw(st.one_of(role, role, role, st.sampled_from(PREDEFINED)))
+        options = f"WITH INHERIT {draw(some)}, SET {draw(some)}, ADMIN {draw(rarely)}"
+        if version < 16:
+            options = "WITH ADMIN OPTION" if draw(rarely) else ""
+        setup.append(f"GRANT {group} TO {draw(role)} {options}")
+    targets = {"database": ["DATABASE @"], "schema": []}
+    for schema in ("s1", "s2"):
+        setup.append(f"CREATE SCHEMA {schema} AUTHORIZATION {draw(role)}")
+        targets["schema"].append(f"SCHEMA {schema}")
+        for kind, (word, name, create, _function) in OBJECTS.items():
+            setup.append(create.format(schema))
+            targets.setdefault(kind, []).append(f"{word} {schema}.{name}")
+            setup.append(f"ALTER {'VIEW' if kind == 'view' else word} {schema}.{name} OWNER TO {draw(role)}")
+    setup += ["CREATE VIEW s2.w AS SELECT a FROM s1.v", f"ALTER VIEW s2.w OWNER TO {draw(role)}"]
+    targets["view"].append("s2.w")
+    for view in targets["view"] if version >= 15 else ():
+        if draw(some):
+            setup.append(f"ALTER VIEW {view.split()[-1]} SET (security_invoker = true)")
+    for _number in range(draw(st.integers(0, 3))):
+        place = draw(st.sampled_from(["", "IN SCHEMA s1 "]))
+        change = f"{place}GRANT SELECT ON TABLES TO {draw(role)}"
+        setup.append(f"ALTER DEFAULT PRIVILEGES FOR ROLE {draw(role)} {change}")
+    kinds = engine("common.privileges").KINDS
+    for _number in range(draw(st.integers(5, 30))):
+        kind = draw(st.sampled_from(sorted(targets)))
+        target, who = draw(st.sampled_from(targets[kind])), draw(st.one_of(role, role, st.just("PUBLIC")))
+        privilege = draw(st.sampled_from(["ALL", *sorted(kinds[kind].privileges_on(version))]))
+        if kind == "table" and privilege in ("SELECT", "UPDATE") and draw(some):
+            privilege += " (a)"
+        setup.append(
+            f"GRANT {privilege} ON {target} TO {who}"
+            if draw(st.integers(0, 3))
+            else f"REVOKE {privilege} ON {target} FROM {who} CASCADE"
+        )
+    return setup
+
+
+def read_access(connection: psycopg.Connection[Any]) -> Any:
+    """Read the catalog, and return who can do what in it."""
+    state = engine("catalog.cluster").read_cluster(connection, [])
+    schemas = [schema.oid for schema in state.schemas.values() if schema.name in ("s1", "s2")]
+    objects = engine("catalog.objects")
+    groups, *_rest = objects.read_objects(connection, schemas)
+    state = replace(state, groups=groups, code_use=engine("catalog.code_use").read_code_use(connection))
+    return engine("access.effective").EffectiveAccess(state)
+
+
+def list_questions(access: Any, version: int) -> dict[tuple[str, int, str | None, str], Any]:
+    """List all objects and columns with each of their privileges, and where `access` has them."""
+    kinds = engine("common.privileges").KINDS
+    questions = {}
+    for (kind, schema, column), found in access.objects.items():
+        for alike in found:
+            for item in alike.members.objects():
+                if schema is not None or kind == "database" or item.name in ("s1", "s2"):
+                    names = kinds[kind].column_privileges if column else kinds[kind].privileges_on(version)
+                    for privilege in names:
+                        questions[kind, item.oid, column, privilege] = alike
+    return questions
+
+
+def ask_server(connection: psycopg.Connection[Any], questions: Any) -> set[tuple[str, tuple[Any, ...]]]:
+    """Return which role has which privilege without SET ROLE."""
+    found = set()
+    names = [*ROLES, *PREDEFINED]
+    for kind, function in FUNCTIONS.items():
+        for columns in (False, True):
+            asked = [question for question in questions if question[0] == kind and bool(question[2]) == columns]
+            if asked:
+                call = "has_column_privilege(r, o::oid, c, p)" if columns else f"{function}(r, o::oid, p)"
+                _kinds, oids, attributes, privileges = map(list, zip(*asked, strict=True))
+                rows = connection.execute(
+                    f"SELECT r, o, c, p FROM unnest(%s::text[]) r, unnest(%s::int8[], %s::text[], %s::text[]) u(o, c, p) "
+                    f"WHERE {call}",
+                    (names, oids, attributes, privileges),
+                )
+                found |= {(role, (kind, *question)) for role, *question in rows}
+    return found
+
+
+#: What somebody tries with a view. Only the permission matters, so most of these reach no row.
+ATTEMPTS = {
+    "SELECT": "SELECT a FROM {} LIMIT 0",
+    "INSERT": "INSERT INTO {} VALUES (1)",
+    "UPDATE": "UPDATE {} SET a = 1",
+    "DELETE": "DELETE FROM {}",
+}
+
+
+def check_views(connection: psycopg.Connection[Any], access: Any) -> int:
+    """Compare who can use views with what roles get when they try. Return how many could."""
+    able = 0
+    for name in ROLES:
+        connection.execute(f"SET LOCAL SESSION AUTHORIZATION {name}")
+        for schema, view in (("s1", "v"), ("s2", "v"), ("s2", "w")):
+            key = ("view", schema, None)
+            (alike,) = (one for one in access.objects[key] if view in [item.name for item in one.members.objects()])
+            for privilege, attempt in ATTEMPTS.items():
+                error = run_under_savepoint(connection, attempt.format(f"{schema}.{view}"))
+                said = access.find_able(0, key, alike, privilege) & 1 << access.roles.names.index(name)
+                assert bool(said) == (error is None), (name, schema, view, privilege, error)
+                able += error is None
+        connection.execute("SET LOCAL SESSION AUTHORIZATION DEFAULT")
+    return able
+
+
+def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[str]:
+    """Compare all answers with the server's, and return how many there were."""
+    module = engine("access.role_sets")
+    access = read_access(connection)
+    roles = access.roles
+    by = "SET" if version >= 16 else "MEMBER"
+    settable = f"SELECT a, b FROM unnest(%s::text[]) a, unnest(%s::text[]) b WHERE pg_has_role(a, b, '{by}')"
+    names = [*ROLES, *PREDEFINED]
+    becomes = set(connection.execute(settable, (names, names)))
+    questions = list_questions(access, version)
+    answers = ask_server(connection, questions)
+    wrong = []
+    counts: Counter[str] = Counter()
+    for question, alike in questions.items():
+        tables = [alike, questions[question[0], question[1], None, question[3]]] if question[2] else [alike]
+        for name in ROLES:
+            bit = 1 << roles.names.index(name)
+            said = [
+                any(access.find_granted(level, one, question[3]) & bit for one in tables)
+                for level in (module.IMMEDIATE, module.AFTER_SET_ROLE)
+            ]
+            has = (name, question) in answers
+            after = has or any((other, question) in answers for other in names if (name, other) in becomes)
+            counts["has" if has else "after SET ROLE" if after else "no"] += 1
+            if said != [has, after]:
+                wrong.append((name, question, said, [has, after]))
+    assert not wrong, wrong[:5]
+    counts["can use a view"] += check_views(connection, access)
+    words = {"set": by, "options": "WITH INHERIT TRUE, SET TRUE" if version >= 16 else ""}
+    for name in ROLES:
+        with connection.transaction(force_rollback=True):
+            connection.execute(f"SET LOCAL SESSION AUTHORIZATION {name}")
+            connection.execute(TAKE_ROLES.format(**words))
+            connection.execute("SET LOCAL SESSION AUTHORIZATION DEFAULT")
+            got = {other for this, other in connection.execute(settable, ([name], names))}
+        for other in ROLES:
+            if other == name:
+                continue
+            reached = roles.find_becoming(module.AFTER_SELF_GRANT, access.state.role_oid(other))
+            can = bool(reached & 1 << roles.names.index(name))
+            counts["can get a role" if can else "cannot get a role"] += 1
+            assert can == (other in got), (name, other, can)
+    return counts
+
+
+def try_databases(
+    server: Cluster, runner: Runner, check: Callable[[st.DataObject, psycopg.Connection[Any]], None]
+) -> None:
+    """Run a check in random databases."""
+    database = Database(server, runner)
+    connection = database.connect()
+    # A prepared statement of one role would let the next one use a schema that is closed to it.
+    connection.prepare_threshold = None
+
+    @create_settings(EXAMPLES, random=LONG)
+    @given(databases(server.version), st.data())
+    def check_example(setup: list[str], data: st.DataObject) -> None:
+        connection.execute("BEGIN; SET LOCAL search_path = pg_catalog; SET LOCAL client_min_messages = warning")
+        try:
+            for statement in setup:
+                statement = statement.replace("@", database.name)
+                if run_under_savepoint(connection, statement) is None:
+                    note(f"{statement};")
+            check(data, connection)
+        finally:
+            connection.execute("ROLLBACK")
+
+    try:
+        check_example()
+    finally:
+        database.close()
+
+
+@pytest.mark.each_version
+def test_access_agrees_with_the_server(server: Cluster, runner: Runner, monkeypatch: pytest.MonkeyPatch) -> None:
+    # Nobody here becomes a superuser by running programs on the server.
+    monkeypatch.setattr(engine("access.role_sets"), "AS_GOOD_AS_SUPERUSERS", frozenset())
+    counts: Counter[str] = Counter()
+
+    def check(_data: st.DataObject, connection: psycopg.Connection[Any]) -> None:
+        counts.update(check_access(connection, server.version))
+
+    try_databases(server, runner, check)
+    assert min(counts.values()) > EXAMPLES, counts
+
+
+def list_changes(before: Any, after: Any) -> set[tuple[Any, ...]]:
+    """Return who loses and gains what, with the names of roles."""
+    names = after.roles.names
+    list_bits = engine("access.role_sets").list_bits
+    return {
+        (change.lost, change.qualifier, *change[3:], names[number])
+        for change in engine("access.compare_access").compare_access(before, after)
+        for number in list_bits(change.roles)
+    }
+
+
+@st.composite
+def manifests(draw: st.DrawFn) -> dict[str, Any]:
+    """Draw a manifest for the roles and objects of ``databases``."""
+    role = st.sampled_from(ROLES[:5])
+    members = st.lists(role, max_size=2, unique=True)
+    groups = draw(st.lists(role, max_size=2, unique=True))
+    objects = [
+        {"type": "database"},
+        {"type": "schema", "name": "s1"},
+        {"type": "table", "schema": "s1", "name": "t"},
+        {"type": "view", "schema": "s2", "name": "*"},
+        {"type": "table", "schema": ["s1", "s2"], "name": "*"},
+    ]
+    grants = []
+    for _number in range(draw(st.integers(0, 5))):
+        target = draw(st.sampled_from(objects))
+        grants.append({"role": draw(st.sampled_from([*ROLES[:5], "public"])), "privileges": "ALL", "object": target})
+    schema = {"name": "s1", **({"owner": draw(role)} if draw(st.booleans()) else {})}
+    return {
+        "roles": [{"name": name, "external": True} for name in ROLES[:5]],
+        "memberships": [
+            {"role": group, "members": [name for name in draw(members) if name != group]} for group in groups
+        ],
+        "schemas": [schema],
+        "grants": grants,
+    }
+
+
+def check_prediction(manifest: dict[str, Any], connection: psycopg.Connection[Any]) -> str:
+    """Check that a plan changes who can do what as predicted. Return which case this was."""
+    access, run = engine("access.effective"), engine("model.options").RunOptions()
+    try:
+        policy = engine("manifest.expand").manifest_to_policy({"manifest": manifest})
+    except engine("common.problems").ManifestInvalid:
+        return "not valid"
+
+    def read(changes: Any) -> Any:
+        state, scope, _policy, _lookups = engine("reconcile.inspect").inspect(connection, policy, run)
+        return engine("reconcile.all_objects").with_everything(connection, state, scope, changes)
+
+    state, scope, policy, lookups = engine("reconcile.inspect").inspect(connection, policy, run)
+    options = engine("model.options").PolicyOptions()
+    outcome = engine("planner.plan").make_plan(policy, state, scope, lookups, options)
+    if outcome.problems:
+        return "refused"
+    everything = read(outcome.plan.changes)
+    before = access.EffectiveAccess(everything)
+    predicted = access.EffectiveAccess(
+        engine("planner.projection.state").apply_plan(everything, outcome), before.roles.names
+    )
+    inventory = engine("planner.sql.privileges").count_inventory(state)
+    for statement in engine("planner.sql.order").compose_statements(
+        outcome.plan.changes, inventory, state.server.version
+    ):
+        note(statement.text)
+        connection.execute(statement.text)
+    actual = access.EffectiveAccess(read(outcome.plan.changes), before.roles.names)
+    assert predicted.roles.superusers == actual.roles.superusers
+    changes = list_changes(before, predicted)
+    assert changes == list_changes(before, actual)
+    return "changed" if changes else "unchanged"
+
+
+def test_a_plan_changes_access_as_predicted(server: Cluster, runner: Runner) -> None:
+    outcomes: Counter[str] = Counter()
+
+    def check(data: st.DataObject, connection: psycopg.Connection[Any]) -> None:
+        manifest = data.draw(manifests())
+        outcomes[check_prediction(manifest, connection)] += 1
+
+    try_databases(server, runner, check)
+    print(outcomes)
+    assert outcomes["changed"] > EXAMPLES / 4, outcomes
+
+
+def test_result_says_who_loses_access(db: Database) -> None:
+    db.sql("CREATE ROLE etl LOGIN; CREATE ROLE app LOGIN")
+    manifest = {
+        "grants": [
+            {"role": "app", "privileges": "CONNECT", "object": {"type": "database"}},
+            {"role": "public", "privileges": "CONNECT", "object": {"type": "database"}, "state": "absent"},
+        ],
+    }
+    lines = [line["text"] for line in db.reconcile(manifest, check=True).access_changes]
+    assert lines[:2] == [f"{who} will lose CONNECT on database {db.name}" for who in ("etl (undeclared)", "PUBLIC")]
+    assert db.reconcile(manifest).access_changes[0]["text"] == f"etl (undeclared) lost CONNECT on database {db.name}"
+    assert db.changes_nothing(manifest).access_changes == []

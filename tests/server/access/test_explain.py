@@ -1,0 +1,292 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Explain how a role gets a privilege, which rule declares it, and how the plan changes it.
+
+test_explain_property.py checks that explanations are complete and correct.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from tests.support.harness import UNCONNECTED, Database, Result
+from tests.support.inventory_manifest import MANIFEST, WITH_LEGACY
+
+
+def find_entries(result: Result, role: str, kind: str, name: str | None = None, **values: Any) -> list[dict[str, Any]]:
+    """Return the entries for a role and a kind of object, or for one object."""
+    return [
+        entry
+        for entry in result.explain
+        if entry["role"] == role
+        and entry["object"]["type"] == kind
+        and (name is None or entry["object"]["name"] == name)
+        and all(entry[key] == value for key, value in values.items())
+    ]
+
+
+def find_entry(result: Result, role: str, kind: str, name: str | None = None, **values: Any) -> dict[str, Any]:
+    entries = find_entries(result, role, kind, name, **values)
+    assert len(entries) == 1, entries or result.explain
+    return entries[0]
+
+
+@pytest.fixture
+def inventory(db: Database) -> Database:
+    db.sql("CREATE ROLE owner; CREATE SCHEMA inventory AUTHORIZATION owner")
+    db.sql("CREATE TABLE inventory.orders (id int, note text); ALTER TABLE inventory.orders OWNER TO owner")
+    return db
+
+
+def test_explanation_has_all_memberships_and_the_rule(inventory: Database) -> None:
+    inventory.converge(MANIFEST)
+    result = inventory.converge(MANIFEST, explain=["app"])
+    assert find_entry(result, "app", "table", privilege="SELECT") == {
+        "role": "app",
+        "object": {"type": "table", "schema": "inventory", "name": "orders", "columns": []},
+        "objects": ["orders"],
+        "count": 1,
+        "privilege": "SELECT",
+        "grant_option": False,
+        "grantor": "owner",
+        "how": "group",
+        "via": ["team", "inventory_editor"],
+        "set_role": None,
+        "because": "declared",
+        "rule": "profiles.editor.grants[0] for inventory_editor",
+        "plan": "unchanged",
+        "unusable": [],
+        "parent_of": None,
+    }
+    member = find_entry(result, "app", "role", "inventory_editor", privilege="INHERIT")
+    assert (member["via"], member["rule"]) == (["team"], "memberships[0].members[0]")
+    assert find_entry(result, "app", "role", "team", privilege="INHERIT")["rule"] == "memberships[1].members"
+
+
+def test_check_mode_explains_what_the_run_will_grant(inventory: Database) -> None:
+    predicted = inventory.reconcile(MANIFEST, check=True, explain=["app", "inventory_editor"])
+    assert {entry["plan"] for entry in find_entries(predicted, "app", "table")} == {"gained"}
+    assert {entry["privilege"] for entry in find_entries(predicted, "inventory_editor", "table")} == {
+        "SELECT",
+        "INSERT",
+    }
+    result = inventory.converge(MANIFEST, explain=["app", "inventory_editor"])
+    assert result.explain == predicted.explain
+
+
+@pytest.mark.versions(max=15)
+def test_before_16_the_role_attribute_decides_about_inheritance(inventory: Database) -> None:
+    manifest = MANIFEST.replace("{name: app, login: true}", "{name: app, login: true, inherit: false}")
+    result = inventory.converge(manifest, explain=["app"])
+    entry = find_entry(result, "app", "table", privilege="SELECT")
+    assert (entry["via"], entry["set_role"]) == (["team", "inventory_editor"], "team")
+    assert not find_entries(result, "app", "role", privilege="INHERIT")
+    assert {name for other in find_entries(result, "app", "role", privilege="SET") for name in other["objects"]} == {
+        "team",
+        "inventory_editor",
+    }
+
+
+@pytest.mark.versions(min=16)
+def test_from_16_on_each_membership_decides_about_inheritance(inventory: Database) -> None:
+    manifest = MANIFEST.replace("members: [{name: team}]", "members: [{name: team, inherit: false}]")
+    result = inventory.converge(manifest, explain=["app", "team"])
+    assert find_entry(result, "app", "table", privilege="SELECT")["set_role"] == "inventory_editor"
+    assert find_entries(result, "app", "role", "team", privilege="INHERIT")
+    no_set = manifest.replace("inherit: false", "inherit: false, set: false")
+    result = inventory.converge(no_set, explain=["app", "team"])
+    assert {entry["plan"] for entry in find_entries(result, "app", "table")} == {"lost"}
+    lost = find_entry(result, "team", "role", "inventory_editor", privilege="SET")
+    assert (lost["plan"], lost["because"], lost["rule"]) == ("lost", "membership", "memberships[0].members[0]")
+    assert find_entry(result, "team", "role", "inventory_editor", privilege="MEMBER")["plan"] == "gained"
+
+
+def test_lost_privileges_are_explained_with_their_reason(inventory: Database) -> None:
+    inventory.sql("CREATE ROLE legacy; GRANT DELETE, SELECT ON inventory.orders TO legacy")
+    inventory.sql("CREATE ROLE old; GRANT old TO legacy; GRANT UPDATE ON inventory.orders TO old")
+    manifest = MANIFEST + "  - {role: old, exclusive: true}\n"
+    manifest = manifest.replace("{name: owner}", "{name: owner}\n  - {name: legacy}\n  - {name: old}")
+    manifest += (
+        "grants:\n  - {role: legacy, privileges: [SELECT], state: absent,"
+        " object: {type: table, schema: inventory, name: orders}}\n"
+        "  - {role: old, privileges: [UPDATE], object: {type: table, schema: inventory, name: orders}}\n"
+    )
+    result = inventory.converge(manifest, explain=["legacy"])
+    by_privilege = {entry["privilege"]: entry for entry in find_entries(result, "legacy", "table")}
+    assert {entry["plan"] for entry in by_privilege.values()} == {"lost"}
+    assert (by_privilege["DELETE"]["because"], by_privilege["DELETE"]["rule"]) == ("surplus", "schemas[0]")
+    assert (by_privilege["SELECT"]["because"], by_privilege["SELECT"]["rule"]) == ("absent", "grants[0]")
+    assert (by_privilege["UPDATE"]["because"], by_privilege["UPDATE"]["rule"]) == ("membership", "memberships[2]")
+    assert find_entry(result, "legacy", "role", "old", privilege="INHERIT")["plan"] == "lost"
+
+
+def test_undeclared_privileges_that_stay_are_explained(inventory: Database) -> None:
+    inventory.sql("CREATE ROLE legacy; GRANT DELETE ON inventory.orders TO legacy")
+    inventory.sql("CREATE ROLE team; GRANT TRUNCATE ON inventory.orders TO team")
+    kept = WITH_LEGACY
+    result = inventory.converge(kept, explain=["legacy"])
+    entry = find_entry(result, "legacy", "table")
+    assert (entry["because"], entry["rule"]) == ("kept", "roles[1].privilege_reconciliation: additive")
+    inventory.sql('GRANT TRUNCATE ON inventory.orders TO team; GRANT UPDATE ON inventory.orders TO "inventory_editor"')
+    result = inventory.converge(kept, explain=["team"], reconciliation_mode="additive")
+    entry = find_entry(result, "team", "table", privilege="TRUNCATE")
+    assert (entry["because"], entry["rule"], entry["how"]) == ("left_alone", "mode", "direct")
+    # A default privilege also permits this existing grant.
+    result = inventory.converge(kept, explain=["team"])
+    entry = find_entry(result, "team", "table", privilege="UPDATE")
+    assert (entry["because"], entry["rule"]) == (
+        "permitted",
+        "default_privileges[0].grant[0]",
+    )
+
+
+def test_privileges_of_owners_public_and_superusers_are_explained(inventory: Database) -> None:
+    inventory.sql("CREATE ROLE deputy; CREATE ROLE root SUPERUSER; CREATE ROLE climber")
+    inventory.sql("GRANT owner TO deputy; GRANT root TO climber")
+    inventory.sql("CREATE FUNCTION inventory.f() RETURNS int LANGUAGE sql AS 'SELECT 1'")
+    roles = "".join(f"\n  - {{name: {name}, external: true}}" for name in ("deputy", "root", "climber"))
+    manifest = MANIFEST.replace("{name: owner}", "{name: owner, external: true}" + roles)
+    manifest += "  - {role: owner, members: [{name: deputy}]}\n  - {role: root, members: [{name: climber}]}\n"
+    names = ["deputy", "root", "climber", "public"]
+    result = inventory.converge(manifest, explain=names)
+    owned = find_entry(result, "deputy", "table", privilege="OWNER")
+    assert (owned["how"], owned["via"]) == ("owner", ["owner"])
+    deleted = find_entry(result, "deputy", "table", privilege="DELETE")
+    assert (deleted["how"], deleted["because"], deleted["grant_option"]) == ("owner", "owner", True)
+    everybody = find_entry(result, "deputy", "function", privilege="EXECUTE")
+    assert (everybody["how"], everybody["via"], everybody["because"]) == ("public", ["PUBLIC"], "unmanaged")
+    assert find_entry(result, "PUBLIC", "function", privilege="EXECUTE")["via"] == []
+    all_of_it = find_entry(result, "root", "*")
+    assert (all_of_it["how"], all_of_it["privilege"], all_of_it["set_role"]) == ("superuser", "ALL", None)
+    # The superuser attribute is not inherited.
+    climbed = find_entry(result, "climber", "*")
+    assert (climbed["how"], climbed["via"], climbed["set_role"]) == ("superuser", ["root"], "root")
+
+
+def test_predefined_roles_are_explained_with_all_their_objects(inventory: Database) -> None:
+    manifest = MANIFEST + "  - {role: pg_read_all_data, members: [{name: app}]}\n"
+    result = inventory.converge(manifest, explain=["app"])
+    entry = find_entry(result, "app", "table", "*", privilege="SELECT")
+    assert entry["object"] == {"type": "table", "schema": None, "name": "*", "columns": []}
+    assert (entry["how"], entry["via"], entry["rule"]) == (
+        "predefined",
+        ["pg_read_all_data"],
+        "memberships[2].members[0]",
+    )
+    assert find_entry(result, "app", "schema", "*", privilege="USAGE")["how"] == "predefined"
+
+
+def test_unmanaged_schemas_are_explained_too(inventory: Database) -> None:
+    inventory.sql("CREATE SCHEMA other; CREATE TABLE other.t (a int, b int)")
+    inventory.sql("CREATE ROLE app; GRANT SELECT ON other.t TO app; GRANT UPDATE (b, a) ON other.t TO app")
+    result = inventory.converge(MANIFEST, explain=["app"])
+    entry = find_entry(result, "app", "table", "t", privilege="SELECT")
+    assert (entry["object"]["schema"], entry["because"], entry["rule"]) == (
+        "other",
+        "left_alone",
+        "unmanaged_privilege",
+    )
+    assert find_entry(result, "app", "table", "t", privilege="UPDATE")["object"]["columns"] == ["a", "b"]
+
+
+def test_system_schemas_are_explained_only_for_explicit_grants(db: Database) -> None:
+    """PUBLIC can execute thousands of functions there."""
+    grant = "grants: [{role: app, privileges: [EXECUTE], object: {type: function, schema: pg_catalog, name: FUNCTION}}]"
+    manifest = "roles: [{name: app}]\n" + grant.replace("FUNCTION", "pg_sleep(float8)")
+    db.converge(manifest)
+    result = db.converge(manifest, explain=["app"])
+    entry = find_entry(result, "app", "function", "pg_sleep(double precision)", how="direct")
+    assert (entry["because"], entry["rule"]) == ("declared", "grants[0]")
+    assert sum(other["count"] for other in find_entries(result, "app", "function") if other["object"]["schema"]) < 100
+
+
+def test_objects_with_equal_privileges_share_an_entry(inventory: Database) -> None:
+    inventory.sql("DO $$BEGIN FOR i IN 1..40 LOOP EXECUTE format('CREATE TABLE inventory.t%s ()', i); END LOOP; END$$")
+    result = inventory.converge(MANIFEST, explain=["app"])
+    # These have another owner.
+    owned = find_entries(result, "app", "table", privilege="SELECT")
+    assert sorted((entry["object"]["name"], entry["count"], len(entry["objects"])) for entry in owned) == [
+        ("orders", 1, 1),
+        ("t1, t10, t11 and 37 more", 40, 40),
+    ]
+    inventory.sql("DROP TABLE inventory.orders")
+    other = find_entry(inventory.converge(MANIFEST, explain=["app"]), "app", "table", privilege="SELECT")
+    assert (other["object"]["name"], other["count"], other["objects"]) == ("*", 40, [])
+
+
+def test_new_and_retired_roles_are_explained(inventory: Database) -> None:
+    inventory.sql("CREATE ROLE gone; GRANT SELECT ON inventory.orders TO gone")
+    manifest = MANIFEST + "retirements: [{role: gone, drop_owned: true}]\n"
+    result = inventory.reconcile(manifest, check=True, explain=["app", "gone"])
+    assert {entry["plan"] for entry in result.explain if entry["role"] == "app"} == {"gained"}
+    assert {entry["plan"] for entry in result.explain if entry["role"] == "gone"} == {"lost"}
+    lost = find_entry(result, "gone", "table")
+    assert (lost["because"], lost["rule"]) == ("surplus", "schemas[0]")
+    assert find_entry(result, "gone", "database", privilege="CONNECT")["because"] == "retired"
+    assert inventory.reconcile(manifest, explain=["app", "gone"]).explain == result.explain
+    missing = inventory.fails(manifest, "object_missing", 'role "gone" does not exist', explain=["app", "gone"])
+    assert missing.problems[0]["path"] == "explain[1]"
+
+
+def test_unknown_role_stops_the_run_before_its_first_statement(inventory: Database) -> None:
+    failed = inventory.fails(MANIFEST, "object_missing", 'role "ap" does not exist', explain=["ap"])
+    assert failed.plan
+
+
+def test_nothing_is_explained_by_default(inventory: Database) -> None:
+    assert "explain" not in inventory.converge(MANIFEST)
+    assert inventory.converge(MANIFEST, explain=[]).explain == []
+
+
+@UNCONNECTED
+@pytest.mark.parametrize(("value", "path"), [({"a": 1}, "explain"), ([["app"]], "explain[0]"), ([5], "explain[0]")])
+def test_names_must_be_a_list_of_strings(db: Database, value: Any, path: str) -> None:
+    failed = db.rejects(MANIFEST, explain=value)
+    assert [problem["path"] for problem in failed.problems] == [path]
+
+
+def test_unusable_privileges_are_marked_with_the_reason(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE fine LOGIN; CREATE ROLE no_usage LOGIN; CREATE ROLE no_connect LOGIN; CREATE ROLE disabled;"
+        "CREATE ROLE limited LOGIN CONNECTION LIMIT 0; CREATE ROLE team ROLE fine; CREATE SCHEMA s; CREATE TABLE s.t ();"
+        "CREATE ROLE setter LOGIN NOINHERIT IN ROLE team; GRANT USAGE ON SCHEMA s TO team, no_connect, disabled, limited;"
+        f"REVOKE CONNECT ON DATABASE {db.name} FROM PUBLIC; GRANT SELECT ON s.t TO PUBLIC;"
+        f"GRANT CONNECT ON DATABASE {db.name} TO fine, no_usage, limited, setter"
+    )
+    result = db.reconcile({}, check=True, explain=["table s.t"])
+    reasons = {item["role"]: [one["reason"] for one in item["unusable"]] for item in result.explain}
+    assert reasons == {
+        "PUBLIC": ["no_schema_usage"],
+        "postgres": [],
+        "fine": [],
+        "team": [],
+        "no_usage": ["no_schema_usage"],
+        "no_connect": ["no_connect"],
+        "disabled": ["no_login"],
+        "limited": ["connection_limit"],
+        "setter": ["no_schema_usage", "needs_set_role"],
+    }
+    (line,) = (line for line in result.summary if line.startswith("  no_usage"))
+    assert line.endswith("SELECT  [unusable: no USAGE on schema s]")
+
+
+def test_privileges_on_ancestors_are_listed_for_a_child_table(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE ann LOGIN; CREATE SCHEMA s; CREATE SCHEMA hidden; GRANT USAGE ON SCHEMA s TO ann;"
+        "CREATE TABLE s.root (a int) PARTITION BY LIST (a); CREATE TABLE s.base (a int);"
+        "CREATE TABLE hidden.middle PARTITION OF s.root DEFAULT PARTITION BY LIST (a);"
+        "CREATE TABLE hidden.leaf PARTITION OF hidden.middle DEFAULT; CREATE TABLE hidden.child () INHERITS (s.base);"
+        "GRANT SELECT, INSERT, TRIGGER ON s.root, s.base TO ann"
+    )
+    result = db.reconcile({}, check=True, explain=["table hidden.leaf", "table hidden.child"])
+    usable = [item for item in result.explain if item["role"] == "ann" and not item["unusable"]]
+    assert {(item["parent_of"], item["object"]["name"], item["privilege"]) for item in usable} == {
+        ("hidden.leaf", "root", "SELECT"),
+        ("hidden.leaf", "root", "INSERT"),
+        ("hidden.child", "base", "SELECT"),
+    }
+    assert "table s.root (includes the rows of hidden.leaf)" in result.summary

@@ -1,0 +1,246 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Follow hints to the letter. They must help, and must not grant more than requested."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import pytest
+
+from tests.support.harness import Database
+
+ALL_BEFORE_17 = ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"]
+
+
+@pytest.mark.versions(max=16)
+@pytest.mark.parametrize("section", ["grants", "default_privileges"])
+@pytest.mark.parametrize(
+    ("others", "hint"),
+    [
+        ([], "Leave this rule out for this server."),
+        (["SELECT"], "Leave it out for this server."),
+        (
+            ALL_BEFORE_17,
+            "Leave it out for this server, or write ALL, which means the other privileges of this rule here.",
+        ),
+    ],
+)
+def test_hint_for_an_unsupported_privilege_does_not_suggest_all(
+    db: Database, section: str, others: list[str], hint: str
+) -> None:
+    db.sql("CREATE SCHEMA s; CREATE TABLE s.t ()")
+    rules: dict[str, Any] = {
+        "grants": [{"role": "r", "privileges": [*others, "MAINTAIN"], "object": {"type": "table", "schema": "s", "name": "t"}}],
+        "default_privileges": [
+            {"owner": "own", "schema": "s", "grant": [{"role": "r", "privileges": [*others, "MAINTAIN"], "on_type": "table"}]}
+        ],
+    }  # fmt: skip
+    failed = db.fails(
+        {"roles": [{"name": "r"}, {"name": "own"}], section: rules[section]}, "unsupported_version", "MAINTAIN"
+    )
+    assert [problem["hint"] for problem in failed.problems] == [hint]
+
+
+@pytest.mark.versions(max=15)
+def test_hint_for_set_false_does_not_suggest_an_attribute(db: Database) -> None:
+    manifest = "roles: [{name: g}, {name: m}]\nmemberships: [{role: g, members: [{name: m, set: false}]}]"
+    failed = db.fails(manifest, "unsupported_version", "set: false needs PostgreSQL 16")
+    assert failed.problems[0]["hint"] == "Remove the option, or the membership."
+
+
+@pytest.mark.versions(max=15)
+@pytest.mark.parametrize(("member", "option"), [("m", "false"), ("m, inherit: false", "true")])
+def test_hint_for_a_contradicting_option_names_the_attribute(db: Database, member: str, option: str) -> None:
+    manifest = (
+        f"roles: [{{name: g}}, {{name: %s}}]\nmemberships: [{{role: g, members: [{{name: m, inherit: {option}}}]}}]"
+    )
+    failed = db.fails(manifest % member, "unsupported_version", f"inherit: {option} needs PostgreSQL 16")
+    assert failed.problems[0]["hint"] == f"Remove the option, or declare inherit: {option} for the role m."
+    db.converge(manifest % f"m, inherit: {option}")
+
+
+@pytest.mark.parametrize("retirement", [{}, {"drop_owned": True}])
+def test_only_superuser_gets_no_hint_to_create_another(db: Database, retirement: dict[str, Any]) -> None:
+    failed = db.fails(
+        {"retirements": [{"role": "postgres", **retirement}]}, "self_protection", "which is never dropped"
+    )
+    assert [problem["hint"] for problem in failed.problems if "superuser" in problem["message"]] == [None]
+
+
+# Missing rights of an admin login without superuser. Each hint is run unchanged.
+
+ON_A_TABLE = """
+    roles: [{name: r}, {name: o, external: true}]
+    schemas: [{name: s}]
+    grants: [{role: r, privileges: [SELECT], object: {type: table, schema: s, name: t}}]
+    default_privileges: [{owner: o, grant: [{role: r, privileges: [SELECT], on_type: table}]}]
+"""
+
+
+def _create_admin(db: Database, *more: str, attributes: str = "") -> None:
+    """Create a CREATEROLE login that owns the database and created `r` and `o`. `o` owns a table."""
+    db.sql(f"CREATE ROLE adm LOGIN CREATEROLE {attributes}; ALTER DATABASE {db.name} OWNER TO adm")
+    db.connect(user="adm").execute("CREATE ROLE r; CREATE ROLE o")
+    db.sql("CREATE SCHEMA s; CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO o; ALTER SCHEMA s OWNER TO o", *more)
+
+
+def _get_hints(db: Database, manifest: str) -> list[str]:
+    failed = db.fails(manifest, "insufficient_privilege", login_user="adm")
+    return [problem["hint"] for problem in failed.problems]
+
+
+def _follow(db: Database, hints: list[str]) -> None:
+    for hint in hints:
+        db.sql(hint)
+
+
+@pytest.mark.parametrize("attributes", ["", "NOINHERIT"])
+def test_hint_to_join_an_owner_works(db: Database, attributes: str) -> None:
+    """A superuser's GRANT changes the row that PostgreSQL 16 created for the creator, but only the named options."""
+    _create_admin(db, attributes=attributes)
+    manifest = ON_A_TABLE.partition("    default_privileges")[0]
+    _follow(db, _get_hints(db, manifest))
+    db.converge(manifest, login_user="adm")
+
+
+@pytest.mark.parametrize("attributes", ["", "NOINHERIT"])
+def test_hint_makes_the_login_inherit(db: Database, attributes: str) -> None:
+    """Before PostgreSQL 16, this depends on the role's own attribute."""
+    _create_admin(db, attributes=attributes)
+    manifest = "roles: [{name: r}]\nretirements: [{role: o, reassign_owned_to: r, drop_owned: true}]"
+    _follow(db, _get_hints(db, manifest))
+    db.converge(manifest, login_user="adm")
+
+
+def test_no_hint_grants_a_superuser(db: Database) -> None:
+    _create_admin(db, "ALTER TABLE s.t OWNER TO postgres", "ALTER SCHEMA s OWNER TO postgres")
+    manifest = ON_A_TABLE.replace("name: o,", "name: postgres,").replace("owner: o", "owner: postgres")
+    manifest = manifest.replace("{name: s}", "{name: s, owner: r}, {name: n, owner: postgres}")
+    for hint in _get_hints(db, manifest):
+        assert "superuser" in hint
+        assert "GRANT" not in hint
+
+
+def test_no_hint_creates_a_cycle_of_memberships(db: Database) -> None:
+    _create_admin(db, "REVOKE o FROM adm", "GRANT adm TO o")
+    manifest = ON_A_TABLE.replace("{name: s}", "{name: s, owner: r}, {name: n, owner: o}")
+    for hint in _get_hints(db, manifest):
+        assert "superuser" in hint
+        assert "GRANT" not in hint
+
+
+@pytest.mark.versions(min=16)
+def test_no_hint_grants_a_grantor_to_its_own_group(db: Database) -> None:
+    _create_admin(db, "REVOKE o FROM adm", "GRANT adm TO o", "GRANT r TO o WITH ADMIN OPTION", "CREATE ROLE m",
+              "SET ROLE o; GRANT r TO m; RESET ROLE")  # fmt: skip
+    manifest = "roles: [{name: r}]\nmemberships: [{role: r, members: [{name: o, admin: true}]}]"
+    for hint in _get_hints(db, manifest):
+        assert "superuser" in hint
+        assert "GRANT" not in hint
+
+
+def test_no_hint_grants_an_owner_that_does_not_exist_yet(db: Database) -> None:
+    _create_admin(db)
+    manifest = """
+        roles: [{name: r}, {name: later}]
+        schemas: [{name: n, owner: later}]
+        grants: [{role: r, privileges: [USAGE], object: {type: schema, name: n}}]
+    """
+    for hint in _get_hints(db, manifest):
+        assert "GRANT" not in hint
+        assert "declare adm as a member of later in memberships" in hint.lower()
+    db.converge(
+        manifest.rstrip() + "\n        memberships: [{role: later, members: [{name: adm}]}]",
+        login_user="adm",
+    )
+
+
+def test_hint_for_pg_database_owner_names_the_database_owner(db: Database) -> None:
+    """pg_database_owner cannot have members, but the owner of the database has its privileges."""
+    _create_admin(
+        db, f"CREATE ROLE dbo; ALTER DATABASE {db.name} OWNER TO dbo; ALTER SCHEMA s OWNER TO pg_database_owner"
+    )
+    manifest = """
+        roles: [{name: r}]
+        schemas: [{name: s}]
+        grants: [{role: r, privileges: [USAGE], object: {type: schema, name: s}}]
+    """
+    _follow(db, _get_hints(db, manifest))
+    db.converge(manifest, login_user="adm")
+
+
+@pytest.mark.versions(min=16)
+def test_hints_for_one_membership_do_not_undo_each_other(db: Database) -> None:
+    """The login needs ADMIN OPTION on the retired role, and its privileges."""
+    _create_admin(db, "GRANT r TO o WITH ADMIN OPTION; CREATE ROLE m; SET ROLE o; GRANT r TO m; RESET ROLE",
+              "REVOKE o FROM adm; ALTER TABLE s.t OWNER TO adm; ALTER SCHEMA s OWNER TO adm")  # fmt: skip
+    manifest = "roles: [{name: r}]\nretirements: [{role: o}]"
+    hints = [hint for hint in _get_hints(db, manifest) if "GRANT" in hint]
+    assert 'GRANT "o" TO "adm" WITH ADMIN TRUE' in hints
+    _follow(db, hints)
+    remaining = db.reconcile(manifest, check=True, login_user="adm")
+    assert not [problem for problem in remaining.problems if '"o"' in str(problem["hint"])], remaining.text
+
+
+@pytest.mark.versions(min=16)
+def test_hint_for_admin_option_keeps_the_other_options(db: Database) -> None:
+    _create_admin(db, "REVOKE r FROM adm; GRANT r TO adm WITH INHERIT TRUE, SET FALSE")
+    manifest = "roles: [{name: r, connection_limit: 3}]"
+    assert _get_hints(db, manifest) == ['GRANT "r" TO "adm" WITH ADMIN TRUE']
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("managed", [True, False])
+def test_hint_for_an_heir_that_may_not_create_in_the_schema_works(db: Database, managed: bool) -> None:
+    """The heir needs CREATE to own a function, and keeps it also in a schema that the manifest manages."""
+    _create_admin(db, "CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; ALTER FUNCTION s.f() OWNER TO o",
+              "ALTER SCHEMA s OWNER TO adm; GRANT o, r TO adm" + (" WITH INHERIT TRUE, SET TRUE" if db.version >= 16 else ""))  # fmt: skip
+    manifest = (
+        "roles: [{name: r}]\nmemberships: [{role: r, members: adm}]\nretirements: [{role: o, reassign_owned_to: r}]"
+    )
+    if managed:
+        manifest += "\nschemas: [{name: s, owner: adm}]"
+    hints = _get_hints(db, manifest)
+    assert hints == ['GRANT CREATE ON SCHEMA "s" TO "r"']
+    _follow(db, hints)
+    db.converge(manifest, login_user="adm")
+
+
+@pytest.mark.versions(min=16)
+def test_hint_is_left_out_if_the_grantor_is_the_problem(db: Database) -> None:
+    """ADMIN OPTION alone would not help."""
+    db.sql("CREATE ROLE adm LOGIN CREATEROLE", "CREATE ROLE e", "CREATE ROLE b", "GRANT e TO b")
+    result = db.fails("roles: [{name: e}]", "insufficient_privilege", "only postgres can revoke", login_user="adm")
+    assert "GRANT" not in str(result.problems[0]["hint"])
+
+
+@pytest.mark.versions(min=16)
+def test_no_hint_grants_a_role_to_its_own_member(db: Database) -> None:
+    db.sql("CREATE ROLE adm LOGIN CREATEROLE", "CREATE ROLE f", "GRANT adm TO f")
+    manifest = "roles: [{name: f, connection_limit: 5}]"
+    result = db.fails(manifest, "insufficient_privilege", "without ADMIN OPTION", login_user="adm")
+    assert result.problems[0]["hint"] == "Run as a superuser."
+
+
+def test_message_for_many_problems_solves_all_of_them(db: Database) -> None:
+    """Run what its few lines say. Afterwards, nothing is missing, and no granted right is revoked."""
+    db.sql("CREATE ROLE adm LOGIN; CREATE ROLE r; CREATE ROLE o; CREATE ROLE p; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO r",
+           *(f"CREATE TABLE s.t{n} (); ALTER TABLE s.t{n} OWNER TO {'op'[n % 2]}" for n in range(16)))  # fmt: skip
+    manifest: dict[str, Any] = {
+        "roles": [{"name": "r", "connection_limit": 3}, {"name": "new"}],
+        "schemas": [{"name": "s"}],
+        "grants": [
+            {"role": "r", "privileges": ["SELECT"], "object": {"type": "table", "schema": "s", "name": f"t{n}"}}
+            for n in range(16)
+        ],
+    }
+    first, *lines = db.fails(manifest, "insufficient_privilege", login_user="adm").msg.splitlines()
+    assert re.fullmatch(rf"\d statements solve all \d+ problems\. Run as a superuser in database {db.name}:", first)
+    assert len(lines) < 10
+    assert all(line.endswith(";") for line in lines), lines
+    db.sql(*lines)
+    db.converge(manifest, login_user="adm")

@@ -1,0 +1,350 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Use admin logins without superuser, and imitations of managed services on every version.
+
+Real services cannot be tested here. An imitation has what matters: an administrator with CREATEROLE and CREATEDB that
+is a member of a provider's role, a superuser of the provider, and no access to ``pg_authid``.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import pytest
+
+from tests.support.harness import Database
+
+
+def test_admin_login_does_not_grant_itself_roles(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE adm LOGIN CREATEROLE; CREATE ROLE o; CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int)",
+        "ALTER TABLE s.t OWNER TO o; GRANT USAGE ON SCHEMA s TO adm, r; GRANT SELECT ON s.t TO adm WITH GRANT OPTION",
+    )
+    before = db.edges()
+    grant = "grants: [{role: r, privileges: [%s], object: {type: table, schema: s, name: t}}]"
+    # With the grant option, the login grants directly.
+    result = db.reconcile(grant % "SELECT", login_user="adm")
+    assert not result.failed, result
+    assert "r=r/adm" in (db.acl("s.t") or ())
+    assert db.edges() == before
+    snapshot = db.snapshot()
+    result = db.reconcile(grant % "SELECT, INSERT", login_user="adm")
+    assert result.failed
+    assert "t" in result.text
+    assert db.snapshot() == snapshot
+
+
+MEMBER = """
+    roles: [{name: g}, {name: m, connection_limit: 3}]
+    memberships: [{role: g, members: [{name: m}]}]
+"""
+
+
+@pytest.mark.versions(min=16)
+def test_from_16_on_createrole_needs_admin_option(db: Database) -> None:
+    db.sql("CREATE ROLE cr LOGIN CREATEROLE; CREATE ROLE g; CREATE ROLE m")
+    result = db.fails(MEMBER, "insufficient_privilege", login_user="cr")
+    assert [(problem["role"], problem["object"], problem["hint"]) for problem in result.problems] == [
+        ("m", "role m", 'GRANT "m" TO "cr" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'),
+        ("m", "role g", 'GRANT "g" TO "cr" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'),
+    ]
+    for problem in result.problems:
+        db.sql(problem["hint"])
+    db.converge(MEMBER, login_user="cr")
+    # The login can immediately manage roles that it creates.
+    db.converge(
+        "roles: [{name: g2}, {name: m2, connection_limit: 3}]\nmemberships: [{role: g2, members: [{name: m2}]}]",
+        login_user="cr",
+    )
+
+
+@pytest.mark.versions(max=15)
+def test_before_16_createrole_is_enough(db: Database) -> None:
+    db.sql("CREATE ROLE cr LOGIN CREATEROLE; CREATE ROLE g; CREATE ROLE m")
+    db.converge(MEMBER, login_user="cr")
+
+
+def test_admin_login_works_through_its_session_role(db: Database) -> None:
+    db.sql('CREATE ROLE "Bo""ss" CREATEROLE; CREATE ROLE lo LOGIN NOINHERIT; GRANT "Bo""ss" TO lo')
+    result = db.converge("roles: [{name: n, login: true}]", login_user="lo", session_role='Bo"ss')
+    assert db.attribute("n", "rolcanlogin") is True
+    assert result.server["executor"]
+    db.fails("roles: [{name: n2}]", ("insufficient_privilege", "object_missing", "server_error", "connection_failed"), "absent_role",
+             login_user="lo", session_role="absent_role")  # fmt: skip
+    db.sql("CREATE ROLE stranger")
+    db.fails("roles: [{name: n2}]", ("insufficient_privilege", "server_error", "connection_failed"), "stranger", login_user="lo",
+             session_role="stranger")  # fmt: skip
+
+
+def test_grants_under_a_session_role_come_from_the_owner(db: Database) -> None:
+    db.sql("CREATE ROLE boss SUPERUSER; CREATE ROLE lo LOGIN; GRANT boss TO lo; CREATE ROLE r; CREATE SCHEMA s")
+    db.sql("CREATE ROLE o; CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO o")
+    db.converge(
+        "roles: [{name: r}]\nschemas: [{name: s}]\ngrants: [{role: r, privileges: [SELECT], object: {type: table, "
+        "schema: s, name: t}}]",
+        login_user="lo",
+        session_role="boss",
+    )
+    assert "r=r/o" in (db.acl("s.t") or ())
+
+
+NEW_OWNER = """
+    roles: [{name: k}, {name: r}]
+    schemas: [{name: s}, {name: ks, owner: k}]
+    default_privileges: [{owner: k, schema: s, grant: [{role: r, privileges: [SELECT], on_type: table}]}]
+"""
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("value", ["set, inherit", "set"])
+def test_createrole_self_grant_is_enough_for_new_owners(db: Database, value: str) -> None:
+    db.sql(
+        f"CREATE ROLE cr LOGIN CREATEROLE; ALTER ROLE cr SET createrole_self_grant = '{value}'; "
+        f"CREATE SCHEMA s AUTHORIZATION cr; GRANT CREATE ON DATABASE {db.name} TO cr"
+    )
+    result = db.converge(NEW_OWNER, login_user="cr")
+    assert ("k", "s", "r") in db.defaults()
+    # With SET alone, the run acts as the owner.
+    assert bool(result.find_statements("SET LOCAL ROLE")) is (value == "set")
+    assert db.edges("k") == {
+        ("k", "cr", "postgres", True, False, False),
+        ("k", "cr", "cr", False, value != "set", True),
+    }
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("session_role", [None, "boss"])
+def test_missing_createrole_self_grant_is_reported(db: Database, session_role: str | None) -> None:
+    """The hint names the setting of the login, even if it uses a session_role."""
+    db.sql(
+        'CREATE ROLE "c R" LOGIN CREATEROLE; CREATE ROLE boss CREATEROLE; GRANT boss TO "c R";'
+        f'CREATE SCHEMA s AUTHORIZATION "c R"; GRANT CREATE ON DATABASE {db.name} TO "c R", boss'
+    )
+    result = db.fails(NEW_OWNER, "insufficient_privilege", login_user="c R", session_role=session_role)
+    assert {problem["object"] for problem in result.problems} == {"schema ks", "default privileges of k"}
+    hints = {problem["hint"].split("; or ")[0] for problem in result.problems}
+    assert hints == {"ALTER ROLE \"c R\" SET createrole_self_grant = 'set, inherit'"}
+    db.sql(*hints)
+    db.converge(NEW_OWNER, login_user="c R", session_role=session_role)
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("setting", [False, True])
+def test_declared_membership_replaces_createrole_self_grant(db: Database, setting: bool) -> None:
+    """Before PostgreSQL 16, it is the only way. The module does not grant roles to its own admin login."""
+    db.sql(
+        f"CREATE ROLE cr LOGIN CREATEROLE; CREATE SCHEMA s AUTHORIZATION cr; GRANT CREATE ON DATABASE {db.name} TO cr"
+    )
+    if setting and db.version >= 16:
+        db.sql("ALTER ROLE cr SET createrole_self_grant = 'set'")
+    if not setting or db.version < 16:
+        result = db.fails(NEW_OWNER, "insufficient_privilege", login_user="cr")
+        assert all("eclare cr as a member of k in memberships" in problem["hint"] for problem in result.problems)
+    cr = "roles: [{name: cr, external: true}, {name: k}, {name: r}]"
+    for admin in ("false", "true"):
+        manifest = NEW_OWNER.replace("roles: [{name: k}, {name: r}]", cr)
+        manifest += f"    memberships: [{{role: k, members: [{{name: cr, admin: {admin}, OPTIONS}}]}}]"
+        manifest = manifest.replace(", OPTIONS", ", inherit: true, set: true" if db.version >= 16 else "")
+        db.converge(manifest, login_user="cr")
+        db.sql("DROP SCHEMA ks; DROP OWNED BY k; DROP OWNED BY r; DROP ROLE k, r")
+
+
+def test_schema_privileges_are_queried_by_oid(db: Database) -> None:
+    with db.statements() as sent:
+        assert not db.reconcile('schemas: [{name: "*_*"}]', check=True).failed
+    assert not [statement for statement in sent if "has_schema_privilege(nspname" in statement.replace(" ", "")]
+
+
+def test_missing_rights_are_reported_before_the_first_statement(db: Database) -> None:
+    db.sql("CREATE ROLE cr LOGIN CREATEROLE; CREATE ROLE r")
+    result = db.fails(
+        "roles: [{name: n1}, {name: n2, superuser: true}]", "insufficient_privilege", "n2", "SUPERUSER", login_user="cr"
+    )
+    assert not result.get("sqlstate")
+    assert result.plan, "a plan was made, so it is shown"
+
+
+def test_refusal_by_the_provider_is_reported_and_rolled_back(db: Database) -> None:
+    """The provider's rules are unknown, so the run reports its message and rolls everything back."""
+    db.sql("CREATE ROLE cr LOGIN CREATEROLE; CREATE SCHEMA s AUTHORIZATION cr")
+    db.add_event_trigger("RAISE insufficient_privilege USING MESSAGE = 'not on this service', DETAIL = 'schema s'")
+    try:
+        result = db.fails(
+            "roles: [{name: n}]\nschemas: [{name: s}]\n"
+            "grants: [{role: n, privileges: [USAGE], object: {type: schema, name: s}}]",
+            "insufficient_privilege",
+            "not on this service",
+            check_too=False,
+            login_user="cr",
+        )
+    finally:
+        db.remove_event_trigger()
+    assert result.sqlstate == "42501"
+    assert result.statement == 'GRANT USAGE ON SCHEMA "s" TO "n"'
+    assert result.statement in result.plan
+
+
+def test_database_owner_without_superuser_manages_its_database(db: Database) -> None:
+    """Managed services provide such a CREATEROLE login."""
+    db.sql(f"CREATE ROLE dbo LOGIN CREATEROLE; ALTER DATABASE {db.name} OWNER TO dbo")
+    owner = db.connect(user="dbo")
+    owner.execute("CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE SEQUENCE s.q; CREATE TABLE s.u (a int)")
+    owner.execute(
+        "CREATE ROLE old; GRANT SELECT, INSERT ON s.t, s.u TO old; CREATE ROLE gone; GRANT UPDATE ON s.t TO gone"
+    )
+    manifest = """
+        profiles: {ro: {grants: [{privileges: SELECT, object: {type: table, name: "*"}}]}}
+        schemas: [{name: s, profiles: ro}]
+        roles: [{name: app, login: true, connection_limit: 5}, {name: old}]
+        memberships: [{role: s_ro, members: app}]
+        grants:
+          - {role: old, privileges: SELECT, object: {type: table, schema: s, name: t}}
+          - {role: PUBLIC, privileges: TEMPORARY, object: {type: database}, state: absent}
+    """
+    db.converge(manifest, login_user="dbo")
+    assert db.acl("s.t") == {f"dbo={db.full}/dbo", "s_ro=r/dbo", "old=r/dbo"}
+    assert db.defaults()["dbo", "s", "r"] == {"s_ro=r/dbo"}
+    assert db.members("s_ro") >= {"app"}
+
+
+def test_superuser_can_come_from_session_role(db: Database) -> None:
+    db.sql("CREATE ROLE root SUPERUSER; CREATE ROLE lo LOGIN NOINHERIT; GRANT root TO lo; CREATE ROLE o")
+    db.sql(
+        "CREATE SCHEMA s AUTHORIZATION o; CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO o; CREATE ROLE x; GRANT SELECT ON s.t TO x"
+    )
+    db.converge(
+        """
+        roles: [{name: r, login: true}, {name: o}]
+        schemas: [{name: s, owner: o}, {name: n, owner: o}]
+        grants: [{role: r, privileges: [SELECT], object: {type: table, schema: s, name: t}}]
+        default_privileges: [{owner: o, schema: n, grant: [{role: r, privileges: [SELECT], on_type: table}]}]
+        """,
+        login_user="lo",
+        session_role="root",
+    )
+    assert db.acl("s.t") == {f"o={db.full}/o", "r=r/o"}
+
+
+# Imitations of services
+
+
+class Service(NamedTuple):
+    """The provider's superuser, the role that it grants to administrators, and a role for a feature."""
+
+    superuser: str
+    administrators: str
+    feature: str
+
+
+SERVICES = [
+    pytest.param(Service("rdsadmin", "rds_superuser", "rds_iam"), id="rds"),
+    pytest.param(Service("cloudsqladmin", "cloudsqlsuperuser", "cloudsqliamuser"), id="cloudsql"),
+    pytest.param(Service("azuresu", "azure_pg_admin", "azure_pg_admin"), id="azure"),
+]
+
+
+def imitate_service(db: Database, service: Service) -> None:
+    """Create the service's roles, and an administrator called master who owns the database and a schema."""
+    admin = " WITH ADMIN OPTION" if db.version < 16 else " WITH ADMIN TRUE"
+    db.sql(
+        f"CREATE ROLE {service.superuser} SUPERUSER LOGIN; CREATE ROLE {service.administrators} CREATEROLE CREATEDB",
+        "CREATE ROLE master LOGIN CREATEROLE CREATEDB",
+        f"SET ROLE {service.superuser}; GRANT {service.administrators} TO master; GRANT pg_monitor TO "
+        f"{service.administrators}{admin}; RESET ROLE; ALTER DATABASE {db.name} OWNER TO master",
+    )
+    if service.feature != service.administrators:
+        db.sql(f"CREATE ROLE {service.feature}; GRANT {service.feature} TO {service.administrators}{admin}")
+    db.sql("REVOKE EXECUTE ON FUNCTION pg_control_system() FROM PUBLIC")
+
+
+MANAGED = """
+    roles: [{name: readers}, {name: app, login: true}, {name: owner}]
+    memberships:
+      - {role: [readers, pg_monitor], members: app}
+      - {role: owner, members: master}
+    schemas: [{name: shop, owner: owner}]
+    grants: [{role: readers, privileges: USAGE, object: {type: schema, name: shop}}]
+    default_privileges: [{owner: owner, schema: shop, grant: [{role: readers, privileges: SELECT, on_type: table}]}]
+"""
+
+
+@pytest.mark.parametrize("service", SERVICES)
+def test_administrator_of_a_service_manages_everything(db: Database, service: Service) -> None:
+    imitate_service(db, service)
+    provider = db.edges(service.administrators)
+    result = db.converge(MANAGED, login_user="master")
+    assert db.members("readers") >= {"app"}
+    assert ("owner", "shop", "r") in db.defaults()
+    assert db.edges(service.administrators) == provider
+    names = (service.superuser, service.administrators, service.feature)
+    statements = [statement.partition(" GRANTED BY ")[0] for statement in result.sql]
+    # PostgreSQL would also choose this role as grantor if the login has ADMIN OPTION through it.
+    assert not [statement for statement in statements for name in names if f'"{name}"' in statement]
+
+
+@pytest.mark.parametrize("service", SERVICES)
+def test_memberships_from_the_provider_stay(db: Database, service: Service) -> None:
+    """This includes managed groups and groups with the provider's roles as members."""
+    imitate_service(db, service)
+    db.converge("roles: [{name: app}, {name: dba}]", login_user="master")
+    db.sql(f"GRANT app TO {service.administrators}, {service.superuser}; GRANT {service.administrators} TO dba")
+    before = db.edges()
+    result = db.changes_nothing("roles: [{name: app}, {name: dba}]", login_user="master")
+    assert db.edges() == before
+    assert {change["role"] for change in result.find_skipped(reason="provider")} == {
+        service.administrators,
+        service.superuser,
+    }
+    assert {change["role"] for change in result.find_skipped(reason="unmanaged_membership")} == {"dba"}
+
+
+@pytest.mark.parametrize("service", SERVICES)
+def test_provider_roles_are_not_changed(db: Database, service: Service) -> None:
+    """Even in authoritative mode, they keep their attributes and all privileges that no rule names."""
+    imitate_service(db, service)
+    db.sql(
+        f"CREATE SCHEMA shop AUTHORIZATION master; GRANT USAGE ON SCHEMA shop TO {service.administrators}; "
+        f"COMMENT ON ROLE {service.administrators} IS 'by the provider'"
+    )
+    result = db.changes_nothing("schemas: [{name: shop}]", login_user="master")
+    assert {change["role"] for change in result.find_skipped(reason="provider")} == {service.administrators}
+
+
+@pytest.mark.slow
+@pytest.mark.each_version
+@pytest.mark.parametrize("service", SERVICES)
+def test_feature_role_is_granted_if_the_service_allows_it(db: Database, service: Service) -> None:
+    imitate_service(db, service)
+    manifest = (
+        f"roles: [{{name: app, login: true}}]\nmemberships: [{{role: {service.feature}, members: [{{name: app}}]}}]"
+    )
+    if service.feature == service.administrators and db.version >= 16:
+        # The administrator has no ADMIN OPTION on its own group.
+        db.fails(manifest, "insufficient_privilege", service.feature, "ADMIN OPTION", login_user="master")
+    else:
+        db.converge(manifest, login_user="master")
+        assert "app" in db.members(service.feature)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("service", SERVICES)
+def test_passwords_work_without_access_to_pg_authid(db: Database, service: Service) -> None:
+    """The fingerprint shows whether a password has changed."""
+    imitate_service(db, service)
+    manifest = {"roles": [{"name": "app", "login": True, "password": "s3cret"}]}
+    options = {"fingerprint_key": "k" * 32, "login_user": "master", "state_db": db.name}
+    with db.statements() as sent:
+        for update in ("on_change", "on_drift"):
+            result = db.reconcile(manifest, update_password=update, **options)
+            assert not result.failed, result
+            assert bool(result.sql) is (update == "on_change")
+    assert not [statement for statement in sent if "FROM pg_authid" in statement or "FROM pg_shadow" in statement]
+    db.fails(
+        {"roles": [{"name": service.superuser, "login": True, "superuser": True, "password": "s3cret"}]},
+        "insufficient_privilege",
+        service.superuser,
+        "superuser",
+        **options,
+    )

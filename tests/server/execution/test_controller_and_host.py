@@ -1,0 +1,80 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run the task on the controller and as an ordinary module, and by the role."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from tests.support.harness import Database
+from tests.support.playbooks import play
+
+TASK = "pg_access.reconcile.pg_role_reconcile"
+
+#: By the words of ``-v``: where the engine runs, the keywords of the task, and variables.
+WAYS: dict[str, tuple[dict[str, Any], dict[str, Any]]] = {
+    "on the controller": ({}, {}),
+    "as a module (async)": (
+        {"async": 60, "poll": 1},
+        {"ansible_python_interpreter": sys.executable, "ansible_async_dir": "{{ folder }}"},
+    ),
+    "as a module (interpreter /": ({}, {"ansible_python_interpreter": "{{ folder }}/python"}),
+}
+
+#: A template that would create a file where it is evaluated.
+EVIL = """roles: [{name: app, comment: "{{ lookup('ansible.builtin.pipe', 'touch ran; echo hello') }}"}]\n"""
+
+
+def write_playbook(directory: Path, /, *tasks: dict[str, Any], **variables: Any) -> None:
+    single_play = {"hosts": "localhost", "gather_facts": False, "vars": variables, "tasks": list(tasks)}
+    (directory / "site.yml").write_text(yaml.safe_dump([single_play], sort_keys=False), encoding="utf-8")
+
+
+@pytest.mark.slow
+@pytest.mark.versions(min=18)
+@pytest.mark.parametrize("way", WAYS)
+def test_result_is_the_same_wherever_the_engine_runs(db: Database, tmp_path: Path, way: str) -> None:
+    keywords, variables = WAYS[way]
+    python = tmp_path / "python"
+    python.write_text(f'#!/bin/sh\nexec {sys.executable} "$@"\n', encoding="utf-8")
+    python.chmod(0o755)
+    (tmp_path / "access.yml").write_text("roles: [{name: app, login: true}]\n", encoding="utf-8")
+    options = {"login_db": db.name, "manifest": "access.yml", "passwords": {"app": "s3cret"}}
+    shown = {"ansible.builtin.debug": {"msg": "{{ done.sql | length }} statements, {{ done.summary[1] }}"}}
+    write_playbook(tmp_path, {TASK: options, "register": "done", **keywords}, shown, folder=str(tmp_path), **variables)
+    run = play(db, tmp_path, "site.yml", "-v")
+    assert (run.status, run.changed) == (0, 1), run.output
+    assert f"The engine runs {way}" in run.output
+    assert "2 statements,   + login app was created" in run.output
+    assert db.logs_in("app", "s3cret")
+
+
+@pytest.mark.slow
+@pytest.mark.versions(min=18)
+def test_role_runs_the_task(db: Database, tmp_path: Path) -> None:
+    (tmp_path / "access.yml").write_text("roles: [{name: app}]\n", encoding="utf-8")
+    variables = {"reconcile_login_db": db.name, "reconcile_manifest": "access.yml", "reconcile_mode": "additive"}
+    role = {"ansible.builtin.import_role": {"name": "pg_access.reconcile.reconcile"}}
+    shown = {"ansible.builtin.debug": {"msg": "{{ reconcile_result.sql }}"}}
+    write_playbook(tmp_path, role, shown, **variables)
+    run = play(db, tmp_path, "site.yml")
+    assert (run.status, run.changed) == (0, 1), run.output
+    assert "CREATE ROLE" in run.output.partition("debug")[2]
+
+
+@pytest.mark.slow
+@pytest.mark.versions(min=18)
+def test_manifest_with_a_template_runs_nothing(db: Database, tmp_path: Path) -> None:
+    """Who can propose changes to a manifest must not be able to run code on the controller."""
+    (tmp_path / "access.yml").write_text(EVIL, encoding="utf-8")
+    write_playbook(tmp_path, {TASK: {"login_db": db.name, "manifest": "access.yml"}})
+    run = play(db, tmp_path, "site.yml", "--check")
+    assert run.status != 0 and "manifest files are not templated" in " ".join(run.output.split()), run.output
+    assert not (tmp_path / "ran").exists()

@@ -1,0 +1,148 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Reconcile several databases of a cluster in one run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import psycopg
+import pytest
+
+from tests.support.harness import Database, Result
+
+KEY = {"fingerprint_key": "a key of this test"}
+
+
+class Pair:
+    """A database and another one of the same cluster."""
+
+    def __init__(self, db: Database) -> None:
+        self.db = db
+        self.names = (db.name, f"{db.name}_billing")
+        db.sql(f"CREATE DATABASE {self.names[1]} {db.cluster.template}")
+        self.other: psycopg.Connection[Any] = db.connect(dbname=self.names[1])
+
+    def run(self, shared: Any, first: Any, second: Any, **options: Any) -> Result:
+        databases = dict(zip(self.names, (first, second)))
+        return self.db.reconcile(shared, databases=databases, login_db=None, **options)
+
+    def converge(self, *manifests: Any, **options: Any) -> Result:
+        """Check that the check run predicts the apply, and that a second run has nothing to do."""
+        predicted = self.run(*manifests, check=True, **options)
+        assert not predicted.failed, predicted
+        result = self.run(*manifests, **options)
+        assert not result.failed, result
+        assert result.sql == predicted.sql
+        for check in (True, False):
+            assert self.run(*manifests, check=check, **options).sql == []
+        return result
+
+
+@pytest.fixture
+def pair(db: Database) -> Iterator[Pair]:
+    pair = Pair(db)
+    yield pair
+    pair.other.close()
+
+
+TABLES = "CREATE SCHEMA s; CREATE TABLE s.t (a int)"
+READS = {"privileges": "SELECT", "object": {"type": "table", "schema": "s", "name": "t"}}
+
+
+def test_roles_are_shared_and_privileges_are_not(pair: Pair) -> None:
+    pair.db.sql(TABLES)
+    pair.other.execute(TABLES)
+    result = pair.converge(
+        {"roles": [{"name": "app", "login": True, "password": "s3cret"}], "schemas": [{"name": "s"}]},
+        {"grants": [{"role": "app", **READS}]},
+        {"roles": [{"name": "bill", "member_of": ["app"]}], "grants": [{"role": "bill", **READS}]},
+        diff=True,
+        **KEY,
+    )
+    assert len(result.diff) == 2
+    assert list(result["databases"]) == list(pair.names)
+    first, second = result["databases"].values()
+    assert [text for text in first["sql"] if "ROLE" in text]
+    assert not [text for text in second["sql"] if "ROLE" in text]
+    assert result.sql == first["sql"] + second["sql"]
+    assert result.ansible_facts["pg_role_reconcile"]["sql"] == result.sql
+    assert pair.db.logs_in("app", "s3cret")
+    assert pair.db.acl("s.t") == {f"postgres={pair.db.full}/postgres", "app=r/postgres"}
+    row = pair.other.execute("SELECT relacl::text FROM pg_class WHERE oid = 's.t'::regclass").fetchone()
+    assert row is not None and "bill=r/postgres" in row[0] and "app=" not in row[0]
+
+
+def test_exports_of_both_databases_have_nothing_to_do(pair: Pair) -> None:
+    """They have the same roles and memberships."""
+    pair.db.sql(TABLES, "CREATE ROLE g; CREATE ROLE a LOGIN IN ROLE g; GRANT SELECT ON s.t TO g")
+    pair.other.execute(f"{TABLES}; GRANT SELECT ON s.t TO g")
+    exports = [pair.db.run_export(login_db=name)["manifest"] for name in pair.names]
+    assert all("g" in str(manifest["memberships"]) for manifest in exports)
+    for check in (True, False):
+        result = pair.run({}, *exports, check=check)
+        assert not result.failed and result.sql == [], result
+
+
+def test_nothing_is_applied_if_a_later_database_cannot_be(pair: Pair) -> None:
+    missing = {"grants": [{"role": "app", **READS}]}
+    result = pair.run({"roles": [{"name": "app"}]}, {}, missing)
+    assert (result.error_code, result.changed) == ("object_missing", False)
+    assert pair.db.roles() == set()
+
+
+def test_losses_in_every_database_are_shown_and_guarded(pair: Pair) -> None:
+    """Who leaves a group loses its access everywhere, although only the first run removes the member."""
+    pair.other.execute(f"{TABLES}; CREATE ROLE readers; CREATE ROLE bob LOGIN IN ROLE readers")
+    pair.other.execute("GRANT USAGE ON SCHEMA s TO readers; GRANT SELECT ON s.t TO readers")
+    manifests: Any = (
+        {"roles": [{"name": "readers"}]},
+        {},
+        {"schemas": [{"name": "s"}], "grants": [{"role": "readers", **READS}]},
+    )
+    planned = pair.run(*manifests, check=True)
+    assert [line["text"] for line in planned["databases"][pair.names[1]]["access_changes"]] == [
+        "bob (undeclared) will lose USAGE on schema s",
+        "bob (undeclared) will lose SELECT on s.t",
+        "An apply would fail: undeclared roles will lose access: bob",
+    ]
+    refused = pair.run(*manifests)
+    assert refused.error_code == "guard" and "bob (undeclared) will lose SELECT on s.t" in refused.msg
+    assert pair.db.members("readers") == {"bob"}
+    plans = {name: {"digest": each["plan_digest"]} for name, each in planned["databases"].items()}
+    incomplete = pair.run(*manifests, plan={pair.names[0]: plans[pair.names[0]]})
+    assert pair.db.members("readers") == {"bob"}, incomplete
+    assert pair.run(*manifests, plan=plans).changed
+    assert pair.db.members("readers") == set()
+
+
+def test_retired_roles_leave_all_databases(pair: Pair) -> None:
+    pair.other.execute(f"{TABLES}; CREATE ROLE old; GRANT SELECT ON s.t TO old; GRANT USAGE ON SCHEMA s TO old")
+    pair.db.sql(TABLES, "GRANT SELECT ON s.t TO old")
+    retirement = {"role": "old", "drop_owned": True}
+    pair.converge({"retirements": [retirement]}, {"schemas": [{"name": "public"}]}, {"schemas": [{"name": "s"}]})
+    assert pair.db.roles() == set()
+
+
+@pytest.mark.parametrize(
+    ("manifests", "message"),
+    [
+        (({}, {"roles": [{"name": "a"}]}, {"roles": [{"name": "a", "login": True}]}), "the role 'a' is declared twice"),
+        (
+            (
+                {"profiles": {"reader": {}}},
+                {"schemas": [{"name": "s", "profiles": ["reader"]}]},
+                {"schemas": [{"name": "s", "profiles": ["reader"]}]},
+            ),
+            "'s_reader' is also generated in",
+        ),
+        (({"rolse": []}, {}, {}), "rolse"),
+        (({}, {}, {"grants": [{"role": "x"}]}), "_billing.grants[0]"),
+    ],
+)
+def test_manifests_that_do_not_fit_together(pair: Pair, manifests: Any, message: str) -> None:
+    result = pair.run(*manifests, check=True)
+    assert result.error_code == "manifest_invalid" and message in result.msg, result

@@ -1,0 +1,567 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Check that access can be lent for some hours, ends by itself, and cannot be stretched."""
+
+from __future__ import annotations
+
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+import psycopg
+import pytest
+
+from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
+from tests.support.playbooks import play, read_fences
+
+MANIFEST = """
+schemas: [{name: shop}]
+roles:
+  - {name: shop_editor, lend: {to: oncall, hours: 8}}
+  - {name: oncall}
+  - {name: alice, login: true}
+  - {name: bob, login: true}
+memberships:
+  - {role: oncall, members: [alice]}
+grants:
+  - {role: shop_editor, privileges: [SELECT, UPDATE], object: {type: table, schema: shop, name: "*"}}
+"""
+
+
+@pytest.fixture
+def shop(db: Database) -> Database:
+    """A database that holds its own state store, as on a service that offers only one database."""
+    db.sql("CREATE SCHEMA shop; CREATE TABLE shop.orders (id int)")
+    assert not db.reconcile(MANIFEST, state_db=db.name).failed
+    return db
+
+
+def lend(shop: Database, hours: int = 2, to: str = "alice", **options: Any) -> Result:
+    own = {name: options.pop(name) for name in ("check", "login_user") if name in options}
+    request = {"group": "shop_editor", "to": to, "hours": hours, "reason": "INC-4711", **options}
+    return shop.reconcile(MANIFEST, lend=request, state_db=shop.name, **own)
+
+
+def reconcile(shop: Database, manifest: str = MANIFEST, **options: Any) -> Result:
+    return shop.reconcile(manifest, state_db=shop.name, **options)
+
+
+def create_lender(shop: Database) -> dict[str, Any]:
+    admin = shop.create_admin("shop_editor", "oncall", "alice", "bob")
+    shop.sql("GRANT pg_signal_backend TO adm; GRANT USAGE ON SCHEMA role_reconcile TO adm")
+    shop.sql("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA role_reconcile TO adm")
+    return admin
+
+
+def may_update(shop: Database, role: str = "alice") -> bool:
+    return bool(shop.value("SELECT has_table_privilege(%s, 'shop.orders', 'UPDATE')", role))
+
+
+def pass_hours(shop: Database, hours: int) -> None:
+    """Let time pass for the notes."""
+    columns = ", ".join(
+        f"{name} = {name} - interval '{hours} hours'"
+        for name in ("granted_at", "until", "revoked_at", "first_granted_at")
+    )
+    shop.sql(f"UPDATE role_reconcile.temporary_access SET {columns}")
+
+
+@pytest.mark.each_version
+def test_lent_access_ends_by_itself(shop: Database) -> None:
+    assert lend(shop, check=True).changed
+    assert not may_update(shop)
+    result = lend(shop)
+    assert not result.failed, result
+    assert len(result.sql) == 1
+    assert may_update(shop)
+    assert [(loan["group"], loan["to"], loan["reason"]) for loan in result.lent] == [
+        ("shop_editor", "alice", "INC-4711")
+    ]
+    again = reconcile(shop)
+    assert again.sql == []
+    assert again.lent == result.lent
+    pass_hours(shop, 1)
+    assert reconcile(shop).sql == []
+    pass_hours(shop, 1)
+    assert reconcile(shop, check=True).changed
+    ended = reconcile(shop, reconciliation_mode="ends_only")
+    assert len(ended.sql) == 1
+    assert ended.lent == []
+    assert not may_update(shop)
+    assert shop.value("SELECT revoked_at IS NOT NULL FROM role_reconcile.temporary_access")
+    assert reconcile(shop).sql == []
+
+
+def test_extension_counts_from_the_first_loan(shop: Database) -> None:
+    first = lend(shop, 2)
+    pass_hours(shop, 1)
+    second = lend(shop, 3)
+    assert second.sql == []
+    assert second.changed
+    assert second.summary[0].endswith(": 1 state change")
+    assert second.lent[0]["until"] > first.lent[0]["until"]
+    assert reconcile(shop).lent == second.lent
+    refused = lend(shop, 8)
+    assert refused.error_code == "manifest_invalid", refused
+    assert "Ask for 6 hours or less." in refused.text
+    pass_hours(shop, 3)
+    assert reconcile(shop).lent == []
+    assert not may_update(shop)
+    # Half an hour later, it is still the same need.
+    assert "Ask for 3 hours or less." in lend(shop, 4).text
+    assert lend(shop, 3).changed
+
+
+def test_loan_can_end_early(shop: Database) -> None:
+    assert '"alice" has no temporary membership in "shop_editor"' in lend(shop, 0).text
+    lend(shop)
+    assert lend(shop, 0, check=True).changed
+    assert may_update(shop)
+    assert len(lend(shop, 0).sql) == 1
+    assert not may_update(shop)
+    assert "Active temporary memberships: none." in lend(shop, 0).text
+
+
+def test_lending_changes_nothing_else(shop: Database) -> None:
+    shop.sql("GRANT SELECT ON shop.orders TO bob")
+    assert len(lend(shop).sql) == 1
+    assert shop.value("SELECT has_table_privilege('bob', 'shop.orders', 'SELECT')")
+
+
+def test_only_what_the_manifest_allows_is_lent(shop: Database) -> None:
+    assert "bob is not in oncall, to which the manifest lends shop_editor" in lend(shop, to="bob").text
+    assert "the manifest does not lend it" in lend(shop, group="oncall").text
+    assert "is required" in lend(shop, reason=None).text
+    assert "Alice cannot approve their own request" in lend(shop, approved_by="Alice").text
+    assert "shop_editor can be lent for 8 hours at most" in lend(shop, 9).text
+    assert not may_update(shop)
+
+
+def test_loan_ends_when_the_manifest_no_longer_allows_it(shop: Database) -> None:
+    lend(shop)
+    other = MANIFEST.replace("members: [alice]", "members: [bob]")
+    assert reconcile(shop, other, approve=True).changed
+    assert not may_update(shop)
+
+
+def test_loan_ends_with_its_borrower(shop: Database) -> None:
+    person = MANIFEST.replace("to: oncall", "to: alice")
+    shop.reconcile(person, lend={"group": "shop_editor", "to": "alice", "hours": 1, "reason": "X"}, state_db=shop.name)
+    assert may_update(shop)
+    assert reconcile(shop, person.replace("{name: alice,", "{name: alice, until: '2020-01-01',")).changed
+    assert not may_update(shop)
+
+
+def test_loan_of_a_person_who_leaves_ends_in_each_mode(shop: Database) -> None:
+    roles = "roles: [{name: staff}, {name: shop_editor, lend: {to: staff, hours: 8}}]\n"
+    people = roles + "memberships: [{role: staff, members: [%s], manage_logins: true}]"
+    assert not reconcile(shop, people % "alice, bob, carol", approve=True).failed
+    request = {"group": "shop_editor", "to": "alice", "hours": 1, "reason": "INC-4711"}
+    assert reconcile(shop, people % "alice, bob, carol", lend=request).changed
+    pass_hours(shop, 2)
+    assert len(reconcile(shop, people % "bob, carol", reconciliation_mode="ends_only").sql) == 1
+
+
+def test_loan_lasts_no_longer_than_the_manifest_says_now(shop: Database) -> None:
+    lend(shop, 4)
+    pass_hours(shop, 2)
+    assert reconcile(shop).sql == []
+    assert reconcile(shop, MANIFEST.replace("hours: 8", "hours: 2")).changed
+    assert not may_update(shop)
+
+
+def test_note_gives_nothing(shop: Database) -> None:
+    lend(shop)
+    shop.sql("REVOKE shop_editor FROM alice")
+    assert reconcile(shop).sql == []
+    assert not may_update(shop)
+    assert shop.value("SELECT revoked_at IS NOT NULL FROM role_reconcile.temporary_access")
+    # Another membership than the one that was lent.
+    shop.sql("GRANT shop_editor TO alice")
+    assert reconcile(shop, approve=True).changed
+    assert not may_update(shop)
+
+
+@pytest.mark.each_version
+def test_nobody_else_can_write_notes(shop: Database) -> None:
+    lend(shop)
+    shop.sql("GRANT pg_write_all_data, pg_read_all_data TO alice")
+    alice = shop.connect("alice")
+    for statement in (
+        "UPDATE role_reconcile.temporary_access SET until = 'infinity'",
+        "INSERT INTO role_reconcile.temporary_access OVERRIDING SYSTEM VALUE SELECT * FROM role_reconcile.temporary_access",
+        "DELETE FROM role_reconcile.temporary_access",
+    ):
+        with pytest.raises(psycopg.errors.InsufficientPrivilege):
+            alice.execute(statement)
+    assert alice.execute("SELECT count(*) FROM role_reconcile.temporary_access").fetchone() == (1,)
+
+
+@pytest.mark.each_version
+def test_what_the_borrower_created_is_listed(shop: Database) -> None:
+    shop.sql(
+        "CREATE TABLE shop.before (); ALTER TABLE shop.before OWNER TO alice; GRANT CREATE ON SCHEMA shop TO PUBLIC"
+    )
+    lend(shop)
+    alice = shop.connect("alice")
+    alice.execute("CREATE TABLE shop.copy AS SELECT * FROM shop.orders")
+    result = lend(shop, 0)
+    (warning,) = [text for text in result.warnings if "keeps what came" in text]
+    assert warning.endswith(f"while they had shop_editor: table shop.copy in {shop.name}")
+
+
+@pytest.mark.versions(max=15)
+@pytest.mark.parametrize("options", [{}, {"plan": {}}], ids=["alone", "beside another failure"])
+def test_what_the_borrower_created_as_the_group_fails_the_run(shop: Database, options: dict[str, Any]) -> None:
+    shop.sql("CREATE ROLE team; GRANT team TO shop_editor; GRANT CREATE, USAGE ON SCHEMA shop TO PUBLIC")
+    lend(shop)
+    alice = shop.connect("alice")
+    alice.execute("SET ROLE team")
+    alice.execute("CREATE FUNCTION shop.keep() RETURNS void LANGUAGE sql SECURITY DEFINER AS 'DELETE FROM shop.orders'")
+    assert any("function shop.keep() in" in text for text in lend(shop, 0, check=True).warnings)
+    pass_hours(shop, 2)
+    shop.sql("GRANT SELECT ON shop.orders TO bob")
+    result = reconcile(shop, **options)
+    assert result.error_code == "partially_applied"
+    assert "function shop.keep() in" in result.text
+    assert not may_update(shop)
+    shop.sql("DROP FUNCTION shop.keep()", "GRANT CREATE ON SCHEMA shop TO shop_editor")
+    assert "shop_editor has CREATE on schema shop" in lend(shop).text
+
+
+@pytest.mark.versions(max=15)
+@pytest.mark.parametrize("change", [("hours: 8", "hours: 1"), ("members: [alice]", "members: [bob]")])
+def test_sessions_of_the_borrower_end_where_they_can_set_the_role(shop: Database, change: tuple[str, str]) -> None:
+    lend(shop)
+    pass_hours(shop, 1)
+    alice = shop.connect("alice")
+    alice.execute("SET ROLE shop_editor")
+    assert reconcile(shop, MANIFEST.replace(*change), approve=True).changed
+    with pytest.raises(psycopg.OperationalError):
+        alice.execute("UPDATE shop.orders SET id = 1")
+
+
+@pytest.mark.versions(min=16)
+def test_borrower_cannot_set_the_role(shop: Database) -> None:
+    lend(shop)
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        shop.connect("alice").execute("SET ROLE shop_editor")
+
+
+@pytest.mark.parametrize(
+    ("sql", "message"),
+    [
+        ("ALTER TABLE shop.orders OWNER TO shop_editor", "shop_editor owns 1 object"),
+        (
+            "GRANT SELECT ON shop.orders TO shop_editor WITH GRANT OPTION",
+            "shop_editor has SELECT with grant option on table shop.orders",
+        ),
+        ("GRANT TRIGGER ON shop.orders TO shop_editor", "shop_editor has TRIGGER on table shop.orders"),
+        ("GRANT oncall TO shop_editor WITH ADMIN OPTION", "shop_editor can add members to a group"),
+        ("GRANT pg_execute_server_program TO shop_editor", "pg_execute_server_program can become a superuser"),
+        ("CREATE ROLE o; ALTER TABLE shop.orders OWNER TO o; GRANT o TO shop_editor", "o owns 1 object"),
+    ],
+)
+def test_group_whose_members_could_keep_access_is_not_lent(shop: Database, sql: str, message: str) -> None:
+    shop.sql(*sql.split("; "))
+    result = lend(shop)
+    assert message in result.text, result
+    assert not may_update(shop)
+
+
+def test_guarantees_hold_for_lent_access(shop: Database) -> None:
+    guaranteed = MANIFEST + "guarantees: [{only: [], may: write, object: {schema: shop}}]"
+    request = {"group": "shop_editor", "to": "alice", "hours": 1, "reason": "INC-4711"}
+    result = shop.reconcile(guaranteed, lend=request, state_db=shop.name)
+    assert result.failed
+    assert "alice" in result.text
+    assert not may_update(shop)
+
+
+def test_another_database_knows_what_is_lent(shop: Database) -> None:
+    """Memberships belong to the whole cluster."""
+    lend(shop)
+    shop.sql(f"CREATE DATABASE {shop.name}_crm")
+    manifest = "roles: [{name: shop_editor, lend: {to: oncall, hours: 8}}]"
+    assert reconcile(shop, manifest, login_db=f"{shop.name}_crm").sql == []
+    # Without the notes, the membership is one that no manifest declares.
+    assert shop.reconcile(manifest, login_db=f"{shop.name}_crm", check=True).sql != []
+
+
+def test_admin_without_superuser_lends(shop: Database) -> None:
+    admin = create_lender(shop)
+    assert lend(shop, **admin).changed, lend(shop, **admin)
+    assert may_update(shop)
+    assert reconcile(shop, check=True).lent
+    assert lend(shop, 0, **admin).changed
+    assert not may_update(shop)
+
+
+def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) -> None:
+    lend(shop, approved_by="carol", reason="=INC-4711")
+    result = reconcile(shop, explain="alice", output_dir=str(tmp_path))
+    (line,) = {
+        (item["because"], item["rule"])
+        for item in result.explain
+        if item["object"]["type"] == "role" and item["object"]["name"] == "shop_editor"
+    }
+    assert line[0] == "lent"
+    assert "lent until " in (tmp_path / f"{shop.name}-review.csv").read_text(encoding="utf-8")
+    lend(shop, 0)
+    reconcile(shop, output_dir=str(tmp_path))
+    history = (tmp_path / f"{shop.name}-temporary-access.csv").read_text(encoding="utf-8-sig").splitlines()
+    assert history[1].startswith("shop_editor,alice,")
+    assert history[1].endswith(",'=INC-4711,,carol")
+
+
+def test_loans_of_others_do_not_hold_up_a_new_one(shop: Database) -> None:
+    manifest = MANIFEST.replace("members: [alice]", "members: [alice, bob]")
+    reconcile(shop, manifest)
+    for to in ("bob", "alice"):
+        request = {"group": "shop_editor", "to": to, "hours": 1, "reason": "INC-4711"}
+        result = shop.reconcile(manifest, lend=request, state_db=shop.name)
+        assert len(result.sql) == 1, result
+        pass_hours(shop, 2)
+        session = shop.connect(to)
+    session.execute("SELECT 1")
+
+
+def test_old_line_does_not_end_a_loan(shop: Database) -> None:
+    old = MANIFEST.replace("grants:", "  - {role: shop_editor, members: [{name: alice, until: '2020-01-01'}]}\ngrants:")
+    lend(shop)
+    assert reconcile(shop, old).sql == reconcile(shop, old).sql == []
+    assert may_update(shop)
+
+
+def test_run_that_fails_later_names_what_the_borrower_keeps(shop: Database) -> None:
+    shop.sql("GRANT CREATE ON SCHEMA shop TO PUBLIC")
+    lend(shop)
+    shop.connect("alice").execute("CREATE TABLE shop.copy ()")
+    pass_hours(shop, 2)
+    result = reconcile(shop, databases={shop.name: {}}, login_db=None)
+    assert any("table shop.copy" in text for text in result.warnings), result
+
+
+def test_lending_and_taking_back_leave_lines_alone(shop: Database) -> None:
+    """Each of the two tasks changes one membership, even if other access has expired."""
+    line = "  - {role: bob, privileges: SELECT, object: {type: table, schema: shop, name: orders}, until: '2030-01-01'}"
+    assert not reconcile(shop, MANIFEST + line).failed
+    shop.sql("UPDATE role_reconcile.entry_expiry SET until = now()")
+    assert len(lend(shop).sql) == 1
+    assert len(lend(shop, 0).sql) == 1
+    result = reconcile(shop, approve=True)
+    assert (result.failed, len(result.sql)) == (False, 2)
+    assert not shop.value("SELECT has_table_privilege('bob', 'shop.orders', 'SELECT')")
+
+
+def test_grant_options_in_other_databases_count(shop: Database) -> None:
+    other = f"{shop.name}_crm"
+    shop.sql(f"CREATE DATABASE {other}")
+    with shop.connect(dbname=other) as connection:
+        connection.execute("CREATE TABLE customers (); GRANT SELECT ON customers TO shop_editor WITH GRANT OPTION")
+    assert f"SELECT with grant option on table public.customers in {other}" in lend(shop).text
+    shop.connect(dbname=other).execute("REVOKE GRANT OPTION FOR SELECT ON customers FROM shop_editor")
+    planned = lend(shop, check=True)
+    assert any(text.endswith(f"also has privileges in other databases: {other}") for text in planned.warnings)
+    assert any(
+        line.startswith("  ~ the run will set an expiry on temporary membership in shop_editor for alice at")
+        for line in planned.summary
+    )
+
+
+def test_loan_that_no_run_took_back_in_time_still_counts(shop: Database) -> None:
+    lend(shop, 8)
+    pass_hours(shop, 9)
+    assert "Lend it again an hour after it was taken back." in lend(shop, 1).text
+
+
+def test_locked_notes_keep_no_access(shop: Database) -> None:
+    lend(shop)
+    pass_hours(shop, 3)
+    shop.sql("GRANT pg_write_all_data TO alice")
+    holding, waiting = (shop.connect("alice", autocommit=False) for _number in range(2))
+    holding.execute("LOCK TABLE role_reconcile.temporary_access IN ROW EXCLUSIVE MODE")
+    with ThreadPoolExecutor() as pool:
+        lock = pool.submit(waiting.execute, "LOCK TABLE role_reconcile.temporary_access IN ACCESS EXCLUSIVE MODE")
+        while not shop.query(
+            "SELECT FROM pg_locks WHERE relation = 'role_reconcile.temporary_access'::regclass AND NOT granted"
+        ):
+            time.sleep(0.01)
+        assert reconcile(shop).changed
+        assert isinstance(lock.exception(), psycopg.OperationalError)
+    assert not shop.value("SELECT pg_has_role('alice', 'shop_editor', 'MEMBER')")
+
+
+def test_admin_who_cannot_end_a_lock_says_so(shop: Database) -> None:
+    admin = create_lender(shop)
+    lend(shop, **admin)
+    shop.sql("GRANT pg_write_all_data TO alice; REVOKE pg_signal_backend FROM adm")
+    alice = shop.connect("alice", autocommit=False)
+    alice.execute("LOCK TABLE role_reconcile.temporary_access IN ACCESS EXCLUSIVE MODE")
+    result = lend(shop, 0, **admin)
+    assert result.error_code == "lock_timeout"
+    assert f"session {alice.info.backend_pid} of alice" in result.text
+    assert any("needs pg_signal_backend" in text for text in result.warnings)
+
+
+def test_earlier_end_is_noted_for_runs_without_the_manifest(shop: Database) -> None:
+    lend(shop, 6)
+    pass_hours(shop, 1)
+    assert reconcile(shop, MANIFEST.replace("hours: 8", "hours: 2")).sql == []
+    pass_hours(shop, 1)
+    assert shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name).changed
+
+
+@pytest.mark.versions(min=16)
+def test_membership_of_another_grantor_is_named(shop: Database) -> None:
+    lend(shop)
+    shop.sql("GRANT shop_editor TO bob WITH ADMIN OPTION; GRANT shop_editor TO alice GRANTED BY bob")
+    result = shop.reconcile({}, lend={"group": "shop_editor", "to": "alice", "hours": 0}, state_db=shop.name)
+    assert any(
+        "alice is still a member of shop_editor, because bob granted it, too" in text for text in result.warnings
+    )
+
+
+@pytest.mark.versions(min=16)
+def test_one_loan_that_cannot_end_does_not_keep_the_others(shop: Database) -> None:
+    shop.sql("GRANT oncall TO bob")
+    admin = create_lender(shop)
+    manifest = MANIFEST.replace("members: [alice]", "members: [alice, bob]")
+    for login, to in (("adm", "alice"), ("postgres", "bob")):
+        request = {"group": "shop_editor", "to": to, "hours": 1, "reason": "INC-4711"}
+        assert not shop.reconcile(manifest, lend=request, state_db=shop.name, login_user=login).failed
+    pass_hours(shop, 2)
+    result = shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name, **admin)
+    assert result.failed
+    assert "membership of bob in shop_editor" in result.text
+    assert (may_update(shop, "alice"), may_update(shop, "bob")) == (False, True)
+
+
+def test_several_loans_at_once(shop: Database) -> None:
+    shop.sql("GRANT oncall TO bob")
+    loans = [("alice", 1), ("alice", 2), ("bob", 1)]
+    requests = [{"group": "shop_editor", "to": to, "hours": hours, "reason": "INC-4711"} for to, hours in loans]
+    arguments = [shop.build_arguments(MANIFEST, lend=request, state_db=shop.name) for request in requests]
+    results = [result for result, _seconds in shop.runner.run_together(arguments)]
+    assert not any(result.failed for result in results), results
+    assert shop.value("SELECT count(*) FROM role_reconcile.temporary_access") == 3
+
+
+@pytest.mark.parametrize(
+    "other",
+    ["roles: [{name: alice, login: true, member_of: oncall}]", "memberships: [{role: shop_editor, exclusive: true}]"],
+)
+def test_manifest_that_does_not_declare_the_group_keeps_the_loan(shop: Database, other: str) -> None:
+    lend(shop)
+    kept = reconcile(shop, other)
+    assert (kept.sql, len(kept.lent)) == ([], 1)
+    # Those who never lend need no access to the notes.
+    blind = shop.reconcile(other, state_db="missing", check=True)
+    assert blind.changed
+    assert any("could not connect to the state store" in text for text in blind.warnings)
+    pass_hours(shop, 2)
+    shop.connect("alice")
+    assert reconcile(shop, other, check=True).sql == reconcile(shop, other).sql
+    assert not may_update(shop)
+    assert shop.value("SELECT revoked_at IS NOT NULL FROM role_reconcile.temporary_access")
+
+
+def test_loan_ends_when_another_manifest_locks_the_borrower(shop: Database) -> None:
+    lend(shop)
+    assert not reconcile(shop, "roles: [{name: alice, login: false, member_of: []}]").failed
+    assert not may_update(shop)
+
+
+def test_approval_for_databases_holds_if_the_loan_of_another_manifest_ends(shop: Database) -> None:
+    lend(shop)
+    pass_hours(shop, 2)
+    shop.sql("CREATE ROLE reader; GRANT USAGE ON SCHEMA shop TO reader; GRANT SELECT ON shop.orders TO reader")
+    databases = {shop.name: {"roles": [{"name": "alice", "login": True, "member_of": "reader"}]}}
+    options: dict[str, Any] = {"databases": databases, "login_db": None, "state_db": shop.name}
+    digest = shop.reconcile(check=True, plan={}, **options).databases[shop.name]["plan_digest"]
+    assert not shop.reconcile(plan={shop.name: {"digest": digest}}, **options).failed
+    assert not may_update(shop)
+
+
+def test_summary_says_that_a_loan_ends(shop: Database) -> None:
+    lend(shop)
+    pass_hours(shop, 2)
+    assert "  - the temporary membership of alice in shop_editor was revoked" in reconcile(shop).summary
+
+
+def test_another_database_is_no_way_around_guarantees(shop: Database) -> None:
+    guaranteed = MANIFEST + "guarantees: [{only: [], may: write, object: {schema: shop}}]"
+    request = {"group": "shop_editor", "to": "alice", "hours": 1, "reason": "INC-4711"}
+    assert "none of the manifest's schemas" in reconcile(shop, guaranteed, lend=request, login_db="postgres").text
+    assert not may_update(shop)
+
+
+@pytest.mark.each_version
+def test_open_transaction_ends_with_the_loan(shop: Database) -> None:
+    """A prepared statement that has its locks already does not notice a REVOKE."""
+    lend(shop)
+    busy, idle = shop.connect("alice", autocommit=False), shop.connect("alice")
+    busy.execute("PREPARE keep AS UPDATE shop.orders SET id = 1; EXECUTE keep")
+    assert not lend(shop, 0).failed
+    with pytest.raises(psycopg.OperationalError):
+        busy.execute("EXECUTE keep")
+    if shop.version >= 16:
+        idle.execute("SELECT 1")
+
+
+def test_check_run_names_what_the_admin_needs_to_lend(shop: Database) -> None:
+    admin = create_lender(shop)
+    shop.sql("REVOKE pg_signal_backend FROM adm")
+    hints = [problem["hint"] for problem in lend(shop, check=True, **admin).problems]
+    assert hints == ['GRANT pg_signal_backend TO "adm"']
+    shop.sql(*hints)
+    assert lend(shop, **admin).changed
+
+
+def test_login_without_privileges_cannot_prevent_a_loan(shop: Database) -> None:
+    shop.sql("REVOKE CREATE ON SCHEMA public FROM PUBLIC")
+    bob = shop.connect("bob")
+    bob.execute("SELECT lo_create(4711); GRANT SELECT ON LARGE OBJECT 4711 TO shop_editor WITH GRANT OPTION")
+    bob.execute("ALTER DEFAULT PRIVILEGES GRANT TRIGGER ON TABLES TO shop_editor; CREATE TEMPORARY TABLE t ()")
+    assert lend(shop).changed
+    shop.sql("GRANT CREATE ON SCHEMA shop TO bob")
+    assert "could keep access" in lend(shop).text
+
+
+def test_loan_that_was_changed_by_hand_still_expires(shop: Database) -> None:
+    lend(shop)
+    shop.sql("GRANT shop_editor TO alice WITH ADMIN OPTION")
+    pass_hours(shop, 2)
+    result = shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name)
+    assert len(result.sql) == 1
+    assert not may_update(shop)
+
+
+def test_loan_that_is_no_longer_allowed_lists_what_the_borrower_keeps(shop: Database) -> None:
+    shop.sql("CREATE SCHEMA home AUTHORIZATION alice")
+    lend(shop)
+    shop.connect("alice").execute("CREATE TABLE home.copy ()")
+    result = reconcile(shop, MANIFEST.replace("members: [alice]", "members: [bob]"), approve=True)
+    assert any("table home.copy" in text for text in result.warnings)
+
+
+def test_group_that_could_lock_the_notes_for_good_is_not_lent(server: Cluster, runner: Runner) -> None:
+    with start_another_server(server.version, "max_prepared_transactions = 2") as cluster:
+        db = Database(cluster, runner)
+        reconcile(db)
+        db.sql("GRANT pg_write_all_data TO shop_editor")
+        assert "pg_write_all_data can lock the state store" in lend(db).text
+
+
+def test_commands_of_the_page_lend_and_take_back(shop: Database, tmp_path: Path) -> None:
+    """The name of the manifest says which database it is about."""
+    (tmp_path / f"{shop.name}.yml").write_text(MANIFEST, encoding="utf-8")
+    command = next(fence.text for fence in read_fences("lend-access.md") if "reconcile.lend " in fence.text)
+    words = command.replace("\\", "").replace("access/shop", str(tmp_path / shop.name)).split()[2:]
+    for playbook, lent in ((words[0], True), ("pg_access.reconcile.take_back", False)):
+        played = play(shop, tmp_path, playbook, *words[1:], "-e", f"state_db={shop.name}")
+        assert played.status == 0, played.output
+        assert may_update(shop) is lent

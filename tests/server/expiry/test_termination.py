@@ -1,0 +1,200 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Sessions are terminated only in the documented cases, never in check mode, and always with a report."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import psycopg
+import pytest
+
+from tests.support.harness import Database, Result
+from tests.support.state_store import (
+    EXPIRED_ONLY,
+    SOON,
+    AdminLogin,
+    create_shop,
+    declare,
+    has,
+    is_alive,
+    pass_expiries,
+    select_entry,
+    temporary_access,
+)
+
+Session = psycopg.Connection[Any]
+
+
+@pytest.fixture
+def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
+    return create_shop(db, admin_login)
+
+
+def block(db: Database, role: str, table: str) -> Session:
+    """Start a load job whose open transaction blocks every GRANT and REVOKE on a table."""
+    db.sql(f"GRANT TRUNCATE ON s.{table} TO {role}")
+    session = db.connect(role, autocommit=False)
+    session.execute(f"TRUNCATE s.{table}")
+    return session
+
+
+def check_spared(result: Result, session: Session) -> None:
+    process = session.info.backend_pid
+    assert is_alive(session)
+    assert f"session {process} of {session.info.user}" in result.text + str(result.warnings), result
+    assert f"pg_terminate_backend({process})" in result.text + str(result.warnings), result
+
+
+def check_terminated(result: Result, session: Session) -> None:
+    assert not result.failed, result
+    reports = [text for text in result.warnings if f"terminated session {session.info.backend_pid} " in text]
+    assert len(reports) == 1, result
+    assert not is_alive(session)
+
+
+@pytest.mark.slow
+def test_blocker_that_loses_access_is_named_and_spared(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare("privilege", None), **admin)
+    loader = block(db, "ann", "t")
+    manifest = {"grants": [select_entry("ann", "t", state="absent"), select_entry("ben", "t")]}
+    check_spared(db.fails(manifest, "lock_timeout", check_too=False, **admin), loader)
+
+
+@pytest.mark.slow
+def test_only_an_apply_terminates_a_blocker_of_its_own_expiry(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare("privilege", SOON), **admin)
+    pass_expiries(db)
+    ann, idle = block(db, "ann", "t"), db.connect("ann")
+    check_spared(db.reconcile({}, check=True, rehearse=True, **EXPIRED_ONLY, **admin), ann)
+    check_terminated(db.reconcile({}, **EXPIRED_ONLY, **admin), ann)
+    assert not has(db, "privilege")
+    assert is_alive(idle)
+
+
+@pytest.mark.slow
+def test_blocked_expiry_does_not_delay_the_others(db: Database, admin: dict[str, Any]) -> None:
+    """Ben's own privilege expires in the same run, but the revocation that he blocks is ann's."""
+    grants = [select_entry("ann", "*", SOON), select_entry("ben", "t", SOON)]
+    db.converge({"grants": grants, **declare("membership", SOON)}, **admin)
+    pass_expiries(db)
+    ben = block(db, "ben", "u")
+    result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+    assert (result.error_code, result.cause) == ("partially_applied", "lock_timeout")
+    check_spared(result, ben)
+    assert not has(db, "membership")
+    assert db.acl("s.t") == {f"owner={db.full}/owner", "editors=w/owner"}
+    ben.commit()
+    assert db.converge({}, **EXPIRED_ONLY, **admin).sql == ['REVOKE SELECT ON TABLE "s"."u" FROM "ann"']
+
+
+@pytest.mark.slow
+def test_locked_view_delays_no_expiry(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("CREATE VIEW s.v AS SELECT * FROM s.u; ALTER VIEW s.v OWNER TO owner")
+    db.converge(declare("membership", SOON), **admin)
+    pass_expiries(db)
+    migration = db.connect("owner", autocommit=False)
+    migration.execute("LOCK s.v")
+    result = db.reconcile(declare("privilege", None), **admin)
+    assert not has(db, "membership")
+    assert result.cause == "lock_timeout"
+    check_spared(result, migration)
+
+
+@pytest.mark.parametrize("kind", ["login", "membership"])
+def test_expiry_terminates_the_sessions_that_could_outlast_it(db: Database, admin: dict[str, Any], kind: str) -> None:
+    db.converge(declare(kind, SOON), approve=True, **admin)
+    pass_expiries(db)
+    ann, ben = (db.connect(role, autocommit=False) for role in ("ann", "ben"))
+    for session in (ann, ben):
+        session.execute("SELECT FROM pg_class")
+    assert db.reconcile({}, check=True, rehearse=True, **admin).changed
+    assert is_alive(ann)
+    check_terminated(db.converge({}, **admin), ann)
+    assert is_alive(ben)
+
+
+def test_terminate_sessions_is_part_of_the_approval(db: Database, admin: dict[str, Any]) -> None:
+    def directory(*members: str, terminate: bool = False) -> dict[str, Any]:
+        entry = {"role": "editors", "members": list(members), "manage_logins": True, "terminate_sessions": terminate}
+        return {"memberships": [entry]}
+
+    db.converge(directory("cy", "di"), **admin)
+    session = db.connect("di")
+    approved = db.reconcile(directory("cy"), check=True, **admin).plan_digest
+    db.fails(directory("cy", terminate=True), "not_approved", approve=approved, **admin)
+    check_terminated(db.converge(directory("cy", terminate=True), approve=True, **admin), session)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("lock", ["LOCK {}", "LOCK {} IN SHARE MODE", "SELECT FROM {} FOR UPDATE"])
+def test_untrusted_lock_on_the_store_is_terminated(db: Database, admin: dict[str, Any], lock: str) -> None:
+    db.converge(declare("membership", SOON), **admin)
+    pass_expiries(db)
+    db.sql("GRANT pg_read_all_data, pg_write_all_data TO ben")
+    locker = db.connect("ben", dbname="postgres", autocommit=False)
+    locker.execute(lock.format("role_reconcile.entry_expiry"))
+    dump = db.connect("ben", dbname="postgres", autocommit=False)
+    dump.execute("LOCK role_reconcile.temporary_access IN ACCESS SHARE MODE")
+    check_terminated(db.reconcile({}, **EXPIRED_ONLY, **admin), locker)
+    assert not has(db, "membership")
+    assert is_alive(dump)
+
+
+@pytest.mark.parametrize("options", [{"check": True}, {"state_owner": "ben"}], ids=["check mode", "trusted"])
+def test_other_locks_on_the_store_are_spared(db: Database, options: dict[str, Any]) -> None:
+    db.sql("CREATE ROLE ben LOGIN IN ROLE pg_write_all_data")
+    db.converge(declare("login", SOON))
+    locker = db.connect("ben", dbname="postgres", autocommit=False)
+    locker.execute("LOCK role_reconcile.entry_expiry")
+    result = db.reconcile(declare("login", SOON), **options)
+    assert result.error_code == "lock_timeout"
+    check_spared(result, locker)
+
+
+@pytest.mark.parametrize(
+    ("kind", "statement"), [("privilege", "GRANT SELECT ON s.t TO ben"), ("login", "ALTER ROLE ann PASSWORD NULL")]
+)
+def test_short_transactions_do_not_keep_expired_access(db: Database, kind: str, statement: str) -> None:
+    """Each statement updates the catalog row that the revocation needs, and requires no grant option."""
+    admin = create_shop(db, db.create_admin)
+    assert db.reconcile(declare(kind, SOON), approve=True, **admin).changed
+    pass_expiries(db)
+    ann = db.connect("ann")
+    ann.pgconn.send_query(f"DO $$BEGIN LOOP {statement}; PERFORM pg_sleep(0.8); COMMIT; END LOOP; END$$".encode())
+    result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+    assert not result.failed, result
+    assert not has(db, kind)
+
+
+def test_session_that_survives_an_expiry_fails_the_run(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    db.sql("REVOKE pg_signal_backend FROM adm")
+    (warning,) = db.converge(declare("login", SOON), approve=True, **admin).warnings
+    assert 'GRANT pg_signal_backend TO "adm"' in warning
+    pass_expiries(db)
+    ann = db.connect("ann")
+    result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+    assert result.error_code == "partially_applied"
+    check_spared(result, ann)
+    assert not has(db, "login")
+
+
+def test_idle_session_is_terminated_if_it_could_set_the_role(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({**declare("login", SOON), **declare("membership", None)}, reconciliation_mode="additive", **admin)
+    ann = db.connect("ann")
+    ann.execute("SET ROLE editors")
+    pass_expiries(db)
+    check_terminated(db.converge({}, **EXPIRED_ONLY, **admin), ann)
+
+
+def test_transaction_without_table_locks_cannot_keep_a_membership(db: Database, admin: dict[str, Any]) -> None:
+    """A transaction notices a REVOKE only when it takes a new lock, which a cached function call does not need."""
+    db.sql("CREATE FUNCTION s.f() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END'")
+    db.sql("REVOKE EXECUTE ON FUNCTION s.f FROM PUBLIC; GRANT EXECUTE ON FUNCTION s.f TO editors")
+    assert db.reconcile(temporary_access(1), **admin).changed
+    ann = db.connect("ann", autocommit=False)
+    ann.execute("SELECT s.f()")
+    check_terminated(db.reconcile(temporary_access(0), **admin), ann)

@@ -1,0 +1,57 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Check what an export says about what it leaves out."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from tests.support.harness import Database
+
+WEIRD = "CREATE FUNCTION {s}.\"Weird(Name)\"() RETURNS int LANGUAGE sql AS 'SELECT 1'"
+
+
+def read_warnings(db: Database, folder: Path) -> list[str]:
+    """Export the database and return the warnings without their location."""
+    return [text.split(": ", 1)[1] for text in db.export(folder)["warnings"]]
+
+
+def test_missing_schema_is_reported(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE r; CREATE SCHEMA inventory; GRANT USAGE ON SCHEMA inventory TO r; CREATE SCHEMA other")
+    db.sql(WEIRD.format(s="inventory"), 'GRANT EXECUTE ON FUNCTION inventory."Weird(Name)"() TO r')
+    (text,) = read_warnings(db, tmp_path)
+    assert text.startswith(
+        "schema inventory is not in the manifest: the whole schema, because a manifest cannot hold this: "
+    )
+    assert "r has EXECUTE on function" in text and "Weird(Name)" in text
+
+
+def test_five_of_many_missing_schemas_are_named(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE r")
+    for number in range(7):
+        db.sql(f"CREATE SCHEMA s{number}", WEIRD.format(s=f"s{number}"))
+        db.sql(f'GRANT EXECUTE ON FUNCTION s{number}."Weird(Name)"() TO r')
+    warnings = read_warnings(db, tmp_path)
+    assert [text.split(" ", 2)[1] for text in warnings[:5]] == [f"s{number}" for number in range(5)]
+    assert warnings[5:] == ["2 more schemas are not in the manifest"]
+
+
+def test_skipped_entries_are_grouped_by_reason(db: Database, tmp_path: Path) -> None:
+    db.sql(*(f"CREATE ROLE r{number} LOGIN PASSWORD 'x{number}'" for number in range(7)))
+    db.sql(
+        f"ALTER ROLE r1 IN DATABASE {db.name} SET work_mem = '1MB'",
+        "CREATE SCHEMA s; CREATE SCHEMA t; CREATE TABLE t.a ()",
+    )
+    db.sql(WEIRD.format(s="s"), 'GRANT EXECUTE ON FUNCTION s."Weird(Name)"() TO r1')
+    db.sql("REVOKE SELECT, INSERT ON t.a FROM postgres")
+    result = db.export(tmp_path)
+    assert [line for line in result["left_out"] if not line.startswith("password: ")] == [
+        "database_setting: role r1",
+        "name: schema s",
+        "owner_privileges: postgres on table t.a",
+    ]
+    (line,) = [line for line in result["left_out"] if line.startswith("password: ")]
+    assert line.endswith(" more") and line.count("role r") == 5
+    assert db.export(tmp_path, roles=["r2"], schemas=["t"])["left_out"] != result["left_out"]

@@ -1,0 +1,249 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Apply files of pgroles. The catalog must end as pgroles would leave it, and stay so."""
+
+from __future__ import annotations
+
+import textwrap
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.support.harness import Database
+
+K = {"fingerprint_key": "k-0123456789abcdef0123"}
+
+SHOP = """
+    CREATE ROLE migrator; CREATE ROLE legacy LOGIN; CREATE ROLE gone;
+    CREATE SCHEMA inventory; CREATE TABLE inventory.item (id int); CREATE VIEW inventory.items AS SELECT 1;
+    CREATE SEQUENCE inventory.number; CREATE FUNCTION inventory.f() RETURNS int LANGUAGE sql AS 'SELECT 1';
+    GRANT SELECT, DELETE ON inventory.item TO legacy;
+    ALTER TABLE inventory.item OWNER TO migrator;
+    ALTER ROLE migrator SET work_mem = '8MB'
+"""
+
+MANIFEST = """
+    auth_providers:
+      - {type: rds_iam, region: eu-central-1}
+    default_owner: migrator
+    profiles:
+      editor:
+        grants:
+          - privileges: [USAGE]
+            on: {type: schema}
+          - privileges: [SELECT, INSERT, UPDATE, DELETE]
+            object: {type: table, name: "*"}
+          - privileges: [USAGE, SELECT]
+            "on": {type: sequence, name: "*"}
+        default_privileges:
+          - {privileges: [SELECT, INSERT], on_type: table}
+      viewer:
+        inherit: false
+        grants:
+          - {privileges: [USAGE], object: {type: schema}}
+          - {privileges: [SELECT], object: {type: table, name: "*"}}
+    schemas:
+      - {name: inventory, profiles: [editor, viewer]}
+      - {name: reports, owner: analyst, profiles: [viewer], role_pattern: "{profile}_of_{schema}"}
+    roles:
+      - {name: migrator}
+      - {name: analyst, connection_limit: 3, comment: Makes reports}
+      - name: app
+        login: true
+        password: {from_env: APP_PASSWORD}
+        password_valid_until: "2099-12-31T00:00:00Z"
+        config: {statement_timeout: "5000"}
+      - {name: legacy, external: true, preserve_undeclared_grants: true}
+    memberships:
+      - role: inventory-editor
+        members:
+          - {name: app}
+          - {name: legacy, admin: true}
+    grants:
+      - role: app
+        privileges: [EXECUTE]
+        object: {type: function, schema: inventory, name: "f()"}
+      - role: PUBLIC
+        ensure: absent
+        privileges: [EXECUTE]
+        object: {type: function, schema: inventory, name: "*"}
+    default_privileges:
+      - owner: migrator
+        scope: {type: schema, schema: inventory}
+        grant:
+          - {role: app, privileges: [USAGE], on_type: sequence}
+    retirements:
+      - {role: gone}
+"""
+
+#: The same as a native manifest.
+NATIVE = """
+    role_pattern: "{schema}-{profile}"
+    profiles:
+      editor:
+        config: {}
+        grants:
+          - {privileges: [SELECT, INSERT, UPDATE, DELETE], object: {type: base_table, name: "*"}}
+          - {privileges: [USAGE, SELECT], object: {type: sequence, name: "*"}, future: false}
+      viewer:
+        config: {}
+        inherit: false
+        grants: [{privileges: SELECT, object: {type: base_table, name: "*"}}]
+    schemas:
+      - {name: inventory, owner: migrator, profiles: [editor, viewer]}
+      - {name: reports, owner: analyst, profiles: viewer, role_pattern: "{profile}_of_{schema}"}
+    roles:
+      - {name: migrator, config: {}}
+      - {name: analyst, config: {}, connection_limit: 3, comment: Makes reports}
+      - name: app
+        login: true
+        password_valid_until: "2099-12-31T00:00:00Z"
+        config: {statement_timeout: "5000"}
+      - {name: legacy, external: true, privilege_reconciliation: additive}
+    memberships:
+      - role: inventory-editor
+        members: [{name: app, inherit: true}, {name: legacy, inherit: true, admin: true}]
+    grants:
+      - {role: app, privileges: EXECUTE, object: {type: function, schema: inventory, name: f()}}
+      # In a file of pgroles, USAGE on the schema does not come with it.
+      - {role: app, privileges: USAGE, object: {type: schema, name: inventory}, state: absent}
+      - {role: PUBLIC, privileges: EXECUTE, object: {type: function, schema: inventory, name: "*"}, state: absent}
+    default_privileges:
+      - owner: migrator
+        schema: inventory
+        grant:
+          - {role: inventory-editor, privileges: [SELECT, INSERT], on_type: table}
+          - {role: app, privileges: USAGE, on_type: sequence}
+    retirements: [{role: gone}]
+"""
+
+
+#: The files say that the role has a password. The task gives it.
+PASSWORDS = {"passwords": {"app": "un-guess-able-7"}}
+
+
+def write_file(folder: Path, name: str, text: str) -> str:
+    folder.chmod(0o755)
+    path = folder / name
+    path.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
+    path.write_text(textwrap.dedent(text), encoding="utf-8")
+    return str(path)
+
+
+def converge(db: Database, *paths: str, **options: Any) -> Any:
+    return db.converge(list(paths), **K, **options)
+
+
+def check_shop(db: Database) -> None:
+    assert {"app", "analyst", "inventory-editor", "inventory-viewer", "viewer_of_reports"} <= db.roles()
+    assert "gone" not in db.roles()
+    assert db.acl("inventory.item") == {
+        "migrator=arwdDxtm/migrator" if db.version >= 17 else "migrator=arwdDxt/migrator",
+        '"inventory-editor"=arwd/migrator',
+        '"inventory-viewer"=r/migrator',
+        # The privileges of the legacy login are not declared, and stay.
+        "legacy=rd/migrator",
+    }
+    assert db.acl("inventory.items") is None
+    assert '"inventory-editor"=rU/postgres' in (db.acl("inventory.number") or ())
+    assert db.acl("inventory.f()", "function") == {"postgres=X/postgres", "app=X/postgres"}
+    owners = dict(db.query("SELECT nspname, pg_get_userbyid(nspowner) FROM pg_namespace"))
+    assert (owners["inventory"], owners["reports"]) == ("migrator", "analyst")
+    assert db.acl("inventory", "schema") == {
+        "migrator=UC/migrator",
+        '"inventory-editor"=U/migrator',
+        '"inventory-viewer"=U/migrator',
+    }
+    assert db.defaults() == {
+        ("migrator", "inventory", "r"): {'"inventory-editor"=ar/migrator'},
+        ("migrator", "inventory", "S"): {"app=U/migrator"},
+    }
+    assert db.members("inventory-editor") == {"app", "legacy"}
+    assert db.attribute("app", "rolcanlogin") is True
+    assert db.attribute("inventory-viewer", "rolinherit") is False
+    assert db.attribute("analyst", "rolconnlimit") == 3
+    assert db.comment("analyst") == "Makes reports"
+    assert db.attribute("app", "rolconfig") == ["statement_timeout=5000"]
+    # Settings that the manifest does not have are reset.
+    assert db.attribute("migrator", "rolconfig") is None
+    assert db.logs_in("app", "un-guess-able-7")
+
+
+def test_pgroles_manifest_is_applied(db: Database, tmp_path: Path) -> None:
+    db.sql(SHOP)
+    result = converge(db, write_file(tmp_path, "pgroles.yaml", MANIFEST), **PASSWORDS)
+    check_shop(db)
+    assert {revoke["role"] for revoke in result.suppressed_revokes} == {"legacy"}
+    assert "un-guess-able-7" not in result.text
+
+
+def test_equal_native_manifest_has_the_same_plan(db: Database, tmp_path: Path) -> None:
+    db.sql(SHOP)
+    converted, native = write_file(tmp_path, "pgroles.yaml", MANIFEST), write_file(tmp_path, "access.yml", NATIVE)
+    options = {"check": True, **PASSWORDS, **K}
+    digests = {db.reconcile([path], **options).plan_digest for path in (converted, native)}
+    assert len(digests) == 1
+    different = write_file(tmp_path, "less.yml", NATIVE.replace("owner: migrator, profiles", "profiles"))
+    assert db.reconcile([different], **options).plan_digest not in digests
+    converge(db, native, **PASSWORDS)
+    check_shop(db)
+    assert converge(db, converted, **PASSWORDS).sql == []
+
+
+@pytest.mark.each_version
+def test_omitted_inherit_option_counts_as_true(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE team; CREATE ROLE app LOGIN NOINHERIT; CREATE ROLE other NOINHERIT; GRANT team TO other")
+    text = """
+        auth_providers: []
+        roles: [{name: team}, {name: app, login: true, inherit: false}, {name: other, inherit: false}]
+        memberships: [{role: team, members: [{name: app}, {name: other}]}]
+        """
+    path = write_file(tmp_path, "pgroles.yaml", text)
+    converge(db, path)
+    assert db.members("team") == {"app", "other"}
+    if db.version >= 16:
+        # This is the default of pgroles.
+        assert {edge[4] for edge in db.edges("team")} == {True}
+    else:
+        explicit = write_file(
+            tmp_path, "said.yaml", text.replace("{name: app}, {name: other}]", "{name: app, inherit: true}]")
+        )
+        db.fails([explicit], "unsupported_version", "inherit: true needs PostgreSQL 16")
+
+
+def format_policy(spec: str, name: str) -> str:
+    body = textwrap.indent(textwrap.dedent(spec), "  ")
+    return f"---\napiVersion: pgroles.io/v1alpha1\nkind: PostgresPolicy\nmetadata:\n  name: {name}\nspec:\n{body}"
+
+
+def test_misplaced_password_is_not_shown(db: Database, tmp_path: Path) -> None:
+    hush = "Hush-hush-4711"
+    for text in (
+        f"auth_providers: []\nroles: [{{name: app, login: true, password: {hush}}}]",
+        f"auth_providers: []\nroles: [{{name: {hush}, login: true, passwrd: {hush}}}]",
+        format_policy(
+            f"roles: [{{name: a}}]\nconnection: {{params: {{password: {hush}}}}}\ninterval: 5m\nmod: {hush}", "p"
+        ),
+        f"apiVersion: v1\nkind: Secret\nstringData: {{password: {hush}}}\nmetadata: {{name: s}}",
+    ):
+        path = write_file(tmp_path, "access.yml", text)
+        result = db.fails([path], "manifest_invalid", diff=True, **K)
+        assert hush not in result.text
+
+
+def test_grant_on_another_database_is_refused(db: Database, tmp_path: Path) -> None:
+    text = """
+        auth_providers: []
+        roles: [{name: app}]
+        grants: [{role: app, privileges: [CONNECT], on: {type: database, name: NAME}}]
+        """
+    path = write_file(tmp_path, "app.yaml", text.replace("NAME", "postgres"))
+    result = db.fails([path], "manifest_invalid", "postgres", db.name, "login_db")
+    assert [problem["path"] for problem in result.problems] == ["app.yaml: grants[0].on.name"]
+    converge(db, write_file(tmp_path, "app.yaml", text.replace("NAME", db.name)))
+    assert db.value(
+        "SELECT count(*) FROM pg_database, aclexplode(datacl) WHERE datname = %s AND grantee = 'app'::regrole", db.name
+    )

@@ -1,0 +1,142 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Check that the module returns exactly the keys that its documentation lists."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Mapping
+from typing import Any
+
+import pytest
+import yaml
+
+from tests.support.harness import Database
+from tests.support.paths import CHECKOUT
+
+#: Added by Ansible.
+ANSIBLE_KEYS = {"msg", "failed", "invocation", "warnings", "exception", "deprecations"}
+
+SUCCESS = {"changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "left_alone", "summary", "plan_digest"}
+SUCCESS |= {
+    "counts",
+    "state_changes",
+    "state_store",
+    "access_changes",
+    "altered_roles",
+    "new_schemas",
+    "temporary",
+    "other_losses",
+    "unneeded_overrides",
+    "usage_since",
+    "ended",
+    "lent",
+    "next_end",
+    "check_mode",
+    "server",
+    "timings",
+    "diff",
+    "explain",
+    "ansible_facts",
+}
+
+MANIFEST = """
+schemas: [{name: s, owner: app_owner}]
+roles:
+  - {name: app_owner}
+  - {name: new_owner}
+  - {name: pgloader_pg, login: true, privilege_reconciliation: additive}
+default_privileges:
+  - {owner: app_owner, schema: s, grant: [{role: new_owner, privileges: [SELECT], on_type: table}]}
+"""
+
+
+def read_documentation(module: str) -> Mapping[str, Any]:
+    """Return what a module documents of its results."""
+    path = CHECKOUT / "plugins/modules" / f"{module}.py"
+    for node in ast.parse(path.read_text(encoding="utf-8")).body:
+        if isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") == "RETURN":
+            returns: Mapping[str, Any] = yaml.safe_load(ast.literal_eval(node.value))
+            return returns
+    raise AssertionError("the module has no RETURN")
+
+
+@pytest.fixture(scope="module")
+def documented() -> Mapping[str, Any]:
+    return read_documentation("pg_role_reconcile")
+
+
+def check_documented(value: Any, keys: Mapping[str, Any], path: str = "") -> None:
+    """Check that every key is documented with its type, and that nested results have the documented keys: all, apart
+    from those that say when they are returned.
+    """
+    kinds = {"bool": bool, "str": str, "int": int, "list": list, "dict": dict, "raw": object}
+    for name, inner in value.items():
+        assert name in keys, f"{path}{name} is not documented"
+        assert inner is None or isinstance(inner, kinds[keys[name]["type"]]), f"{path}{name} is {inner!r}"
+        for nested in inner if isinstance(inner, list) else [inner]:
+            if isinstance(nested, dict) and "contains" in keys[name]:
+                check_documented(nested, keys[name]["contains"], f"{path}{name}.")
+                always = {key for key, about in keys[name]["contains"].items() if "returned" not in about}
+                assert always <= nested.keys(), f"{path}{name}"
+
+
+@pytest.fixture
+def brownfield(db: Database) -> Database:
+    db.sql(
+        "CREATE ROLE app_owner; CREATE ROLE pgloader_pg LOGIN; CREATE ROLE other; CREATE SCHEMA s",
+        "CREATE TABLE s.t (a int); GRANT SELECT ON s.t TO pgloader_pg, other; GRANT UPDATE (a) ON s.t TO other",
+        "ALTER DEFAULT PRIVILEGES FOR ROLE app_owner IN SCHEMA s GRANT SELECT ON TABLES TO pgloader_pg",
+    )
+    return db
+
+
+def test_every_key_of_a_success_is_documented(brownfield: Database, documented: Mapping[str, Any]) -> None:
+    result = brownfield.reconcile(MANIFEST, reconciliation_mode="adopt", diff=True, explain=["other"])
+    raw = {name: value for name, value in result.items() if name not in ANSIBLE_KEYS}
+    assert raw.keys() == SUCCESS
+    assert raw["suppressed_revokes"] and raw["left_alone"] and raw["diff"] and raw["explain"]
+    check_documented(raw, documented)
+    facts = raw["ansible_facts"]["pg_role_reconcile"]
+    description = " ".join(documented["ansible_facts"]["contains"]["pg_role_reconcile"]["description"])
+    assert all(f"V({name})" in description for name in facts)
+
+
+def test_every_key_of_a_failure_is_documented(brownfield: Database, documented: Mapping[str, Any]) -> None:
+    returned: set[str] = set()
+    brownfield.sql("CREATE ROLE weak LOGIN")
+    brownfield.add_event_trigger("RAISE 'no new schemas'", "CREATE SCHEMA")
+    attempts: list[tuple[str, dict[str, Any]]] = [
+        ("roles: [{name: 7}]", {}),
+        ("roles: [{name: fresh}]", {"login_user": "weak"}),
+        ("schemas: [{name: frozen}]", {}),
+        (
+            "schemas: [{name: s}]\ngrants: [{role: pg_monitor, privileges: [SELECT], object: {type: table, schema: s, name: nope}}]",
+            {},
+        ),
+    ]
+    for manifest, options in attempts:
+        result = brownfield.reconcile(manifest, **options)
+        raw = {name: value for name, value in result.items() if name not in ANSIBLE_KEYS}
+        assert result.failed
+        check_documented(raw, documented)
+        returned |= raw.keys()
+    assert {"error_code", "problems", "sql", "changed", "sqlstate", "plan"} <= returned
+
+
+def test_facts_repeat_the_result_unless_disabled(db: Database) -> None:
+    result = db.reconcile("roles: [{name: r}]")
+    facts = result.ansible_facts["pg_role_reconcile"]
+    assert set(facts) == {"changed", "sql", "suppressed_revokes", "suppressed_revoke_count"}
+    assert "ansible_facts" not in db.reconcile("roles: [{name: r}]", facts=False)
+
+
+@pytest.mark.each_version
+def test_result_describes_the_server(db: Database) -> None:
+    server = db.reconcile("roles: [{name: r}]", check=True).server
+    assert server["database"] == db.name
+    assert server["in_recovery"] is False
+    assert str(server["version"]).startswith(str(db.version))
+    assert str(server["system_identifier"]) == str(db.value("SELECT system_identifier FROM pg_control_system()"))

@@ -1,0 +1,363 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Cause every `error_code` on a real server, and check the whole result."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+
+import pytest
+
+from tests.server.output.test_errors import OldServer
+from tests.server.resilience.test_unattended import TURN, holder
+from tests.support.harness import ERROR_CODES, PASSWORD, Database, Result
+
+SECRET = "pa55-w0rd-of-this-test"
+APP = "roles: [{name: app}]"
+#: A role with a password. Every run that creates it must send the password.
+WITH_PASSWORD = f"roles: [{{name: app, password: {SECRET}}}]"
+KEY = {"fingerprint_key": "a key that only this test knows"}
+#: Keys that every failure can have, besides Ansible's own.
+ALWAYS = {"failed", "changed", "msg", "error_code", "problems", "sql"}
+ANSIBLES = {"invocation", "warnings", "exception", "deprecations"}
+
+
+def check_failure(result: Result, code: str) -> None:
+    """Check what the documentation promises for every failure."""
+    assert result.error_code == code, result
+    assert result.sql == [] and result.changed is False
+    keys = set(result) - ANSIBLES
+    assert keys >= ALWAYS
+    assert keys <= {*ALWAYS, "sqlstate", "statement", "detail", "hint", "plan"}
+    lines = result.msg.split("\n")
+    assert all(line == line.strip() and line for line in lines) and len(lines) < 20
+    assert result.problems
+    for problem in result.problems:
+        assert set(problem) == {"path", "file", "line", "role", "object", "message", "hint"}
+        assert problem["message"]
+    assert ("sqlstate" in result) or not {"statement", "detail"} & keys
+    assert SECRET not in json.dumps(result)
+    assert "Traceback" not in json.dumps(result)
+
+
+# ---- one function for each code, which returns the failure
+
+
+def manifest_invalid(db: Database) -> Result:
+    result = db.reconcile("roles: [{name: none}, {name: r, inherit: 7}]")
+    assert [problem["path"] for problem in result.problems] == ["roles[0].name", "roles[1].inherit"]
+    return result
+
+
+def not_supported(db: Database) -> Result:
+    """Revoke a privilege from a role whose name is not UTF-8, as databases with other encodings allow."""
+    other = f"{db.name}_ascii"
+    db.sql(f"CREATE DATABASE {other} ENCODING 'SQL_ASCII' TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C'")
+    session = db.connect(dbname=other)
+    session.execute("SET client_encoding = 'SQL_ASCII'")
+    try:
+        session.execute(b'CREATE ROLE "caf\xe9"; GRANT CREATE ON SCHEMA public TO "caf\xe9"')
+        return db.reconcile("schemas: [{name: public}]", login_db=other, approve=True)
+    finally:
+        session.execute(b'DROP OWNED BY "caf\xe9"; DROP ROLE "caf\xe9"')
+        session.close()
+        db.sql(f"DROP DATABASE {other} WITH (FORCE)")
+
+
+def missing_library(db: Database) -> Result:
+    return db.reconcile(WITH_PASSWORD, blocked=("psycopg", "psycopg_binary", "psycopg_c"), **KEY)
+
+
+def library_too_old(db: Database) -> Result:
+    return db.reconcile(WITH_PASSWORD, prelude="import psycopg; psycopg.__version__ = '3.1.19'", **KEY)
+
+
+def unsupported_version(db: Database) -> Result:
+    old = OldServer("13.22")
+    old.start()
+    try:
+        address = {"login_unix_socket": None, "login_host": "127.0.0.1", "login_port": old.port}
+        return db.reconcile(WITH_PASSWORD, **address, **KEY)
+    finally:
+        old.listener.close()
+
+
+def connection_failed(db: Database) -> Result:
+    return db.reconcile(WITH_PASSWORD, login_unix_socket="/nonexistent", login_password=SECRET, **KEY)
+
+
+def authentication_failed(db: Database) -> Result:
+    address = {"login_unix_socket": None, "login_host": "127.0.0.1", "login_password": SECRET}
+    return db.reconcile(APP, **address)
+
+
+def wrong_cluster(db: Database) -> Result:
+    result = db.reconcile(WITH_PASSWORD, expected_system_identifier="12345", **KEY)
+    assert result.problems[0]["path"] == "expected_system_identifier"
+    return result
+
+
+def object_missing(db: Database) -> Result:
+    grant = "{role: app, privileges: [SELECT], object: {type: table, schema: %s, name: t}}"
+    result = db.reconcile(f"{WITH_PASSWORD}\ngrants: [{grant % 'nowhere'}, {grant % 'public'}]", **KEY)
+    assert [problem["object"] for problem in result.problems] == ["nowhere", "public.t"]
+    assert result.plan
+    return result
+
+
+def insufficient_privilege(db: Database) -> Result:
+    db.sql("CREATE ROLE weak LOGIN", "GRANT CREATE ON DATABASE postgres TO weak")
+    result = db.reconcile(WITH_PASSWORD, login_user="weak", **KEY)
+    assert result.problems[0]["role"] == "app" and "CREATEROLE" in result.problems[0]["hint"]
+    assert "********" in "".join(result.plan)
+    return result
+
+
+def dependent_privileges(db: Database) -> Result:
+    """Revoke a grant option on which a grant on an unmanaged object depends."""
+    db.sql(
+        "CREATE ROLE mid; CREATE ROLE leaf; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO mid; CREATE TABLE s.t (a int)"
+    )
+    db.sql("GRANT SELECT ON s.t TO mid WITH GRANT OPTION; SET ROLE mid; GRANT SELECT ON s.t TO leaf; RESET ROLE")
+    rule = "{role: mid, privileges: [SELECT], object: {type: table, schema: s, name: t}, state: absent}"
+    result = db.reconcile(f"roles: [{{name: mid}}]\ngrants: [{rule}]")
+    assert "leaf" in result.msg
+    return result
+
+
+def guard(db: Database) -> Result:
+    db.sql("CREATE ROLE x LOGIN; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO x")
+    db.connect(user="x")
+    result = db.reconcile(f"{WITH_PASSWORD}\nschemas: [{{name: s}}]", **KEY)
+    assert "x (undeclared, connected) will lose USAGE on schema s" in result.msg
+    assert result.plan[-1] == 'REVOKE USAGE ON SCHEMA "s" FROM "x"'
+    return result
+
+
+def self_protection(db: Database) -> Result:
+    db.sql("CREATE ROLE su SUPERUSER LOGIN")
+    return db.reconcile("roles: [{name: su, superuser: false}]", login_user="su")
+
+
+def plan_too_large(db: Database) -> Result:
+    db.sql("CREATE ROLE x; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO x")
+    result = db.reconcile(f"{WITH_PASSWORD}\nschemas: [{{name: s}}]", max_revokes=0, **KEY)
+    assert result.plan and result.problems[0]["path"] == "max_revokes"
+    return result
+
+
+def not_approved(db: Database) -> Result:
+    result = db.reconcile(WITH_PASSWORD, approve="sha256:" + "0" * 64, **KEY)
+    assert 'CREATE ROLE "app" LOGIN' in result.plan
+    return result
+
+
+def fingerprint_key_missing(db: Database) -> Result:
+    result = db.reconcile(WITH_PASSWORD, update_password="on_change")
+    assert result.problems[0]["path"] == "passwords.app" and "fingerprint_key" in result.problems[0]["hint"]
+    return result
+
+
+def state_store_unusable(db: Database) -> Result:
+    db.state.execute("CREATE ROLE squatter; CREATE SCHEMA role_reconcile AUTHORIZATION squatter")
+    result = db.reconcile(WITH_PASSWORD, **KEY)
+    assert "squatter" in result.msg and "state_owner" in result.problems[0]["hint"]
+    return result
+
+
+def lock_timeout(db: Database) -> Result:
+    holder(db, TURN, application_name="nightly")
+    result = db.reconcile(WITH_PASSWORD, lock_timeout=1, **KEY)
+    assert (result.sqlstate, result.statement) == ("55P03", TURN)
+    assert "nightly" in result.msg
+    return result
+
+
+def grant_on_schema(db: Database) -> Result:
+    db.sql("CREATE SCHEMA s")
+    grant = "{role: app, privileges: [USAGE], object: {type: schema, name: s}}"
+    return db.reconcile(f"{WITH_PASSWORD}\ngrants: [{grant}]", **KEY)
+
+
+def collision(db: Database) -> Result:
+    """Imitate another session that is faster three times in a row."""
+    db.add_event_trigger("RAISE EXCEPTION 'tuple concurrently updated' USING ERRCODE = 'XX000', DETAIL = 'who knows'")
+    result = grant_on_schema(db)
+    assert (result.sqlstate, result.detail) == ("XX000", "who knows")
+    assert result.statement == 'GRANT USAGE ON SCHEMA "s" TO "app"' == result.plan[-1]
+    return result
+
+
+def read_only_server(db: Database) -> Result:
+    """Imitate a read-only server."""
+    db.add_event_trigger(
+        "RAISE read_only_sql_transaction USING MESSAGE = 'cannot execute GRANT in a read-only transaction'"
+    )
+    result = grant_on_schema(db)
+    assert result.sqlstate == "25006" and result.statement.startswith("GRANT USAGE")
+    return result
+
+
+def too_many_locks(db: Database) -> Result:
+    db.add_event_trigger(
+        "RAISE SQLSTATE '53200' USING MESSAGE = 'out of shared memory', HINT = 'Raise max_locks_per_transaction.'"
+    )
+    result = grant_on_schema(db)
+    assert result.sqlstate == "53200"
+    return result
+
+
+def not_converged(db: Database) -> Result:
+    """Let a trigger revoke what the run has just granted."""
+    db.add_event_trigger("REVOKE USAGE ON SCHEMA s FROM app")
+    result = grant_on_schema(db)
+    assert any('GRANT USAGE ON SCHEMA "s" TO "app"' in problem["message"] for problem in result.problems)
+    assert result.plan
+    return result
+
+
+def server_error(db: Database) -> Result:
+    """The server's message, DETAIL and HINT repeat the secret of the statement, which the result must hide."""
+    db.add_event_trigger(
+        f"RAISE EXCEPTION 'grants are frozen, said {SECRET}'"
+        f" USING DETAIL = 'until Monday {SECRET}', HINT = 'Ask {SECRET}.', ERRCODE = 'P0042'"
+    )
+    result = grant_on_schema(db)
+    assert result.msg == "grants are frozen, said ********\nHint: Ask ********."
+    assert (result.sqlstate, result.detail, result.hint) == ("P0042", "until Monday ********", "Ask ********.")
+    assert result.statement == 'GRANT USAGE ON SCHEMA "s" TO "app"'
+    assert "ALTER ROLE \"app\" PASSWORD '********'" in result.plan
+    return result
+
+
+def outcome_unknown(db: Database) -> Result:
+    """Break the connection during COMMIT, without a server to ask afterwards."""
+    prelude = """
+commit = engine("db.commit")
+import psycopg
+plain = psycopg.Connection.execute
+def execute(self, query, *rest, **more):
+    if query == 'COMMIT' and self.info.dbname != 'postgres':
+        self.close()
+    return plain(self, query, *rest, **more)
+psycopg.Connection.execute = execute
+commit._read_outcome = lambda *_: None
+"""
+    return db.reconcile(WITH_PASSWORD, prelude=prelude, **KEY)
+
+
+def internal_error(db: Database) -> Result:
+    """Cause a bug in the collection. The result has its type and location, but no text that could contain a secret."""
+    prelude = f"""
+reconcile = engine("reconcile.pipeline")
+def broken(*_, **__):
+    raise KeyError({SECRET!r})
+reconcile.make_plan = broken
+"""
+    result = db.reconcile(WITH_PASSWORD, prelude=prelude, **KEY)
+    assert result.msg.startswith("Internal error: KeyError at ")
+    return result
+
+
+#: The server does not matter for these, so they run on one version.
+ANYWHERE: list[Callable[[Database], Result]] = [
+    manifest_invalid, missing_library, library_too_old, unsupported_version, connection_failed, authentication_failed,
+    wrong_cluster, not_approved, fingerprint_key_missing, outcome_unknown, internal_error,
+]  # fmt: skip
+PROVOKED: list[Callable[[Database], Result]] = [
+    not_supported, object_missing, insufficient_privilege, dependent_privileges, guard, self_protection, plan_too_large,
+    lock_timeout, collision, read_only_server, too_many_locks, not_converged, server_error, state_store_unusable,
+]  # fmt: skip
+
+
+def check(db: Database, provoke: Callable[[Database], Result]) -> None:
+    result = provoke(db)
+    check_failure(result, provoke.__name__)
+    assert "app" not in db.roles()
+    if provoke is outcome_unknown:
+        # The run token is committed before the plan. Without a fingerprint, the next run sends the password again.
+        assert db.state.execute("SELECT fingerprint FROM role_reconcile.password_fingerprint").fetchall() == [(None,)]
+    else:
+        assert db.records() == {}
+
+
+@pytest.mark.parametrize("provoke", PROVOKED, ids=lambda function: function.__name__)
+def test_every_error_code_has_a_complete_result(db: Database, provoke: Callable[[Database], Result]) -> None:
+    check(db, provoke)
+
+
+@pytest.mark.versions(min=18)
+@pytest.mark.parametrize("provoke", ANYWHERE, ids=lambda function: function.__name__)
+def test_every_error_code_before_connecting_has_a_complete_result(
+    db: Database, provoke: Callable[[Database], Result]
+) -> None:
+    check(db, provoke)
+
+
+def test_every_error_code_is_tested() -> None:
+    # Tested with the retirements and the guarantees.
+    elsewhere = {"drop_blocked", "partially_applied", "guarantee_broken"}
+    assert {function.__name__ for function in [*PROVOKED, *ANYWHERE]} | elsewhere == ERROR_CODES.keys()
+    assert PASSWORD != SECRET
+
+
+# ---- warnings of the server
+
+
+def warn_about_schemas(db: Database, *schemas: str) -> None:
+    """Let the server create these schemas with a warning."""
+    names = ", ".join(f"'{name}'" for name in schemas)
+    db.add_event_trigger(
+        f"RAISE WARNING 'frost on %, {SECRET}', (SELECT object_identity FROM pg_event_trigger_ddl_commands()) "
+        "USING DETAIL = 'it is cold', HINT = 'Wait.', ERRCODE = 'P0042'",
+        "CREATE SCHEMA",
+        when=f"EXISTS (SELECT FROM pg_event_trigger_ddl_commands() WHERE object_identity IN ({names}))",
+    )
+
+
+LAST_ONLY = pytest.mark.versions(min=18)
+
+
+@pytest.mark.parametrize(
+    "numbers",
+    [[1], [150, 151], *(pytest.param(numbers, marks=LAST_ONLY) for numbers in ([0], [298], [299], [0, 299]))],
+)
+def test_server_warning_rolls_back_and_names_its_statement(db: Database, numbers: list[int]) -> None:
+    """The number of other answers before and after the warning does not matter."""
+    names = [f"s{number:03}" for number in range(300)]
+    warn_about_schemas(db, *(names[number] for number in numbers))
+    sections = {"roles": [{"name": "app", "password": SECRET}], "schemas": [{"name": name} for name in names]}
+    result = db.fails(sections, "server_error", check_too=False, **KEY)
+    check_failure(result, "server_error")
+    warned = [f"s{number:03}" for number in numbers]
+    assert result.msg.endswith(
+        f"with a warning, so the plan was rolled back: frost on {warned[0]}, ********\nHint: Wait."
+    )
+    assert result.statement == f'CREATE SCHEMA "{warned[0]}"'
+    assert (result.sqlstate, result.detail, result.hint) == ("P0042", "it is cold", "Wait.")
+    assert [problem["message"] for problem in result.problems] == [
+        f'P0042: frost on {name}, ******** (answer to: CREATE SCHEMA "{name}")' for name in warned
+    ]
+    assert len(result.plan) > 300
+
+
+def test_server_notice_does_not_stop_a_run(db: Database) -> None:
+    db.add_event_trigger("RAISE NOTICE 'just so'; RAISE INFO 'by the way'", "CREATE SCHEMA")
+    db.converge("schemas: [{name: s}]")
+
+
+def test_error_in_a_large_plan_names_its_statement(db: Database) -> None:
+    """The plan is larger than the network buffers, so answers arrive while the run still sends."""
+    names = [f"schema_{number:04}_{'x' * 40}" for number in range(3000)]
+    chosen = f"EXISTS (SELECT FROM pg_event_trigger_ddl_commands() WHERE object_identity = '{names[2000]}')"
+    db.add_event_trigger("RAISE EXCEPTION 'frost'", "CREATE SCHEMA", when=chosen)
+    manifest = {"schemas": [{"name": name} for name in names]}
+    result = db.fails(manifest, "server_error", "frost", check_too=False)
+    assert result.statement == f'CREATE SCHEMA "{names[2000]}"'
+    # The plan is shortened to what AWX accepts.
+    assert result.truncated is True
+    assert len(result.plan) > 1000
+    assert result.plan == [f'CREATE SCHEMA "{name}"' for name in names][: len(result.plan)]

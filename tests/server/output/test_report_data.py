@@ -1,0 +1,184 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Compare the data in `report_file` with the answers of `explain`."""
+
+from __future__ import annotations
+
+import json
+import re
+import stat
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.support.harness import Database
+from tests.support.inventory_manifest import WITH_LEGACY
+from tests.support.playbooks import play
+
+
+@pytest.fixture
+def inventory(db: Database) -> Database:
+    db.sql("CREATE ROLE owner; CREATE ROLE legacy; CREATE ROLE intern; CREATE SCHEMA inventory AUTHORIZATION owner")
+    db.sql("CREATE TABLE inventory.orders (id int, note text); ALTER TABLE inventory.orders OWNER TO owner")
+    db.sql("GRANT SELECT, DELETE ON inventory.orders TO legacy; GRANT SELECT ON inventory.orders TO intern")
+    return db
+
+
+def read_report(path: Path) -> dict[str, Any]:
+    data: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
+    return data
+
+
+def flatten(entries: list[dict[str, Any]]) -> set[tuple[Any, ...]]:
+    """Return one tuple for each privilege and membership, with the fields that both forms have."""
+    return {
+        (
+            entry["role"], name, privilege, entry["grant_option"], entry["grantor"],
+            tuple(entry["via"]), entry["set_role"], *_reason(entry), entry["plan"],
+        )
+        for entry in entries
+        for name in (entry["objects"] if entry["object"]["type"] == "role" else [json.dumps(entry["object"], sort_keys=True)])
+        for privilege in entry.get("privileges") or [entry["privilege"]]
+    }  # fmt: skip
+
+
+def _reason(entry: dict[str, Any]) -> tuple[Any, ...]:
+    """Return the reason. For a predefined role, `explain` has it in the entry for the membership."""
+    return ("predefined",) if entry["how"] == "predefined" else (entry["because"], entry["rule"])
+
+
+def combine_access(data: dict[str, Any], role: str) -> set[tuple[Any, ...]]:
+    """Return everything that a role has after the plan: directly, from PUBLIC and through groups."""
+    own = [entry for entry in data["held"] if entry["role"] == role]
+    paths = [([*path[1]], path[2]) for path in data["ways"] if path[0] == role and path[3] != "lost"]
+    if role != "PUBLIC":
+        paths.append((["PUBLIC"], None))
+    through = [
+        {**entry, "role": role, "via": via, "set_role": set_role}
+        for via, set_role in paths
+        for entry in data["held"]
+        if entry["role"] == via[-1] and entry["object"]["type"] not in ("role", "*")
+    ]
+    return flatten([entry for entry in own + through if entry["plan"] != "lost"])
+
+
+def test_report_contains_the_same_access_as_explain(inventory: Database, tmp_path: Path) -> None:
+    path = tmp_path / "access.json"
+    inventory.sql("GRANT owner TO intern; GRANT pg_read_all_data TO legacy; GRANT intern TO legacy")
+    for _turn in range(2):
+        inventory.reconcile(WITH_LEGACY, report_file=str(path))
+        data = read_report(path)
+        names = [role["name"] for role in data["roles"]]
+        assert {"PUBLIC", "app", "inventory_editor", "intern", "legacy", "owner", "team"} <= set(names)
+        asked = [name for name in names if not name.startswith("pg_")]
+        explained = inventory.reconcile(WITH_LEGACY, check=True, explain=asked)
+        assert not explained.sql and not explained.get("truncated")
+        for name in asked:
+            expected = [entry for entry in explained.explain if entry["role"] == name]
+            # The plan has just been applied, so its grants are no longer new.
+            combined = {(*entry[:-1], "unchanged") for entry in combine_access(data, name)}
+            assert combined == flatten(expected), name
+
+
+ALIKE = """
+CREATE ROLE g1; CREATE ROLE g2; CREATE ROLE g3; CREATE ROLE g4; CREATE ROLE m LOGIN; CREATE ROLE guest LOGIN;
+CREATE ROLE between; GRANT g1, g2, g3, g4 TO m, guest, between; GRANT pg_monitor, between TO m
+"""
+
+#: Groups with their members. pg_database_owner has the owner of the database as a member, without a row.
+MEMBERSHIPS = """
+SELECT pg_get_userbyid(roleid)::text, pg_get_userbyid(member)::text FROM pg_auth_members
+UNION SELECT 'pg_database_owner', pg_get_userbyid(datdba)::text FROM pg_database WHERE datname = current_database()
+"""
+
+
+@pytest.mark.slow
+def test_page_has_every_membership_of_the_catalog(db: Database, tmp_path: Path) -> None:
+    """This uses the role, in check mode and two runs. `explain` combines groups with equal access."""
+    db.sql(ALIKE)
+    manifest = {"schemas": [{"name": "public"}], "roles": [{"name": "guest", "external": True, "member_of": []}]}
+    page = tmp_path / f"{db.name}.html"
+    variables = {
+        "reconcile_login_db": db.name,
+        "reconcile_output_dir": str(tmp_path),
+        "reconcile_manifest": manifest,
+    }
+    site = [
+        {
+            "hosts": "localhost",
+            "connection": "local",
+            "gather_facts": False,
+            "vars": {"ansible_python_interpreter": "{{ ansible_playbook_python }}", **variables},
+            "roles": ["pg_access.reconcile.reconcile"],
+        }
+    ]
+    (tmp_path / "site.yml").write_text(json.dumps(site), encoding="utf-8")
+    going = {(f"g{number}", "guest") for number in range(1, 5)}
+    before = set(db.query(MEMBERSHIPS))
+    assert going < before and ("pg_monitor", "m") in before
+    for words, there, gone in (
+        (["--check"], before - going, going),
+        ([], before - going, going),
+        ([], before - going, set()),
+    ):
+        played = play(db, tmp_path, "site.yml", *words)
+        # A new page does not count as a change.
+        assert (played.status, played.changed) == (0, 1 if gone else 0), played.output
+        shown = read_memberships(page.read_text(encoding="utf-8"))
+        assert {pair for pair, goes in shown.items() if goes} == gone
+        assert {pair for pair, goes in shown.items() if not goes} == there
+    assert set(db.query(MEMBERSHIPS)) == before - going
+
+
+def read_memberships(page: str) -> dict[tuple[str, str], bool]:
+    """Return the table of memberships, and whether each is removed. The diagram must have the same number of lines."""
+    table = page[page.index('aria-label="Memberships"') :].partition("</table>")[0]
+    row = r'<tr( class="lost")?[^>]*><td>.*?<bdi>(.*?)</bdi>.*?</td><td>.*?<bdi>(.*?)</bdi>'
+    memberships_ = {(group, member): bool(removed) for removed, member, group in re.findall(row, table)}
+    assert f"<summary>{len(memberships_)} memberships as a table" in page
+    lines = re.findall(r'<path class="\w+ (\w+)"', page[page.index("<svg") : page.index("</svg>")])
+    assert (len(lines), lines.count("lost")) == (len(memberships_), sum(memberships_.values()))
+    return memberships_
+
+
+def test_report_contains_access_and_its_changes(inventory: Database, tmp_path: Path) -> None:
+    path = tmp_path / "access.json"
+    result = inventory.reconcile(WITH_LEGACY, check=True, report_file=str(path))
+    data = read_report(path)
+    roles = {role["name"]: role for role in data["roles"]}
+    assert roles["inventory_editor"]["profile"] == "editor" and roles["inventory_editor"]["schema"] == "inventory"
+    assert roles["inventory_editor"]["plan"] == "gained" and roles["legacy"]["additive"] is True
+    assert ["app", ["team", "inventory_editor"], None, "gained"] in data["ways"]
+    assert data["backlog"] == {"legacy": 2} and data["check_mode"] is True
+    assert [text for text, _behind in data["statements"]] == result.sql
+    behind = dict(data["statements"])
+    assert any("profiles.editor.grants[0]" in reason for reasons in behind.values() for reason in reasons)
+    lost = [entry for entry in data["held"] if entry["role"] == "intern" and entry["plan"] == "lost"]
+    assert [(entry["privileges"], entry["because"]) for entry in lost] == [(["SELECT"], "surplus")]
+
+
+def test_report_file_is_private_and_reproducible(inventory: Database, tmp_path: Path) -> None:
+    inventory.converge(WITH_LEGACY)
+    path = tmp_path / "access.json"
+    first = inventory.reconcile(WITH_LEGACY, report_file=str(path))
+    before = path.read_bytes()
+    second = inventory.reconcile(WITH_LEGACY, report_file=str(path))
+    assert not first.changed and not second.changed and path.read_bytes() == before
+    assert first.plan_digest == inventory.reconcile(WITH_LEGACY).plan_digest
+    assert stat.S_IMODE(path.stat().st_mode) == 0o600
+
+
+def test_report_contains_no_password(inventory: Database, tmp_path: Path) -> None:
+    path = tmp_path / "access.json"
+    secret = "correct-horse-battery"
+    manifest = WITH_LEGACY.replace("name: app, login: true", f"name: app, login: true, password: {secret}, comment: x")
+    inventory.reconcile(manifest, update_password="always", report_file=str(path))
+    assert secret not in path.read_text(encoding="utf-8")
+    assert any("PASSWORD" in text and "********" in text for text, _behind in read_report(path)["statements"])
+    # The run does not expect the password in a comment from the catalog.
+    inventory.sql(f"COMMENT ON ROLE legacy IS 'its password is {secret}'")
+    inventory.reconcile(manifest, update_password="always", report_file=str(path))
+    assert secret not in path.read_text(encoding="utf-8")

@@ -1,0 +1,544 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Apply a plan and run the script of `undo_file`. Both together must change nothing but what the script lists."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+from hypothesis import event, given
+from hypothesis import strategies as st
+
+from tests.server.properties import test_memberships as edges
+from tests.server.properties.test_reconcile import Trial, examples
+from tests.support.harness import Cluster, Database, Result, Runner
+from tests.support.scripts import OTHER_GRANTOR, find_differences, read_access, read_not_undone
+from tests.support.strategies import cases
+
+
+def apply_and_undo(db: Database, undo: Path, run: Callable[..., Result], *, user: str = "postgres") -> list[str]:
+    """Apply, undo, and compare. Return what the script lists as not undone."""
+    before = read_access(db), read_access(db, grantors=False)
+    predicted = run(check=True, undo_file=str(undo))
+    if predicted.failed:
+        assert not undo.exists()
+        return []
+    if not predicted.sql:
+        # Then there is no file.
+        return []
+    preview = undo.read_text()
+    result = run(undo_file=str(undo))
+    if result.failed:
+        unable = "an apply would fail here" in "".join(predicted.warnings)
+        assert unable or result.error_code == "guard", result
+        return []
+    assert undo.read_text() == preview, "the check run predicted another way back"
+    if not result.changed:
+        return []
+    kept = read_not_undone(undo)
+    done = db.psql(undo, user=user)
+    shown = f"{undo.read_text()}\n{done.stdout}{done.stderr}"
+    if any("this login cannot restore it" in line for line in kept):
+        # The script stops there, or a REVOKE as another grantor has no effect.
+        return kept
+    assert (done.returncode, done.stdout, done.stderr) == (0, "", ""), shown
+    lenient = any(OTHER_GRANTOR in line for line in kept)
+    wrong = find_differences(before[lenient], read_access(db, grantors=not lenient))
+    assert not wrong, "\n".join(["it did not end where it began", *wrong, shown])
+    return kept
+
+
+# ---- random databases
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("several", [False, True], ids=["one grantor", "several grantors"])
+@examples(0.4)
+@given(data=st.data())
+def test_undo_restores_random_databases(server: Cluster, runner: Runner, data: st.DataObject, several: bool) -> None:
+    case = data.draw(cases(server.version, modes=("authoritative", "adopt"), foreign=several))
+    if not several:
+        case.options.setdefault("undeclared_grantees", "revoke")
+    with tempfile.TemporaryDirectory() as folder, Trial(case, server, runner) as trial:
+        user = case.options.get("login_user", "postgres")
+        kept = apply_and_undo(trial.db, Path(folder) / "undo.sql", trial.run, user=user)
+        event(f"{len(kept)} left")
+
+
+@pytest.mark.each_version
+@examples(0.4)
+@given(data=st.data())
+def test_undo_restores_memberships(db: Database, data: st.DataObject) -> None:
+    case = data.draw(edges.cases(db.version, data.draw(st.sampled_from(["postgres", "su2", "cr"]))))
+    edges.prepare(case, db)
+
+    def run(**options: Any) -> Result:
+        return db.reconcile(case.manifest, login_user=case.admin_login, **options)
+
+    with tempfile.TemporaryDirectory() as folder:
+        kept = apply_and_undo(db, Path(folder) / "undo.sql", run, user=case.admin_login)
+        event(f"{len(kept)} left")
+
+
+# ---- single features
+
+
+@pytest.fixture
+def undo(tmp_path: Path) -> Path:
+    return tmp_path / "undo.sql"
+
+
+READER: dict[str, Any] = {
+    "roles": [{"name": "app"}],
+    "schemas": [{"name": "s"}],
+    "grants": [{"role": "app", "privileges": "SELECT", "object": {"type": "table", "schema": "s", "name": "*"}}],
+}
+
+
+def undo_manifest(db: Database, undo: Path, manifest: Any, **options: Any) -> list[str]:
+    """Apply and undo this manifest, which must change something."""
+
+    def run(**more: Any) -> Result:
+        return db.reconcile(manifest, approve=True, **options, **more)
+
+    kept = apply_and_undo(db, undo, run, user=options.get("login_user", "postgres"))
+    assert undo.exists()
+    return kept
+
+
+@pytest.fixture
+def table(db: Database) -> Database:
+    db.sql("CREATE SCHEMA s", "CREATE TABLE s.t (a int, b int)", "CREATE ROLE old")
+    return db
+
+
+def test_plan_can_be_applied_and_undone_repeatedly(table: Database, undo: Path) -> None:
+    table.sql("GRANT SELECT, UPDATE ON s.t TO old", "GRANT INSERT (a) ON s.t TO old")
+    assert undo_manifest(table, undo, READER) == []
+    table.converge(READER, approve=True)
+    assert undo_manifest(table, undo, READER) == []
+
+
+def test_undo_restores_unset_and_empty_acls(table: Database, undo: Path) -> None:
+    table.sql("CREATE TABLE s.bare (a int)", "REVOKE ALL ON s.bare FROM postgres", "GRANT CREATE ON SCHEMA s TO PUBLIC")
+    manifest = {
+        **READER,
+        "grants": [
+            *READER["grants"],
+            {"role": "PUBLIC", "privileges": ["CREATE"], "object": {"type": "schema", "name": "s"}, "state": "absent"},
+            {"role": "app", "privileges": ["TEMPORARY"], "object": {"type": "database"}},
+        ],
+    }
+    assert undo_manifest(table, undo, manifest) == []
+    assert table.acl("s.bare") in (None, set())
+
+
+def test_undo_stops_if_a_new_schema_is_in_use(table: Database, undo: Path) -> None:
+    manifest = {**READER, "schemas": [{"name": "s"}, {"name": "fresh", "owner": "app"}]}
+    assert not table.reconcile(manifest, undo_file=str(undo)).failed
+    table.sql("CREATE TABLE fresh.t (a int)")
+    after = read_access(table)
+    done = table.psql(undo)
+    assert done.returncode == 3
+    assert "cannot drop schema fresh because other objects depend on it" in done.stderr
+    assert read_access(table) == after
+    table.sql("DROP TABLE fresh.t")
+    table.runs(undo)
+    assert "app" not in table.roles()
+
+
+def test_undo_ignores_tables_created_later(table: Database, undo: Path) -> None:
+    table.sql("CREATE TABLE s.u (a int)", "GRANT SELECT ON ALL TABLES IN SCHEMA s TO old")
+    reader = {**READER, "grants": [{**READER["grants"][0], "future": False}]}
+    assert not table.reconcile(reader, undo_file=str(undo), approve=True).failed
+    table.sql("CREATE TABLE s.later (a int)")
+    table.runs(undo)
+    assert table.acl("s.later") is None
+    assert table.acl("s.t") == {f"postgres={table.full}/postgres", "old=r/postgres"}
+
+
+def test_undo_restores_the_owner_of_a_schema_and_its_grants(db: Database, undo: Path) -> None:
+    db.sql(
+        "CREATE ROLE one", "CREATE ROLE two", "CREATE ROLE g", "CREATE ROLE x", "CREATE SCHEMA s AUTHORIZATION one",
+        "GRANT USAGE ON SCHEMA s TO two WITH GRANT OPTION", "GRANT USAGE ON SCHEMA s TO g WITH GRANT OPTION",
+        "SET ROLE two", "GRANT USAGE ON SCHEMA s TO x", "RESET ROLE", "SET ROLE g", "GRANT USAGE ON SCHEMA s TO x",
+        "RESET ROLE", "REVOKE CREATE ON SCHEMA s FROM one",
+    )  # fmt: skip
+    manifest = {"roles": [{"name": "two"}], "schemas": [{"name": "s", "owner": "two"}]}
+    assert undo_manifest(db, undo, manifest) == []
+
+
+@pytest.mark.parametrize("reach", ["superuser", "owner"])
+def test_undo_restores_grants_of_grantees(db: Database, undo: Path, reach: str) -> None:
+    db.sql(
+        "CREATE ROLE o LOGIN", "CREATE ROLE g", "CREATE ROLE h", "CREATE ROLE x", "CREATE ROLE app",
+        "CREATE SCHEMA s AUTHORIZATION o", "CREATE TABLE s.t (a int, b int)", "ALTER TABLE s.t OWNER TO o",
+        "GRANT USAGE ON SCHEMA s TO PUBLIC", "GRANT SELECT ON s.t TO g WITH GRANT OPTION",
+        "SET ROLE g", "GRANT SELECT ON s.t TO h WITH GRANT OPTION", "GRANT SELECT (b) ON s.t TO x", "RESET ROLE",
+        "SET ROLE h", "GRANT SELECT ON s.t TO x", "RESET ROLE", "GRANT UPDATE (a) ON s.t TO x",
+    )  # fmt: skip
+    options = {"login_user": "o"} if reach == "owner" else {}
+    manifest = {
+        "roles": [{"name": name, "external": True} for name in ("o", "app")],
+        "schemas": [{"name": "s"}],
+        "grants": [{"role": "app", "privileges": ["UPDATE"], "object": {"type": "table", "schema": "s", "name": "t"}}],
+    }
+    kept = undo_manifest(db, undo, manifest, **options)
+    if reach == "superuser":
+        assert kept == []
+    else:
+        # The owner is not a member of the roles to which it granted.
+        assert sorted(kept) == [
+            "SELECT on table s.t (b) was granted to x by g; it comes back as granted by o",
+            "SELECT on table s.t was granted to h by g; it comes back as granted by o",
+            "SELECT on table s.t was granted to x by h; it comes back as granted by o",
+        ]
+
+
+def test_undo_works_without_superuser(table: Database, undo: Path) -> None:
+    options = table.create_admin("old")
+    table.sql(
+        "ALTER SCHEMA s OWNER TO adm", "ALTER TABLE s.t OWNER TO adm", "GRANT SELECT ON s.t TO old",
+        "COMMENT ON ROLE old IS 'before'", "ALTER ROLE old SET work_mem = '4MB'",
+    )  # fmt: skip
+    manifest = {
+        **READER,
+        "roles": [{"name": "app", "comment": "made"}, {"name": "old", "login": True, "comment": "after", "config": {}}],
+        "memberships": [{"role": "old", "members": [{"name": "app"}]}],
+        "default_privileges": [
+            {"owner": "adm", "schema": "s", "grant": [{"role": "app", "privileges": ["SELECT"], "on_type": "table"}]}
+        ],
+    }
+    manifest["roles"].append({"name": "adm", "external": True})
+    assert undo_manifest(table, undo, manifest, **options) == []
+
+
+def test_undo_restores_global_and_schema_default_privileges(table: Database, undo: Path) -> None:
+    table.sql(
+        "CREATE ROLE o",
+        "ALTER DEFAULT PRIVILEGES FOR ROLE o GRANT SELECT ON TABLES TO old WITH GRANT OPTION",
+        "ALTER DEFAULT PRIVILEGES FOR ROLE o IN SCHEMA s GRANT INSERT ON TABLES TO old",
+        "ALTER DEFAULT PRIVILEGES FOR ROLE o REVOKE USAGE ON TYPES FROM PUBLIC",
+        "ALTER DEFAULT PRIVILEGES FOR ROLE o REVOKE DELETE ON TABLES FROM o",
+    )
+    grant = [{"role": "app", "privileges": ["SELECT"], "on_type": "table"}]
+    manifest = {
+        **READER,
+        "roles": [{"name": "app"}, {"name": "o"}],
+        "default_privileges": [
+            {"owner": "o", "grant": [*grant, {"role": "app", "privileges": ["USAGE"], "on_type": "type"}]},
+            {"owner": "o", "schema": "s", "grant": grant},
+            {
+                "owner": "o",
+                "grant": [{"role": "PUBLIC", "privileges": ["EXECUTE"], "on_type": "function", "state": "absent"}],
+            },
+        ],
+    }
+    assert undo_manifest(table, undo, manifest) == []
+
+
+def test_undo_restores_attributes_settings_and_comments(db: Database, undo: Path) -> None:
+    db.sql(
+        "CREATE ROLE a LOGIN CREATEDB NOINHERIT CONNECTION LIMIT 3 VALID UNTIL '2031-02-03 04:05:06.789+02'",
+        "ALTER ROLE a SET search_path = \"A b\", \"$user\", public", "ALTER ROLE a SET work_mem = '4MB'",
+        "ALTER ROLE a SET my.own = 'it''s'", "ALTER ROLE a SET DateStyle = 'German, DMY'",
+        "COMMENT ON ROLE a IS E'two\\nlines \\\\ and ''quotes'''",
+        "CREATE ROLE b VALID UNTIL 'infinity'", "ALTER ROLE b SET local_preload_libraries = ''",
+    )  # fmt: skip
+    manifest = {
+        "roles": [
+            {"name": "a", "comment": "", "config": {"work_mem": "5MB", "search_path": "public"}, "login": False},
+            {
+                "name": "b",
+                "comment": "new",
+                "config": {},
+                "password_valid_until": "2031-01-01T00:00:00Z",
+                "superuser": True,
+            },
+        ]
+    }
+    assert undo_manifest(db, undo, manifest) == ["role a has no password"]
+
+
+def test_expiry_beyond_the_calendar_is_listed_as_not_undone(db: Database, undo: Path) -> None:
+    db.sql("CREATE ROLE a VALID UNTIL '294000-01-01+00'", "CREATE ROLE b VALID UNTIL '0044-03-15 BC'")
+    manifest = {"roles": [{"name": "a", "createdb": True}, {"name": "b"}]}
+    assert not db.reconcile(manifest, undo_file=str(undo)).failed
+    assert read_not_undone(undo) == [
+        "the expiry of role a was a date that only the server can write",
+        "the expiry of role b was a date that only the server can write",
+    ]
+    db.runs(undo)
+    assert db.attribute("a", "rolcreatedb") is False
+
+
+def test_passwords_are_listed_as_not_undone(db: Database, undo: Path) -> None:
+    db.sql("CREATE ROLE a NOLOGIN")
+    before = read_access(db)
+    manifest = {"roles": [{"name": "a", "password": "some-password"}, {"name": "b", "password": "other-password"}]}
+    assert not db.reconcile(manifest, fingerprint_key="k" * 20, undo_file=str(undo)).failed
+    assert read_not_undone(undo) == [
+        "role a keeps its new password",
+        "this change to the state store stays: create the state store: schema role_reconcile in database postgres",
+        "this change to the state store stays: record the password fingerprint of a, b",
+    ]
+    db.runs(undo)
+    assert read_access(db) == before
+    # The next run starts from this state, including fingerprints of dropped roles.
+    db.converge(manifest, fingerprint_key="k" * 20)
+
+
+@pytest.mark.versions(max=15)
+def test_before_16_undo_restores_the_grantor_of_a_membership(db: Database, undo: Path) -> None:
+    db.sql("CREATE ROLE g", "CREATE ROLE m", "CREATE ROLE x", "GRANT g TO x WITH ADMIN OPTION")
+    db.sql("SET ROLE x", "GRANT g TO m", "RESET ROLE")
+    manifest = {
+        "roles": [{"name": name} for name in ("g", "m", "x")],
+        "memberships": [{"role": "g", "members": [{"name": "m", "admin": True}, {"name": "x", "admin": True}]}],
+    }
+    assert ("g", "m", "x", False) in db.edges()
+    assert undo_manifest(db, undo, manifest) == []
+    assert ("g", "m", "x", False) in db.edges()
+
+
+# ---- when the file is written
+
+
+@pytest.mark.versions(min=16)
+def test_undo_restores_admin_option_before_the_grants_that_need_it(db: Database, undo: Path) -> None:
+    """Memberships that avoid a cycle are nevertheless removed first."""
+    db.sql(
+        *(f"CREATE ROLE {role}" for role in ("a", "b", "cr", "rds_superuser")),
+        "GRANT a TO cr WITH ADMIN OPTION", "SET ROLE cr", "GRANT a TO rds_superuser WITH INHERIT FALSE", "RESET ROLE",
+        "GRANT b TO a",
+    )  # fmt: skip
+    roles = [{"name": name} for name in ("a", "b", "cr")]
+    assert undo_manifest(db, undo, {"roles": roles, "memberships": [{"role": "a", "members": [{"name": "b"}]}]}) == []
+
+
+def test_each_plan_has_its_own_undo_file(table: Database, tmp_path: Path) -> None:
+    folder = {"output_dir": str(tmp_path / "out")}
+    digest = table.reconcile(READER, check=True, **folder).plan_digest
+    assert table.reconcile(READER, approve=True, **folder).plan_digest == digest
+    table.changes_nothing(READER, **folder)
+    table.sql("REVOKE SELECT ON s.t FROM app")
+    other = table.reconcile(READER, check=True, **folder).plan_digest
+    names = {f"{table.name}-undo-{each[7:19]}.sql" for each in (digest, other)}
+    assert len(names) == 2
+    assert {path.name for path in (tmp_path / "out").glob("*.sql")} == {*names, f"{table.name}.sql"}
+
+
+def test_failed_run_keeps_the_last_undo_file(table: Database, undo: Path) -> None:
+    undo.write_text("-- the one before")
+    table.add_event_trigger("RAISE EXCEPTION 'grants are frozen'")
+    result = table.reconcile(READER, undo_file=str(undo))
+    assert result.error_code == "server_error", result
+    assert undo.read_text() == "-- the one before"
+    assert table.reconcile(READER, undo_file=str(undo), max_revokes=0, approve="sha256:0").failed
+    assert undo.read_text() == "-- the one before"
+    assert [path.name for path in undo.parent.iterdir()] == ["undo.sql"]
+
+
+def test_undo_file_is_written_before_the_commit(table: Database, undo: Path) -> None:
+    # The process ends just before it would send the COMMIT.
+    prelude = "import os\nengine('reconcile.commit_plan').commit = lambda *a, **k: os._exit(9)"
+    stdout, stderr, code = table.run_module(READER, prelude=prelude, undo_file=str(undo))
+    assert (stdout, stderr, code) == ("", "", 9)
+    assert 'DROP ROLE "app";' in undo.read_text()
+    assert "app" not in table.roles()
+    assert [path.name for path in undo.parent.iterdir()] == ["undo.sql"]
+
+
+def test_rehearsal_writes_the_same_undo_file_as_check_mode(table: Database, undo: Path) -> None:
+    table.reconcile(READER, check=True, undo_file=str(undo))
+    checked = undo.read_text()
+    undo.unlink()
+    assert not table.reconcile(READER, check=True, rehearse=True, undo_file=str(undo)).failed
+    assert undo.read_text() == checked
+
+
+def test_undo_restores_grants_of_a_role_to_itself(db: Database, undo: Path) -> None:
+    db.sql(
+        "CREATE ROLE a", "CREATE ROLE b", "GRANT b TO a", "CREATE SCHEMA s", "CREATE TABLE s.t (a int)",
+        "GRANT USAGE ON SCHEMA s TO a", "GRANT INSERT ON s.t TO a WITH GRANT OPTION", "SET ROLE a",
+        "GRANT INSERT ON s.t TO b WITH GRANT OPTION", "GRANT INSERT ON s.t TO a WITH GRANT OPTION", "RESET ROLE",
+    )  # fmt: skip
+    table = "INSERT ON s.t"
+    assert db.acl("s.t") == {f"postgres={db.full}/postgres", "a=a*/postgres", "b=a*/a", "a=a*/a"}, table
+    assert undo_manifest(db, undo, {"schemas": [{"name": "s"}]}) == []
+
+
+def test_undo_restores_grants_of_a_grantor_that_inherits_the_owner(db: Database, undo: Path) -> None:
+    """PostgreSQL makes it the grantor because it has the grant option itself."""
+    db.sql(
+        "CREATE ROLE o", "CREATE ROLE g", "CREATE ROLE x", "GRANT o TO g", "CREATE SCHEMA s",
+        "GRANT USAGE ON SCHEMA s TO PUBLIC", "CREATE TABLE s.t (a int)", "ALTER TABLE s.t OWNER TO o",
+        "GRANT SELECT ON s.t TO g WITH GRANT OPTION", "GRANT SELECT ON s.t TO x",
+        "SET ROLE g", "GRANT SELECT ON s.t TO x", "GRANT SELECT ON s.t TO o WITH GRANT OPTION", "RESET ROLE",
+    )  # fmt: skip
+    assert {"x=r/g", "x=r/o", "o=r*/g"} <= (db.acl("s.t") or set())
+    manifest = {
+        "roles": [{"name": "x", "external": True, "privilege_reconciliation": "additive"}],
+        "schemas": [{"name": "s"}],
+    }
+    assert undo_manifest(db, undo, manifest) == []
+    db.converge(manifest, approve=True)
+
+
+def declare_grant_option(**more: Any) -> dict[str, Any]:
+    """Return a manifest that grants SELECT to app with grant option. Other roles are external."""
+    rule = {
+        "role": "app", "privileges": ["SELECT"], "object": {"type": "table", "schema": "s", "name": "t"},
+        "with_grant_option": True, **more,
+    }  # fmt: skip
+    roles = [{"name": name, "external": True} for name in ("o", "app", "adm")]
+    return {"roles": roles, "schemas": [{"name": "s"}], "grants": [rule]}
+
+
+def test_undo_acts_as_the_owner_if_the_login_inherits_a_grant_option(table: Database, undo: Path) -> None:
+    """PostgreSQL would otherwise silently choose the other role as grantor."""
+    options = table.create_admin()
+    table.sql(
+        # PostgreSQL finds the first of the two first.
+        "CREATE ROLE app", "CREATE ROLE o", "GRANT app, o TO adm", "ALTER SCHEMA s OWNER TO o",
+        "ALTER TABLE s.t OWNER TO o", "GRANT SELECT ON s.t TO old",
+    )  # fmt: skip
+    manifest = declare_grant_option(object={"type": "table", "schema": "s", "name": "*"})
+    assert undo_manifest(table, undo, manifest, **options) == []
+    table.converge(manifest, approve=True, **options)
+    assert table.acl("s.t") == {f"o={table.full}/o", "app=r*/o"}
+
+
+@pytest.mark.versions(min=16)
+def test_grants_of_an_inaccessible_owner_are_listed_as_not_undone(table: Database, undo: Path) -> None:
+    options = table.create_admin()
+    table.sql(
+        "CREATE ROLE app", "CREATE ROLE o", "GRANT app TO adm", "GRANT o TO adm WITH INHERIT TRUE, SET FALSE",
+        "ALTER SCHEMA s OWNER TO o", "ALTER TABLE s.t OWNER TO o",
+    )  # fmt: skip
+    manifest = declare_grant_option(columns=["a"])
+    (line,) = undo_manifest(table, undo, manifest, **options)
+    assert line.startswith(
+        "this login cannot restore it: adm inherits o, who owns table s.t (a), and also a role that holds"
+    ), line
+    table.converge(manifest, approve=True, **options)
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize(
+    "inherits",
+    # Before 16, a member that can act as the owner also inherits it.
+    [pytest.param(True, id="inherited"), pytest.param(False, id="not_inherited", marks=pytest.mark.versions(min=16))],
+)
+def test_undo_restores_the_grant_option_of_the_login(table: Database, undo: Path, inherits: bool) -> None:
+    """The login cannot use the option until it is restored, but can act as the owner."""
+    options = table.create_admin()
+    with_options = f" WITH INHERIT {inherits}, SET TRUE" if table.version >= 16 else ""
+    table.sql(
+        "CREATE ROLE o", f"GRANT o TO adm{with_options}", "ALTER SCHEMA s OWNER TO o", "ALTER TABLE s.t OWNER TO o",
+        "GRANT USAGE ON SCHEMA s TO adm", "GRANT SELECT ON s.t TO adm WITH GRANT OPTION",
+        "GRANT SELECT (b) ON s.t TO old WITH GRANT OPTION", "GRANT UPDATE (b) ON s.t TO adm WITH GRANT OPTION",
+        "SET ROLE adm", "GRANT SELECT ON s.t TO old", "GRANT UPDATE (b) ON s.t TO old", "RESET ROLE",
+    )  # fmt: skip
+    assert "old=r/adm" in (table.acl("s.t") or set())
+    manifest = {"schemas": [{"name": "s"}]}
+    assert undo_manifest(table, undo, manifest, **options) == []
+    table.converge(manifest, approve=True, **options)
+
+
+# ---- dropped roles
+
+
+RETIRED = [
+    "CREATE ROLE old LOGIN", "CREATE ROLE heir", "CREATE ROLE x", "CREATE ROLE y", "CREATE ROLE g", "GRANT g TO old",
+    "CREATE SCHEMA s", "CREATE SCHEMA mine AUTHORIZATION old", "CREATE TABLE s.t (a int)", "CREATE TABLE s.u (a int)",
+    "ALTER TABLE s.u OWNER TO old", "GRANT USAGE ON SCHEMA s TO PUBLIC",
+    "GRANT SELECT ON s.t TO old WITH GRANT OPTION", "GRANT INSERT ON s.t TO old",
+    "SET ROLE old", "GRANT SELECT ON s.t TO x", "GRANT SELECT ON s.u TO y", "GRANT SELECT ON s.t TO y", "RESET ROLE",
+    "ALTER DEFAULT PRIVILEGES FOR ROLE old IN SCHEMA s GRANT SELECT ON TABLES TO x",
+    "ALTER DEFAULT PRIVILEGES FOR ROLE heir IN SCHEMA s GRANT SELECT ON TABLES TO old",
+]  # fmt: skip
+RETIREMENT = {
+    "roles": [{"name": name} for name in ("heir", "x", "y")],
+    "schemas": [{"name": "s"}],
+    "grants": [
+        {"role": "x", "privileges": ["SELECT"], "object": {"type": "table", "schema": "s", "name": "t"}},
+        {"role": "x", "privileges": ["UPDATE"], "object": {"type": "table", "schema": "s", "name": "*"}},
+    ],
+    "retirements": [{"role": "old", "reassign_owned_to": "heir", "drop_owned": True}],
+}
+
+
+def test_undo_restores_what_remains_after_a_retirement(db: Database, undo: Path) -> None:
+    db.sql(*RETIRED)
+    plan = undo.with_name("plan.sql")
+    result = db.reconcile(RETIREMENT, undo_file=str(undo), plan_file=str(plan))
+    assert not result.failed, result
+    assert "old" not in db.roles()
+    db.runs(undo)
+    assert db.acl("s.t") == {f"postgres={db.full}/postgres", "x=r/postgres", "y=r/postgres"}
+    assert db.acl("s.u") == {f"heir={db.full}/heir", "y=r/heir"}
+    assert db.query("SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'mine'") == [("heir",)]
+    listed = read_not_undone(undo)
+    for words in (
+        "role old is dropped with its attributes, password, settings, comment and memberships",
+        "what role old owned belongs to heir",
+        "the privileges of role old, and those it granted, are gone",
+        "SELECT on table s.t was granted to y by old; it comes back as granted by postgres",
+    ):
+        assert words in listed
+    text = plan.read_text()
+    assert '-- retirements[0]\nREASSIGN OWNED BY "old" TO "heir";\nDROP OWNED BY "old";\nDROP ROLE "old";' in text
+
+
+def test_script_for_a_retirement_has_the_same_effect_as_an_apply(
+    server: Cluster, runner: Runner, tmp_path: Path
+) -> None:
+    results = []
+    for by_hand in (True, False):
+        db = Database(server, runner)
+        try:
+            db.sql(*RETIRED)
+            plan = tmp_path / "plan.sql"
+            assert not db.reconcile(RETIREMENT, check=by_hand, plan_file=str(plan)).failed
+            if by_hand:
+                db.runs(plan)
+            assert db.reconcile(RETIREMENT).sql == []
+            results.append(read_access(db))
+        finally:
+            db.close()
+    assert not find_differences(*results)
+
+
+def test_schema_stays_with_its_new_owner_if_the_old_one_was_dropped(db: Database, undo: Path) -> None:
+    db.sql("CREATE ROLE old", "CREATE ROLE x", "CREATE SCHEMA s AUTHORIZATION old", "GRANT USAGE ON SCHEMA s TO x")
+    manifest = {
+        "roles": [{"name": "new"}],
+        "schemas": [{"name": "s", "owner": "new"}],
+        "retirements": [{"role": "old"}],
+    }
+    manifest["roles"] = [{"name": "new"}]
+    db.sql("CREATE ROLE new")
+    result = db.reconcile(manifest, undo_file=str(undo), approve=True)
+    assert not result.failed, result
+    assert "schema s belonged to old, which is dropped" in read_not_undone(undo)
+    db.runs(undo)
+    assert db.acl("s", "schema") == {"new=UC/new", "x=U/new"}
+
+
+def test_memberships_granted_by_a_dropped_role_are_restored_by_the_login(db: Database, undo: Path) -> None:
+    db.sql("CREATE ROLE g", "CREATE ROLE m", "CREATE ROLE old", "GRANT g TO old WITH ADMIN OPTION")
+    db.sql("SET ROLE old", "GRANT g TO m", "RESET ROLE")
+    manifest = {"roles": [{"name": "g"}], "retirements": [{"role": "old", "drop_owned": True}]}
+    result = db.reconcile(manifest, undo_file=str(undo))
+    assert not result.failed, result
+    assert db.members("g") == set()
+    db.runs(undo)
+    assert db.members("g") == {"m"}
+    assert "the membership of m in g was granted by old; it comes back as granted by postgres" in read_not_undone(undo)

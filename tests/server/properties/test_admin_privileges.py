@@ -1,0 +1,355 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Compare the expected rights of random admin logins with what the server allows.
+
+Each example is one transaction that is rolled back, so that it takes milliseconds. A superuser creates roles and
+objects, and becomes the admin login with SET SESSION AUTHORIZATION. Then the pipeline reads the catalog and plans, and
+its statements run one by one, each under a savepoint. Without a problem, no statement can fail. For each problem, one
+must fail.
+
+``AUTHORITY_EXAMPLES`` is the number of examples. ``PROPERTIES=long`` makes them random.
+"""
+
+from __future__ import annotations
+
+import copy
+import os
+from collections import Counter
+from collections.abc import Callable
+from typing import Any
+
+import psycopg
+import yaml
+from hypothesis import given, note
+from hypothesis import strategies as st
+
+from tests.support.harness import Cluster, Database, Runner
+from tests.support.hypothesis_settings import create_settings
+from tests.support.strategies import quote
+from tests.support.zygote import engine
+
+LONG = os.environ.get("PROPERTIES") == "long"
+EXAMPLES = int(os.environ.get("AUTHORITY_EXAMPLES", "2000" if LONG else "250"))
+
+EXECUTOR = "exe"
+ROLES = [EXECUTOR, "boss", "g", "h", 'Odd "n"', "o"]
+NEW = "new"
+FLAGS = ["superuser", "createrole", "createdb", "replication", "bypassrls", "inherit", "login"]
+#: Errors that follow from an earlier failed statement and say nothing about rights.
+FOLLOW_ON = {"42704", "3F000", "42P01"}
+
+SETTINGS = create_settings(EXAMPLES, random=LONG)
+
+
+def format_flag(flag: str, value: bool) -> str:
+    return ("" if value else "NO") + flag.upper()
+
+
+@st.composite
+def scenes(draw: st.DrawFn, version: int) -> dict[str, Any]:
+    """Draw roles, memberships, objects and a manifest for them."""
+    rarely = st.sampled_from([False] * 9 + [True])
+    sometimes = st.sampled_from([False, False, True])
+    mostly = st.sampled_from([True, True, True, False])
+    some = st.booleans()
+    role = st.sampled_from(ROLES)
+    setup: list[str] = []
+    attributes: dict[str, dict[str, bool]] = {}
+    for name in ROLES:
+        main = name in (EXECUTOR, "boss")
+        attributes[name] = {
+            "superuser": draw(rarely) and draw(some),
+            "createrole": draw(mostly if main else rarely),
+            "createdb": draw(some if main else rarely),
+            "replication": draw(sometimes if main else rarely),
+            "bypassrls": draw(sometimes if main else rarely),
+            "inherit": draw(some if name == EXECUTOR else mostly),
+            "login": name == EXECUTOR,
+        }
+        setup.append(f"CREATE ROLE {quote(name)} {' '.join(format_flag(f, v) for f, v in attributes[name].items())}")
+    for _number in range(draw(st.integers(0, 9))):
+        group, member = draw(role), draw(st.one_of(role, st.just(EXECUTOR)))
+        if group == member:
+            continue
+        admin = draw(some)
+        if version >= 16:
+            words = f"ADMIN {admin}, INHERIT {draw(some)}, SET {draw(some)}"
+            by = f" GRANTED BY {quote(draw(role))}" if draw(sometimes) else ""
+            setup.append(f"GRANT {quote(group)} TO {quote(member)} WITH {words}{by}")
+        else:
+            setup.append(f"GRANT {quote(group)} TO {quote(member)}{' WITH ADMIN OPTION' if admin else ''}")
+    # Otherwise, hardly anything would be allowed.
+    for name in draw(st.sets(st.sampled_from(ROLES[1:]), max_size=5)) if draw(mostly) else ():
+        words = (
+            f"ADMIN {draw(mostly)}, INHERIT {draw(sometimes)}, SET {draw(mostly)}" if version >= 16 else "ADMIN OPTION"
+        )
+        setup.append(f"GRANT {quote(name)} TO {EXECUTOR} WITH {words}")
+    setup.append(f"ALTER DATABASE @ OWNER TO {quote(draw(role))}" if draw(sometimes) else "SELECT")
+    setup.append("REVOKE CREATE ON DATABASE @ FROM CURRENT_OWNER" if draw(rarely) else "SELECT")
+    setup.append(f"GRANT CREATE ON DATABASE @ TO {quote(draw(role))}" if draw(some) else "SELECT")
+    setup.append(f"GRANT CREATE ON DATABASE @ TO {EXECUTOR}" if draw(some) else "SELECT")
+    setup += [f"CREATE SCHEMA s1 AUTHORIZATION {quote(draw(role))}", "CREATE TABLE s1.t (a int)"]
+    setup += [f"ALTER TABLE s1.t OWNER TO {quote(draw(role))}"]
+    setup += [f"ALTER DEFAULT PRIVILEGES FOR ROLE {quote(draw(role))} GRANT SELECT ON TABLES TO {quote(draw(role))}"]
+    self_grant = draw(st.sampled_from(["", "set", "inherit", "set, inherit"])) if version >= 16 else ""
+    session_role = draw(st.sampled_from([None, None, *ROLES]))
+    return {
+        "setup": setup,
+        "self_grant": self_grant,
+        "session_role": session_role,
+        "manifest": draw(manifests(version, attributes)),
+    }
+
+
+@st.composite
+def manifests(draw: st.DrawFn, version: int, attributes: dict[str, dict[str, bool]]) -> dict[str, Any]:
+    some = st.booleans()
+    declared: dict[str, dict[str, Any]] = {name: {"external": True} for name in ROLES}
+    manifest: dict[str, Any] = {}
+    kinds = st.sampled_from(
+        ["create", "alter", "comment", "member", "manage", "schema", "owner", "default", "default", "grant", "database"]
+    )
+    chosen = draw(st.lists(kinds, min_size=1, max_size=draw(st.sampled_from([1, 1, 3])), unique=True))
+    named = st.sampled_from([*ROLES, NEW] if "create" in chosen else ROLES)
+    other = st.sampled_from([*ROLES[1:], NEW] if "create" in chosen else ROLES[1:])
+
+    def keep(name: str) -> dict[str, Any]:
+        # Declare the role as it is, so that nothing changes.
+        if declared[name].get("external"):
+            declared[name] = dict(attributes[name])
+        return declared[name]
+
+    for kind in chosen:
+        if kind == "create":
+            flags = draw(st.sets(st.sampled_from(FLAGS[1:] if draw(st.integers(0, 3)) else FLAGS), max_size=2))
+            declared[NEW] = dict.fromkeys(sorted(flags), True)
+            if draw(some):
+                declared[NEW]["comment"] = "made"
+        elif kind == "alter":
+            name = draw(st.sampled_from(ROLES))
+            declaration = keep(name)
+            for flag in draw(st.sets(st.sampled_from([*FLAGS[1:], "connection_limit"]), min_size=1, max_size=2)):
+                if flag == "createrole" and attributes[name][flag]:
+                    continue  # self_protection refuses this
+                declaration[flag] = 7 if flag == "connection_limit" else not declaration.get(flag, False)
+        elif kind == "comment":
+            keep(draw(st.sampled_from(ROLES)))["comment"] = "a comment"
+        elif kind == "manage":
+            keep(draw(st.sampled_from(ROLES)))
+        elif kind == "member":
+            stanzas: dict[str, dict[str, Any]] = {}
+            for _number in range(draw(st.integers(1, 3))):
+                group, member = draw(named), draw(named)
+                if group == member:
+                    continue
+                entry: dict[str, Any] = {"name": member}
+                if draw(some):
+                    entry["admin"] = draw(some)
+                if version >= 16:
+                    for option in draw(st.sets(st.sampled_from(["inherit", "set"]), max_size=1)):
+                        entry[option] = draw(some)
+                stanzas.setdefault(group, {})[member] = entry
+            manifest["memberships"] = [
+                {"role": group, "members": list(members.values())} for group, members in stanzas.items()
+            ]
+        elif kind in ("schema", "owner"):
+            entry = {"name": "s2" if kind == "schema" else "s1"}
+            if kind == "owner" or draw(some):
+                entry["owner"] = draw(st.one_of(named, other))
+            manifest.setdefault("schemas", []).append(entry)
+        elif kind == "default":
+            rule: dict[str, Any] = {
+                "owner": draw(st.one_of(st.just(NEW), named)) if "create" in chosen else draw(other)
+            }
+            if draw(some):
+                rule["schema"] = "s1"
+            grant = {"role": draw(named), "privileges": ["SELECT"], "on_type": "table"}
+            manifest["default_privileges"] = [{**rule, "grant": [grant]}]
+        else:
+            target = {"type": "table", "schema": "s1", "name": "t"} if kind == "grant" else {"type": "database"}
+            privilege = "SELECT" if kind == "grant" else "TEMPORARY"
+            rule = {"role": draw(named), "privileges": [privilege], "object": target}
+            manifest.setdefault("grants", []).append(rule)
+    manifest["roles"] = [{"name": name, **declaration} for name, declaration in declared.items()]
+    return manifest
+
+
+def run_under_savepoint(connection: psycopg.Connection[Any], statement: str) -> str | None:
+    """Run a statement under a savepoint. Return its SQLSTATE if it fails or warns."""
+    warnings: list[str] = []
+
+    def note_warning(diagnostic: Any) -> None:
+        if diagnostic.severity_nonlocalized == "WARNING":
+            warnings.append(diagnostic.sqlstate)
+
+    connection.add_notice_handler(note_warning)
+    connection.execute("SAVEPOINT one")
+    try:
+        connection.execute(statement)
+    except psycopg.Error as exc:
+        connection.execute("ROLLBACK TO one")
+        return exc.sqlstate
+    finally:
+        connection.remove_notice_handler(note_warning)
+    connection.execute("RELEASE one")
+    return warnings[0] if warnings else None
+
+
+def begin_example(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str | None:
+    """Begin a transaction, create the example and become the admin login. Return a session_role that it can use."""
+    connection.execute("BEGIN; SET LOCAL search_path = pg_catalog; SET LOCAL client_min_messages = warning")
+    for statement in scene["setup"]:
+        statement = statement.replace("@", database)
+        if "CURRENT_OWNER" in statement:
+            owner = connection.execute(
+                "SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = current_database()"
+            ).fetchone()
+            assert owner
+            statement = statement.replace("CURRENT_OWNER", quote(owner[0]))
+        if run_under_savepoint(connection, statement) is None:
+            note(statement + ";")
+    if scene["self_grant"]:
+        connection.execute(f"SET LOCAL createrole_self_grant = '{scene['self_grant']}'")
+    connection.execute(f"SET LOCAL SESSION AUTHORIZATION {EXECUTOR}")
+    session_role: str | None = scene["session_role"]
+    if session_role and run_under_savepoint(connection, f"SET LOCAL ROLE {quote(session_role)}") is not None:
+        session_role = None
+    note(f"self_grant={scene['self_grant']!r} session_role={session_role!r}\n{scene['manifest']}")
+    return session_role
+
+
+def plan_example(
+    manifest: dict[str, Any], connection: psycopg.Connection[Any], session_role: str | None
+) -> tuple[Any, list[str], list[Any]]:
+    """Run the pipeline. Return its decision, its statements, and its problems as a run reports them."""
+    policy = engine("manifest.expand").manifest_to_policy({"manifest": manifest})
+    run = engine("model.options").RunOptions()
+    state, scope, policy, lookups = engine("reconcile.inspect").inspect(connection, policy, run)
+    options = engine("model.options").PolicyOptions()
+    outcome = engine("planner.plan").make_plan(policy, state, scope, lookups, options)
+    statements = engine("planner.sql.order").compose_statements(
+        outcome.plan.changes,
+        engine("planner.sql.privileges").count_inventory(state),
+        state.server.version,
+        session_role=session_role,
+    )
+    reported = engine("planner.checks.permissions.hints").add_declarations(
+        outcome.problems, outcome.plan.managed, policy, options, state
+    )
+    return outcome, [statement.text for statement in statements], reported
+
+
+def compare_with_server(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
+    """Check that the server refuses what the plan says. Return which case this was."""
+    try:
+        engine("manifest.expand").manifest_to_policy({"manifest": scene["manifest"]})
+    except engine("common.problems").ManifestInvalid as invalid:
+        return f"not valid: {invalid.problems[0].message[:30]}"
+    session_role = begin_example(scene, connection, database)
+    outcome, sql, _reported = plan_example(scene["manifest"], connection, session_role)
+    other = [problem for problem in outcome.problems if problem.code != "insufficient_privilege"]
+    if other:
+        return f"another problem: {other[0].code}"
+    failed = {statement: code for statement in sql if (code := run_under_savepoint(connection, statement)) is not None}
+    for statement in sql:
+        note(f"{failed.get(statement, 'ok')}: {statement}")
+    for problem in outcome.problems:
+        note(f"problem: {problem.text}")
+    if not sql:
+        return "nothing to do"
+    if not outcome.problems:
+        assert not failed
+    handed_over = not any(statement.startswith("ALTER SCHEMA") for statement in failed)
+    for problem in outcome.problems:
+        if not handed_over and str(problem.object).startswith("table "):
+            continue  # the rights were checked as if the schema had its new owner
+        # The server refuses a statement with either the role or the object of the problem.
+        names = {str(problem.role), str(problem.object).split(" ", 1)[-1].rpartition(".")[2]}
+        names |= {part for part in ROLES if problem.object == f"default privileges of {part}"}
+        assert any(quote(name) in statement for name in names for statement in failed), problem.text
+    for statement, code in failed.items():
+        if code not in FOLLOW_ON:
+            reported = " ".join(f"{problem.role} {problem.object}" for problem in outcome.problems)
+            assert any(name in reported for name in [*ROLES, NEW, "s1", "s2"] if quote(name) in statement), statement
+    if outcome.problems:
+        return "refused"
+    return "allowed, in another's name" if any("SET LOCAL ROLE" in statement for statement in sql) else "allowed"
+
+
+def follow_hints(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
+    """Follow the hints once, to the letter. Check that the plan then runs, and revokes none of the granted rights."""
+    summary = engine("common.summary")
+    manifest = copy.deepcopy(scene["manifest"])
+    try:
+        engine("manifest.expand").manifest_to_policy({"manifest": manifest})
+    except engine("common.problems").ManifestInvalid:
+        return "not valid"
+    session_role = begin_example(scene, connection, database)
+    _outcome, planned, problems = plan_example(manifest, connection, session_role)
+    if any(problem.code != "insufficient_privilege" for problem in problems):
+        return "another problem"
+    if not problems:
+        return "allowed"
+    hints = [summary.statements_of(problem) for problem in problems]
+    if not all(hints):
+        return "only a superuser"
+    given = summary.merged([statement for some in hints for statement in some])
+    note(f"hints: {given} {summary.declared(problems)}")
+    connection.execute("RESET ROLE; RESET SESSION AUTHORIZATION")
+    for statement in given:
+        connection.execute(statement)
+    connection.execute(f"SET LOCAL SESSION AUTHORIZATION {EXECUTOR}")
+    if session_role:
+        connection.execute(f"SET LOCAL ROLE {quote(session_role)}")
+    for section, entries in yaml.safe_load(f"{{{summary.declared(problems)}}}").items():
+        manifest[section] = [*manifest.get(section, []), *entries]
+    _outcome, sql, problems = plan_example(manifest, connection, session_role)
+    assert not problems, "the next run asks for more"
+    for statement in sql:
+        note(f"run: {statement}")
+        connection.execute(statement)
+    _outcome, again, problems = plan_example(manifest, connection, session_role)
+    assert (again, problems) == ([], [])
+    # What the plan revoked before the hints does not count.
+    new = [statement for statement in sql if statement not in planned]
+    lost = [statement for statement in new if statement.startswith("REVOKE") and f"FROM {quote(EXECUTOR)}" in statement]
+    assert not lost, f"given by {given}, and taken away: {lost}"
+    return "followed"
+
+
+def count_outcomes(
+    server: Cluster, runner: Runner, check: Callable[[dict[str, Any], psycopg.Connection[Any], str], str]
+) -> Counter[str]:
+    """Run the check for random scenes, and count its outcomes."""
+    database = Database(server, runner)
+    connection = database.connect()
+    outcomes: Counter[str] = Counter()
+
+    @SETTINGS
+    @given(scenes(server.version))
+    def check_scene(scene: dict[str, Any]) -> None:
+        try:
+            outcomes[check(scene, connection, database.name)] += 1
+        finally:
+            connection.execute("ROLLBACK")
+
+    try:
+        check_scene()
+    finally:
+        database.close()
+    print(outcomes)
+    return outcomes
+
+
+def test_plan_predicts_which_statements_the_server_refuses(server: Cluster, runner: Runner) -> None:
+    outcomes = count_outcomes(server, runner, compare_with_server)
+    # Each outcome must occur often enough.
+    assert min(outcomes["refused"], outcomes["allowed"]) > EXAMPLES / 10, outcomes
+    assert outcomes["allowed, in another's name"] > EXAMPLES / 200, outcomes
+
+
+def test_hints_solve_problems_permanently(server: Cluster, runner: Runner) -> None:
+    outcomes = count_outcomes(server, runner, follow_hints)
+    assert outcomes["followed"] > EXAMPLES / 10, outcomes

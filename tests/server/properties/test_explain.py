@@ -1,0 +1,342 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Compare explanations with what PostgreSQL says, for every role and object, before and after the plan.
+
+has_table_privilege(), its relatives and pg_has_role() are the reference for privileges. Real statements are the
+reference for whether a privilege is usable.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import Any, TypeAlias
+
+import psycopg
+import pytest
+from hypothesis import event, given, note
+from hypothesis import strategies as st
+
+from tests.server.access.test_access import ROLES, try_databases
+from tests.server.properties.test_reconcile import Trial, examples
+from tests.support.harness import Cluster, Database, Result, Runner
+from tests.support.strategies import cases
+from tests.support.zygote import engine
+
+#: Kind, schema, name, column and privilege.
+Right: TypeAlias = "tuple[str, str | None, str, str | None, str]"
+
+TABLE = ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"]
+
+#: All objects outside of PostgreSQL's own schemas, with the function call that checks each privilege.
+OBJECTS = r"""
+SELECT CASE c.relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized_view' ELSE 'table' END, n.nspname, c.relname::text,
+       NULL, p, 'has_table_privilege(%s, ' || c.oid || '::oid, %s)'
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace CROSS JOIN unnest(%(table)s::text[]) p
+WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND {ours}
+UNION ALL
+SELECT CASE c.relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized_view' ELSE 'table' END, n.nspname, c.relname::text,
+       a.attname, p, 'has_column_privilege(%s, ' || c.oid || '::oid, ' || a.attnum || '::int2, %s)'
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute a ON a.attrelid = c.oid
+CROSS JOIN unnest('{{SELECT,INSERT,UPDATE,REFERENCES}}'::text[]) p
+WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND a.attnum > 0 AND NOT a.attisdropped AND {ours}
+UNION ALL
+SELECT 'sequence', n.nspname, c.relname, NULL, p, 'has_sequence_privilege(%s, ' || c.oid || '::oid, %s)'
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+CROSS JOIN unnest('{{USAGE,SELECT,UPDATE}}'::text[]) p WHERE c.relkind = 'S' AND {ours}
+UNION ALL
+SELECT 'function', n.nspname, p.proname || '(' || oidvectortypes(p.proargtypes) || ')', NULL, 'EXECUTE',
+       'has_function_privilege(%s, ' || p.oid || '::oid, %s)'
+FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace WHERE {ours}
+UNION ALL
+SELECT 'type', n.nspname, t.typname, NULL, 'USAGE', 'has_type_privilege(%s, ' || t.oid || '::oid, %s)'
+FROM pg_type t JOIN pg_namespace n ON n.oid = t.typnamespace
+WHERE {ours} AND t.typtype IN ('b', 'c', 'd', 'e', 'r')
+  AND (t.typrelid = 0 OR t.typrelid IN (SELECT oid FROM pg_class WHERE relkind = 'c'))
+  AND NOT EXISTS (SELECT FROM pg_type e WHERE e.typarray = t.oid)
+UNION ALL
+SELECT 'schema', NULL, n.nspname, NULL, p, 'has_schema_privilege(%s, ' || n.oid || '::oid, %s)'
+FROM pg_namespace n CROSS JOIN unnest('{{USAGE,CREATE}}'::text[]) p WHERE n.nspname !~ '^pg_(toast|temp_)'
+UNION ALL
+SELECT 'database', NULL, d.datname, NULL, p, 'has_database_privilege(%s, ' || d.oid || '::oid, %s)'
+FROM pg_database d CROSS JOIN unnest('{{CONNECT,CREATE,TEMPORARY}}'::text[]) p WHERE d.datname = current_database()
+UNION ALL
+SELECT 'language', NULL, l.lanname, NULL, 'USAGE', 'has_language_privilege(%s, ' || l.oid || '::oid, %s)'
+FROM pg_language l WHERE l.lanpltrusted
+UNION ALL
+SELECT 'foreign_data_wrapper', NULL, w.fdwname, NULL, 'USAGE',
+       'has_foreign_data_wrapper_privilege(%s, ' || w.oid || '::oid, %s)' FROM pg_foreign_data_wrapper w
+UNION ALL
+SELECT 'foreign_server', NULL, s.srvname, NULL, 'USAGE', 'has_server_privilege(%s, ' || s.oid || '::oid, %s)'
+FROM pg_foreign_server s
+UNION ALL
+SELECT 'tablespace', NULL, t.spcname, NULL, 'CREATE', 'has_tablespace_privilege(%s, ' || t.oid || '::oid, %s)'
+FROM pg_tablespace t
+"""
+PARAMETERS = r"""
+UNION ALL
+SELECT 'parameter', NULL, a.parname, NULL, p, 'has_parameter_privilege(%s, ' || quote_literal(a.parname) || ', %s)'
+FROM pg_parameter_acl a CROSS JOIN unnest('{{SET,"ALTER SYSTEM"}}'::text[]) p
+"""
+LARGE_OBJECTS = r"""
+UNION ALL
+SELECT 'large_object', NULL, m.oid::text, NULL, p, 'has_largeobject_privilege(%s, ' || m.oid || '::oid, %s)'
+FROM pg_largeobject_metadata m CROSS JOIN unnest('{{SELECT,UPDATE}}'::text[]) p
+"""
+OURS = r"n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'role_reconcile')"
+
+
+class ServerRights:
+    """Every role's privileges according to the server."""
+
+    def __init__(self, db: Database) -> None:
+        version = db.version
+        more = (PARAMETERS if version >= 15 else "") + (LARGE_OBJECTS if version >= 18 else "")
+        query = (OBJECTS + more).format(ours=OURS)
+        words = [*TABLE, *(["MAINTAIN"] if version >= 17 else [])]
+        # Keep these placeholders for a later query.
+        with db.connection.cursor() as cursor:
+            # With this setting, names of types are qualified, as the module shows them.
+            cursor.execute("SET search_path = pg_catalog")
+            cursor.execute(query.replace("%(table)s", "'{" + ",".join(words) + "}'"))
+            asked = cursor.fetchall()
+            self.rights: list[Right] = [(row[0], row[1], row[2], row[3], row[4]) for row in asked]
+            cursor.execute("SELECT rolname, oid FROM pg_roles ORDER BY oid")
+            roles = cursor.fetchall()
+            self.of: dict[str, set[Right]] = {}
+            # Use OIDs, which need no quoting.
+            for name, oid in [*roles, ("PUBLIC", None)]:
+                who = "'public'" if oid is None else f"{oid}::oid"
+                tests = [row[5].replace("%s", who, 1).replace("%s", f"'{row[4]}'") for row in asked]
+                cursor.execute(f"SELECT ARRAY[{', '.join(tests)}]")
+                (answers,) = cursor.fetchone() or ((),)
+                self.of[name] = {right for right, granted in zip(self.rights, answers, strict=True) if granted}
+            word = "SET" if version >= 16 else "MEMBER"
+            cursor.execute(
+                "SELECT m.rolname, g.rolname, pg_has_role(m.oid, g.oid, 'USAGE'), pg_has_role(m.oid, g.oid, %s), "
+                "pg_has_role(m.oid, g.oid, 'MEMBER') FROM pg_roles m, pg_roles g",
+                [word],
+            )
+            self.inherits: dict[str, set[str]] = defaultdict(set)
+            self.sets: dict[str, set[str]] = defaultdict(set)
+            self.member: dict[str, set[str]] = defaultdict(set)
+            for member, group, inherits, sets, member_of in cursor.fetchall():
+                for by_role, granted in ((self.inherits, inherits), (self.sets, sets), (self.member, member_of)):
+                    if granted:
+                        by_role[member].add(group)
+            cursor.execute("SELECT rolname FROM pg_roles WHERE rolsuper")
+            self.superusers = {row[0] for row in cursor.fetchall()}
+            cursor.execute("RESET search_path")
+
+    @property
+    def relevant_roles(self) -> list[str]:
+        """All roles but unused ones of PostgreSQL. A result only has space for some."""
+        own = ("pg_monitor", "pg_read_all_data", "pg_write_all_data", "pg_maintain", "pg_database_owner")
+        return [name for name in self.of if name in own or not name.startswith("pg_")]
+
+
+def expand(entries: list[dict[str, Any]], rights: list[Right]) -> set[Right]:
+    """Return the single rights that the entries stand for."""
+    rights_: set[Right] = set()
+    for entry in entries:
+        target, privilege = entry["object"], entry["privilege"]
+        kind, schema, columns = target["type"], target["schema"], target["columns"]
+        if kind == "*":
+            return set(rights)
+        names = set(map(_strip_modes, entry["objects"]))
+        seen: set[str] = set()
+        for right in rights:
+            if right[0] != kind or right[4] != privilege or (schema is not None and right[1] != schema):
+                continue
+            if columns and right[3] not in columns:
+                continue
+            # A privilege on a relation covers its columns.
+            if (target["name"] == "*" and not names) or _strip_modes(right[2]) in names:
+                rights_.add(right)
+                seen.add(_strip_modes(right[2]))
+        asked_about = kind not in ("database", "large_object") and schema not in ("pg_catalog", "information_schema")
+        assert names <= seen or not asked_about, f"there are no {names - seen}: {entry}"
+    return rights_
+
+
+def _strip_modes(name: str) -> str:
+    """Remove the modes that PostgreSQL writes for procedures with output arguments."""
+    return name.replace("(IN ", "(").replace(", IN ", ", ")
+
+
+def check_explanation(result: Result, truth: ServerRights, plan: str, names: list[str]) -> None:
+    """Check that the entries for this side of the plan equal what the server says."""
+    assert not result.get("truncated")
+    # Large objects are explained only if a rule names them, because there can be millions.
+    large = {name for entry in result.explain if entry["object"]["type"] == "large_object" for name in entry["objects"]}
+    rights = [right for right in truth.rights if right[0] != "large_object" or right[2] in large]
+    for name in names:
+        entries = [entry for entry in result.explain if entry["role"] == name and entry["plan"] in ("unchanged", plan)]
+        own = [entry for entry in entries if entry["set_role"] is None]
+        groups: dict[str, set[str]] = defaultdict(set)
+        for entry in own:
+            if entry["object"]["type"] == "role":
+                groups[entry["privilege"]].update(entry["objects"])
+        plain = [entry for entry in own if entry["object"]["type"] != "role" and entry["privilege"] != "OWNER"]
+        explained = expand(plain, rights)
+        expected = truth.of[name] & set(rights)
+        assert explained == expected, f"{name}: not said {expected - explained}, not so {explained - expected}"
+        if name == "PUBLIC" or name in truth.superusers:
+            assert name == "PUBLIC" or any(entry["how"] == "superuser" for entry in plain)
+            continue
+        assert groups["INHERIT"] == truth.inherits[name] - {name}
+        assert groups["SET"] == truth.sets[name] - {name}
+        assert groups["INHERIT"] | groups["SET"] | groups["MEMBER"] | groups["ADMIN"] >= truth.member[name] - {name}
+        assert groups["MEMBER"] <= truth.member[name]
+        later = [entry for entry in entries if entry["object"]["type"] != "role" and entry["privilege"] != "OWNER"]
+        reached = set().union(*(truth.of[other] for other in {name, *truth.sets[name]})) & set(rights)
+        assert expand(later, rights) == reached, f"{name}, by SET ROLE"
+
+
+def explain_roles(trial: Trial, names: list[str], **options: Any) -> Result:
+    """Return the explanations of a check run. Each run explains a few roles, because space in a result is limited."""
+    first = trial.run(check=True, explain=names[:5], **options)
+    for start in range(5, len(names), 5):
+        if first.failed:
+            break
+        more = trial.run(check=True, explain=names[start : start + 5], **options)
+        assert not more.get("truncated")
+        first.explain.extend(more.explain)
+    return first
+
+
+@pytest.mark.parametrize("plain", [False, True], ids=["superuser", "no superuser"])
+@examples(0.7)
+@given(data=st.data())
+def test_explanations_equal_what_the_server_says(
+    server: Cluster, runner: Runner, plain: bool, data: st.DataObject
+) -> None:
+    with Trial(data.draw(cases(server.version, plain=plain)), server, runner) as trial:
+        before = ServerRights(trial.db)
+        names = before.relevant_roles
+        predicted = explain_roles(trial, names)
+        event(f"refused: {predicted.error_code}")
+        if predicted.failed:
+            # Then only the existing privileges are explained.
+            nothing: dict[str, Any] = {"manifest": {}, "reconciliation_mode": None, "undeclared_grantees": None}
+            check_explanation(explain_roles(trial, names, **nothing), before, "lost", names)
+            return
+        check_explanation(predicted, before, "lost", names)
+        if any(entry["object"]["type"] == "role" for entry in predicted.explain if entry["plan"] == "gained"):
+            event("memberships change")
+        result = trial.run(explain=names[:5])
+        if result.failed:
+            event(f"apply: {result.error_code}")
+            return
+        assert result.explain == [entry for entry in predicted.explain if entry["role"] in names[:5]]
+        after = ServerRights(trial.db)
+        check_explanation(predicted, after, "gained", names)
+        again = explain_roles(trial, after.relevant_roles)
+        assert {entry["plan"] for entry in again.explain} <= {"unchanged"}
+        check_explanation(again, after, "gained", after.relevant_roles)
+
+
+@pytest.mark.parametrize("heir", [True, False], ids=["heir", "destroyed"])
+def test_explanations_of_retirements_equal_the_result(db: Database, heir: bool) -> None:
+    db.sql("CREATE ROLE old; CREATE ROLE heir; CREATE ROLE reader; CREATE ROLE member; GRANT old TO member")
+    db.sql("CREATE ROLE boss; GRANT boss TO old; CREATE SCHEMA s; GRANT CREATE, USAGE ON SCHEMA s TO old, reader")
+    db.sql("CREATE TABLE s.theirs (a int, b int); GRANT SELECT, UPDATE (b) ON s.theirs TO old")
+    db.sql("SET ROLE old; CREATE TABLE s.own (a int, b int); GRANT SELECT, UPDATE (a) ON s.own TO reader, heir;"
+           "CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE TYPE s.e AS ENUM ('x');"
+           "REVOKE SELECT ON s.own FROM old; RESET ROLE")  # fmt: skip
+    # The heir also gets the schema, where the privileges of both roles are combined.
+    db.sql("CREATE SCHEMA o; GRANT USAGE ON SCHEMA o TO heir, reader; ALTER SCHEMA o OWNER TO old")
+    end = "reassign_owned_to: heir, drop_owned: true" if heir else "drop_owned: true"
+    manifest = "roles: [{name: heir}, {name: reader}, {name: member}, {name: boss}]\n"
+    manifest += f"retirements: [{{role: old, {end}}}]"
+    before = ServerRights(db)
+    names = before.relevant_roles
+    predicted = db.reconcile(manifest, check=True, explain=names)
+    assert not predicted.failed, predicted.text
+    check_explanation(predicted, before, "lost", names)
+    assert db.converge(manifest).changed
+    check_explanation(predicted, ServerRights(db), "gained", [name for name in names if name != "old"])
+    assert {entry["plan"] for entry in predicted.explain if entry["role"] == "old"} == {"lost"}
+
+
+#: Optional additions to the databases of test_access.py. ``{}`` is a random role.
+COMPLICATIONS = [
+    "GRANT USAGE ON SCHEMA s1, s2 TO {}",
+    "GRANT USAGE ON SCHEMA s1 TO PUBLIC",
+    "GRANT ALL ON s1.t, s1.v, s2.v, s2.w TO {}",
+    "GRANT ALL ON s1.t, s1.v TO PUBLIC",
+    "REVOKE EXECUTE ON FUNCTION s2.g FROM PUBLIC; GRANT EXECUTE ON FUNCTION s2.g TO {}",
+    "ALTER TABLE s1.t ENABLE ROW LEVEL SECURITY",
+    "ALTER TABLE s1.t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY",
+    "ALTER ROLE {} BYPASSRLS",
+    "CREATE POLICY a ON s1.t TO {} USING (s2.g(a))",
+    "CREATE POLICY b ON s1.t FOR SELECT USING (a IN (SELECT a FROM s2.t))",
+    "CREATE POLICY c ON s1.t AS RESTRICTIVE FOR DELETE USING (s2.g(a))",
+    "CREATE POLICY d ON s1.t TO {} USING (true)",
+    "ALTER TABLE s1.t ADD CHECK (s2.g(a))",
+    "CREATE OR REPLACE VIEW s2.v AS SELECT DISTINCT a FROM s2.t WHERE s2.g(a)",
+]
+
+STATEMENTS = {
+    "SELECT": "SELECT a FROM {}",
+    "INSERT": "INSERT INTO {} (a) VALUES (1)",
+    "UPDATE": "UPDATE {} SET a = 1",
+    "DELETE": "DELETE FROM {}",
+}
+
+
+def explain_here(connection: psycopg.Connection[Any], questions: list[str]) -> list[dict[str, Any]]:
+    """Return ``explain`` for the uncommitted state of a connection."""
+    options = engine("model.options")
+    inspected = engine("reconcile.inspect").inspect(connection, engine("model.policy").Policy(), options.RunOptions())
+    state, scope, policy, lookups = inspected
+    decision = engine("planner.plan").make_plan(policy, state, scope, lookups, options.PolicyOptions())
+    everything = engine("reconcile.all_objects").with_everything(connection, state, scope, ())
+    explained, problems = engine("explain.questions").explain_access(questions, everything, decision, lookups, None)
+    assert not problems
+    return list(engine("explain.items").build_items(explained, brief=False))
+
+
+def try_statement(connection: psycopg.Connection[Any], role: str, statement: str) -> str:
+    try:
+        with connection.transaction(force_rollback=True):
+            connection.execute(f"SET LOCAL ROLE {role}")
+            return "works" if connection.execute(statement).rowcount else "no rows"
+    except (psycopg.errors.InsufficientPrivilege, psycopg.errors.ObjectNotInPrerequisiteState):
+        return "refused"
+
+
+def test_privileges_are_marked_unusable_exactly_if_the_statement_fails(server: Cluster, runner: Runner) -> None:
+    seen: Counter[str] = Counter()
+    about_sessions = {"no_login", "no_connect", "connection_limit"}
+
+    def check(data: st.DataObject, connection: psycopg.Connection[Any]) -> None:
+        connection.execute(
+            "CREATE FUNCTION s2.g(int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN true; END';"
+            "INSERT INTO s1.t VALUES (1); INSERT INTO s2.t VALUES (1)"
+        )
+        for template in COMPLICATIONS:
+            if data.draw(st.booleans()):
+                statement = template.format(data.draw(st.sampled_from(ROLES)))
+                note(f"{statement};")
+                connection.execute(statement)
+        for name in ("s1.t", "s1.v", "s2.v", "s2.w"):
+            answers = {}
+            for item in explain_here(connection, [f"table {name}"]):
+                is_about_name = item["object"]["type"] == ("table" if name == "s1.t" else "view")
+                if is_about_name and item["privilege"] in STATEMENTS and item["role"] in ROLES:
+                    reasons = frozenset(one["reason"] for one in item["unusable"]) - about_sessions
+                    answers[item["set_role"] or item["role"], item["privilege"], reasons] = item
+            for (role, privilege, reasons), item in answers.items():
+                outcome = try_statement(connection, role, STATEMENTS[privilege].format(name))
+                seen.update(reasons or ["usable"])
+                if name != "s1.t" and privilege == "SELECT" and not reasons:
+                    # The model does not say whether a view is empty.
+                    assert outcome != "refused", item
+                else:
+                    assert (outcome == "works") == (not reasons), (outcome, item)
+
+    try_databases(server, runner, check)
+    expected = {"usable", "no_schema_usage", "owner_lacks_privilege", "not_updatable", "missing_execute", "no_policy"}
+    assert expected <= seen.keys(), seen

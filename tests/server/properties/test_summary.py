@@ -1,0 +1,175 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Compare the printed summary of random plans with what the server allows before and after the apply.
+
+``SUMMARY_EXAMPLES`` is the number of plans, and ``PROPERTIES=long`` makes them random. The harness checks for every
+result of every test that each statement is listed (``plan_coverage.py``).
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import product
+from typing import Any, NamedTuple
+
+import psycopg
+from hypothesis import given, note
+from hypothesis import strategies as st
+
+from tests.server.access.test_access import ROLES, databases
+from tests.support.harness import Cluster, Database, Runner
+from tests.support.hypothesis_settings import create_settings
+
+LONG = os.environ.get("PROPERTIES") == "long"
+EXAMPLES = int(os.environ.get("SUMMARY_EXAMPLES", "500" if LONG else "15"))
+
+_TABLE_PRIVILEGES = ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"]
+
+#: For each object of ``databases``: the function that tests a privilege, and the privileges.
+_OBJECTS = {
+    "s1": ("has_schema_privilege", ["USAGE", "CREATE"]),
+    "s2": ("has_schema_privilege", ["USAGE", "CREATE"]),
+    **dict.fromkeys(("s1.t", "s2.t"), ("has_table_privilege", _TABLE_PRIVILEGES)),
+    **dict.fromkeys(("s1.v", "s2.v", "s2.w"), ("has_table_privilege", ["SELECT"])),
+    **dict.fromkeys(("s1.q", "s2.q"), ("has_sequence_privilege", ["SELECT", "UPDATE"])),
+    **dict.fromkeys(("s1.f()", "s2.f()"), ("has_function_privilege", ["EXECUTE"])),
+}
+_VIEWS = ("s1.v", "s2.v", "s2.w")
+
+_LINE = re.compile(
+    r"  [-!+] (?P<roles>.+?) will (?P<verb>gain|lose) (?P<privileges>[A-Z, ]+?) on "
+    r"(?:(?:schema|view|sequence)s? )?(?P<objects>s[12][\w.()]*(?:, s[12][\w.()]*)*)(?P<remarks> \(.*\))?"
+)
+
+
+class Right(NamedTuple):
+    """A privilege of a role on an object."""
+
+    role: str
+    privilege: str
+    name: str
+
+
+class Answers(NamedTuple):
+    """The privileges that roles hold, and those that they can use without SET ROLE."""
+
+    held: set[Right]
+    usable: set[Right]
+
+
+def ask_server(db: Database) -> Answers:
+    held: set[Right] = set()
+    for name, (function, privileges) in _OBJECTS.items():
+        query = f"SELECT r, p FROM unnest(%s::text[]) r, unnest(%s::text[]) p WHERE {function}(r, %s::text, p)"
+        held.update(Right(role, privilege, name) for role, privilege in db.query(query, ROLES, privileges, name))
+    usable = set()
+    for right in held:
+        schema, dot, _name = right.name.partition(".")
+        if right.name in _VIEWS:
+            with suppress(psycopg.errors.InsufficientPrivilege), db.connection.transaction(force_rollback=True):
+                db.sql(f"SET LOCAL SESSION AUTHORIZATION {right.role}; SELECT a FROM {right.name}")
+                usable.add(right)
+        elif not dot or Right(right.role, "USAGE", schema) in held:
+            usable.add(right)
+    return Answers(held, usable)
+
+
+def read_summary(summary: list[str]) -> Iterator[tuple[str, Right]]:
+    """Yield the gains and losses of direct access that the printed lines state."""
+    for line in summary:
+        match = _LINE.fullmatch(line)
+        if match is None or "(through SET ROLE)" in line:
+            continue
+        roles = re.sub(r" \(.*?\)", "", match["roles"]).split(", ")
+        privileges = _TABLE_PRIVILEGES if match["privileges"] == "ALL PRIVILEGES" else match["privileges"].split(", ")
+        for role, privilege, name in product(roles, privileges, match["objects"].split(", ")):
+            if privilege in _OBJECTS.get(name, ("", ()))[1]:
+                yield match["verb"], Right(role, privilege, name)
+
+
+def compare(summary: list[str], before: Answers, after: Answers, text: str) -> int:
+    """Check that the summary omits no change and invents none. Return the number of changes."""
+    stated = set(read_summary(summary))
+    # A role that gains or loses SUPERUSER has one line for everything that follows from that.
+    superusers = {role for role in ROLES for line in summary if "SUPERUSER" in line and role in line}
+    changes = [("gain", right) for right in after.usable - before.usable]
+    changes += [("lose", right) for right in before.usable - after.usable]
+    for verb, right in changes:
+        through_public = verb == "gain" and (verb, right._replace(role="PUBLIC")) in stated
+        # Privileges on all columns amount to the privilege on the table, but the server tests them separately.
+        by_columns = f"{right.privilege} on column" in text and right.name.endswith(".t")
+        is_listed = (verb, right) in stated or through_public or by_columns or right.role in superusers
+        assert is_listed, f"the summary omits that {right.role} will {verb} {right.privilege} on {right.name}"
+
+    for verb, right in stated:
+        if right.role == "PUBLIC" or right.role not in ROLES or right.role in superusers:
+            continue
+        old, new = (before, after) if verb == "gain" else (after, before)
+        happens = right in new.usable - old.usable or right in new.held - old.held
+        assert happens, f"the summary wrongly says that {right.role} will {verb} {right.privilege} on {right.name}"
+    return len(changes)
+
+
+@st.composite
+def manifests(draw: st.DrawFn) -> dict[str, Any]:
+    """Draw a manifest that grants and revokes privileges and memberships, and can change the owner of a schema."""
+    role = st.sampled_from(ROLES[:5])
+    targets = [
+        ({"type": "schema", "name": "s2"}, ["USAGE", "CREATE"]),
+        ({"type": "table", "schema": "s1", "name": "t"}, _TABLE_PRIVILEGES),
+        ({"type": "table", "schema": ["s1", "s2"], "name": "*"}, _TABLE_PRIVILEGES),
+        ({"type": "view", "schema": "s2", "name": "*"}, ["SELECT"]),
+        ({"type": "sequence", "schema": "s1", "name": "*"}, ["USAGE", "SELECT", "UPDATE"]),
+        ({"type": "function", "schema": "s1", "name": "*"}, ["EXECUTE"]),
+    ]
+    grants = []
+    for _number in range(draw(st.integers(0, 5))):
+        target, privileges = draw(st.sampled_from(targets))
+        chosen = draw(st.lists(st.sampled_from(privileges), min_size=1, max_size=4, unique=True))
+        grants.append({"role": draw(st.sampled_from([*ROLES[:5], "PUBLIC"])), "privileges": chosen, "object": target})
+    memberships = []
+    for group in draw(st.lists(role, max_size=2, unique=True)):
+        members = draw(st.lists(role.filter(group.__ne__), max_size=2, unique=True))
+        memberships.append({"role": group, "members": members, "exclusive": True})
+    schemas = [{"name": name} for name in draw(st.sampled_from([["s1"], ["s1", "s2"]]))]
+    if draw(st.booleans()):
+        schemas[0]["owner"] = draw(role)
+    roles = [{"name": name, "external": True} for name in ROLES[:5]]
+    return {"roles": roles, "memberships": memberships, "schemas": schemas, "grants": grants}
+
+
+def test_summary_states_exactly_the_changes_in_direct_access(server: Cluster, runner: Runner) -> None:
+    outcomes: Counter[str] = Counter()
+
+    @create_settings(EXAMPLES, random=LONG, shrink=False)
+    @given(databases(server.version), manifests())
+    def check_example(setup: list[str], manifest: dict[str, Any]) -> None:
+        db = Database(server, runner)
+        try:
+            db.connection.prepare_threshold = None
+            for statement in setup:
+                with suppress(psycopg.Error):
+                    db.sql(statement.replace("@", db.name))
+            before = ask_server(db)
+            plan = db.reconcile(manifest, check=True)
+            if plan.failed:
+                assert plan.error_code != "internal_error", plan
+                return
+            text = "\n".join(plan.summary)
+            note(text)
+            result = db.reconcile(manifest, approve=plan.plan_digest)
+            assert not result.failed, result
+            outcomes["plans"] += 1
+            outcomes["changes"] += compare(plan.summary, before, ask_server(db), text)
+        finally:
+            db.close()
+
+    check_example()
+    print(outcomes)
+    assert outcomes["plans"] > EXAMPLES / 2 and outcomes["changes"] > 3 * EXAMPLES, outcomes

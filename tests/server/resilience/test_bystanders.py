@@ -1,0 +1,152 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A backup, a logical subscriber, a migration and a write workload survive the use of every feature."""
+
+from __future__ import annotations
+
+import itertools
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from typing import Any
+
+import pytest
+
+from tests.support.harness import Cluster, Database, Runner, start_another_server
+from tests.support.passwords import K, R
+from tests.support.state_store import (
+    EXPIRED_ONLY,
+    SOON,
+    create_shop,
+    declare,
+    finish,
+    pass_expiries,
+    select_entry,
+    start_client,
+    temporary_access,
+    wait_until,
+)
+
+SETTINGS = """
+shared_preload_libraries = 'pg_stat_statements'
+wal_level = logical
+max_wal_senders = 2
+max_replication_slots = 2
+max_logical_replication_workers = 2
+max_worker_processes = 8
+wal_retrieve_retry_interval = 100ms
+"""
+
+DIRECTORY = {"role": "staff", "manage_logins": True, "terminate_sessions": True}
+
+#: Tasks that need no lock that a bystander holds.
+UNBLOCKED: list[dict[str, Any]] = [
+    {"grants": [select_entry("ben", "t")]},
+    {**R, **K},
+    {"roles": [{"name": "guest", "login": True, "until": SOON}], **declare("privilege", SOON)},
+    temporary_access(1),
+    temporary_access(0),
+    temporary_access(1),
+    {"roles": [{"name": "staff"}], "memberships": [{**DIRECTORY, "members": ["cy", "di"]}]},
+    {"memberships": [{**DIRECTORY, "members": ["cy"]}]},
+    {"roles": [], "note_usage": True},
+    {"retirements": [{"role": "r", "terminate_sessions": True}]},
+]
+
+#: A grant that waits for the migration, and a retirement that waits for the backup.
+BLOCKED: list[dict[str, Any]] = [
+    {"grants": [select_entry("ben", "migrated", SOON)]},
+    {"retirements": [{"role": "old_dev", "reassign_owned_to": "owner", "terminate_sessions": True}]},
+]
+
+
+@contextmanager
+def subscriber(db: Database) -> Iterator[None]:
+    db.sql("CREATE DATABASE copy", "CREATE PUBLICATION everything FOR ALL TABLES")
+    db.sql("SELECT pg_create_logical_replication_slot('copy', 'pgoutput')")
+    copy = db.connect(dbname="copy")
+    copy.execute("CREATE SCHEMA s; CREATE TABLE s.t (id int PRIMARY KEY, note text); CREATE TABLE s.u (id int)")
+    source = f"host={db.server.socket_directory} port={db.server.port} user=postgres dbname={db.name}"
+    settings = "create_slot = false, copy_data = false"
+    copy.execute(f"CREATE SUBSCRIPTION copy CONNECTION '{source}' PUBLICATION everything WITH ({settings})")
+    wait_until(lambda: db.query("SELECT FROM pg_stat_replication WHERE state = 'streaming'"))
+    sender = db.value("SELECT pid FROM pg_stat_replication")
+    yield
+    db.sql("INSERT INTO s.t VALUES (0, 'last')")
+    written = db.query("SELECT count(*) FROM s.t WHERE id >= 0")
+    wait_until(lambda: copy.execute("SELECT count(*) FROM s.t").fetchall() == written)
+    assert db.value("SELECT pid FROM pg_stat_replication") == sender, "replication had to restart"
+
+
+@contextmanager
+def backup(db: Database) -> Iterator[None]:
+    """Hold a real pg_dump in the middle of a table by not reading its output."""
+    with start_client(db.server, "pg_dump", "-U", "owner", db.name) as dump:
+        wait_until(lambda: db.query("SELECT FROM pg_stat_activity WHERE query LIKE 'COPY s.t %%'"))
+        yield
+        assert dump.poll() is None
+        assert "dump complete" in finish(dump)
+
+
+@contextmanager
+def migration(db: Database) -> Iterator[None]:
+    session = db.connect("owner")
+    session.execute("CREATE TABLE s.migrated (id int)")
+    with session.transaction():
+        session.execute("ALTER TABLE s.migrated ADD note text")
+        yield
+        session.execute("ALTER TABLE s.migrated ADD done bool")
+
+
+@contextmanager
+def workload(db: Database) -> Iterator[None]:
+    session, done = db.connect("app"), threading.Event()
+
+    def write() -> int:
+        for number in itertools.count(1):
+            session.execute("INSERT INTO s.t VALUES (%s)", [number])
+            if done.wait(0.01):
+                break
+        return number
+
+    with ThreadPoolExecutor() as pool:
+        writer = pool.submit(write)
+        try:
+            yield
+        finally:
+            done.set()
+        assert writer.result() > 1
+
+
+# The tools provide no pg_dump for PostgreSQL 19 yet.
+@pytest.mark.versions(max=18)
+@pytest.mark.parametrize("createrole", [False, True], ids=["superuser", "createrole"])
+def test_no_bystander_fails(server: Cluster, runner: Runner, createrole: bool) -> None:
+    with start_another_server(server.version, SETTINGS) as cluster:
+        db = Database(cluster, runner)
+        admin = create_shop(db, db.create_admin if createrole else lambda *_roles: {})
+        db.sql(
+            "CREATE EXTENSION pg_stat_statements; CREATE ROLE old_dev; CREATE ROLE app LOGIN",
+            "GRANT USAGE ON SCHEMA s TO app; GRANT INSERT ON s.t TO app",
+            "ALTER TABLE s.u OWNER TO old_dev; GRANT SELECT ON s.u TO owner",
+            "INSERT INTO s.t SELECT -n, repeat('x', 100) FROM generate_series(1, 20000) n",
+        )
+        if createrole:
+            db.sql("GRANT old_dev, pg_read_all_stats TO adm WITH ADMIN OPTION")
+
+        with subscriber(db), workload(db):
+            with backup(db), migration(db):
+                for task in UNBLOCKED:
+                    for check in (True, False):
+                        result = db.reconcile(task, check=check, rehearse=check, **admin)
+                        assert result.changed and not result.failed, result
+                pass_expiries(db)
+                assert len(db.reconcile({}, **EXPIRED_ONLY, **admin).sql) == 3
+                for task in BLOCKED:
+                    db.fails(task, "lock_timeout", "of owner", "pg_terminate_backend", check_too=False, **admin)
+            for task in BLOCKED:
+                db.converge(task, **admin)
+        assert "role_reconcile" not in finish(start_client(db.server, "pg_dump", "-U", "owner", db.name))

@@ -1,0 +1,316 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Check that a fault at any statement leaves the database as before or as planned.
+
+The plan has every kind of statement. After a fault, no fingerprint is outdated, nothing is left behind, and the
+next run finishes the work. ``FAULTS=long`` (``make faults``) tries every fault at every statement of two plans, and at
+random moments. It prints the table of ``docs/contributing/testing.md``.
+"""
+
+from __future__ import annotations
+
+import os
+import random
+import signal
+import time
+from typing import Any
+
+import pytest
+
+from tests.server.resilience.test_unattended import APP, TURN, holder, through_proxy
+from tests.support import faults
+from tests.support.fault_plans import FaultPlan
+from tests.support.faults import AtMoment, Fault, Trial
+from tests.support.harness import Cluster, Database, Runner, as_arguments, start_another_server
+from tests.support.passwords import KEY
+from tests.support.wire import Stop
+from tests.support.zygote import engine
+
+LONG = os.environ.get("FAULTS") == "long"
+#: Faults at random moments for each plan.
+MOMENTS = 100 if LONG else 5
+SEED = int(os.environ.get("FAULTS_SEED", "1"))
+
+ADMIN_LOGINS = ["superuser", "owner"]
+
+FAULTS: dict[str, type[Fault]] = {
+    "backend terminated": faults.TerminateBackend,
+    "module killed (SIGKILL)": faults.KillModule,
+    "module killed, what it had sent arrives": faults.KillModuleAfterSend,
+    "connection broken, the last answer lost": faults.DropConnection,
+    "backend terminated while a statement runs": faults.TerminateDuringStatement,
+    "module killed while a statement runs": faults.KillDuringStatement,
+    "module asked to end (SIGTERM)": faults.SendSigterm,
+    "module interrupted (SIGINT)": faults.SendSigint,
+}
+#: One of these is tried at every statement of the plan, the other one on the next version. The long run tries every
+#: fault.
+ALWAYS = ("backend terminated", "module killed (SIGKILL)")
+
+
+@pytest.fixture(params=ADMIN_LOGINS if LONG else ADMIN_LOGINS[:1])
+def trial(request: pytest.FixtureRequest, db: Database) -> Trial:
+    return Trial(FaultPlan(db, request.param))
+
+
+def is_selected(trial: Trial, name: str, stop: Stop) -> bool:
+    """Select every stop near the COMMIT, and otherwise a sample that differs from version to version."""
+    if stop.number >= trial.last - 1:
+        return True
+    turn, step = stop.number + trial.db.version, 15
+    if name in ALWAYS:
+        turn, step = turn + ALWAYS.index(name), 2 if stop.number >= trial.first - 1 else 10
+    return turn % step == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", FAULTS)
+def test_fault_at_any_statement_applies_all_or_nothing(trial: Trial, name: str) -> None:
+    fault = FAULTS[name]
+    if issubclass(fault, faults.DuringStatement):
+        stops = [Stop(number, "sent") for number in range(trial.first, trial.last + 1)]
+    else:
+        stops = [*(Stop(number) for number in range(trial.last + 1)), Stop(trial.last, "sent")]
+        if LONG and fault is faults.DropConnection:
+            stops += [Stop(number, "part") for number in range(trial.first, trial.last + 1)]
+    if not LONG:
+        stops = [stop for stop in stops if is_selected(trial, name, stop)]
+    for position, stop in enumerate(stops):
+        # Otherwise, the next trial serves as the next run.
+        always = LONG and name in ALWAYS and stop.number >= trial.first - 1
+        trial.try_fault(stop, fault(name, trial.plan), converge=always or position % 6 == 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["backend terminated at a random moment", "module killed at a random moment"])
+def test_fault_at_any_moment_applies_all_or_nothing(trial: Trial, name: str) -> None:
+    start = time.monotonic()
+    trial.converge()
+    duration = (time.monotonic() - start) / 2
+    trial.reset()
+    moments = random.Random(f"{SEED} {name} {trial.plan.admin_login}")  # noqa: S311
+    for _number in range(MOMENTS):
+        trial.try_moment(moments.uniform(0, duration), AtMoment(name, trial.plan))
+
+
+def test_server_crash_applies_all_or_nothing(server: Cluster, runner: Runner) -> None:
+    """The whole server restarts after a killed backend. It must keep a finished COMMIT."""
+    name = "server crashes"
+    with start_another_server(server.version, "synchronous_commit = on") as cluster:
+        db = Database(cluster, runner)
+        trial = Trial(FaultPlan(db))
+        middle = (trial.first + trial.last) // 2
+        numbers = range(0, trial.last + 1, 3) if LONG else (trial.first, middle)
+        for stop in [*map(Stop, numbers), Stop(trial.last, "sent"), Stop(trial.last)]:
+            trial.try_fault(stop, faults.CrashServer(name, trial.plan))
+
+
+def test_lost_transaction_is_not_reported_as_committed(db: Database) -> None:
+    """After a crash or a failover, the transaction's number can lie in the future."""
+    later = (
+        "module = engine('db.commit')\n"
+        "real = module._read_outcome\n"
+        "module._read_outcome = lambda number, *rest: real(str(int(number) + 1000000), *rest)"
+    )
+    with through_proxy(db, deliver=False) as address:
+        result = db.reconcile(APP, patch=later, **address)
+    assert result.error_code == "connection_failed", result
+    assert db.roles() == set()
+    assert db.reconcile(APP).changed
+
+
+def test_fault_during_commit_applies_all_or_nothing(server: Cluster, runner: Runner) -> None:
+    """A COMMIT that waits for a standby can no longer be rolled back."""
+    settings = "synchronous_commit = on\nwal_level = replica\nmax_wal_senders = 2"
+    with start_another_server(server.version, settings) as cluster:
+        db = Database(cluster, runner)
+        for connection in (db.connection, cluster.connection):
+            connection.execute("SET synchronous_commit = local")
+        # Otherwise, the commit in the state store would be the first to wait.
+        db.sql("ALTER DATABASE postgres SET synchronous_commit = local")
+        trial = Trial(FaultPlan(db))
+        for name, number in (
+            ("backend terminated inside the COMMIT", None),
+            ("module killed inside the COMMIT", signal.SIGKILL),
+            ("module asked to end inside the COMMIT", signal.SIGTERM),
+        ):
+            for _time in range(20 if LONG else 1):
+                fault = faults.DuringCommit(name, trial.plan, number)
+                fault.set_standby(present=False)
+                result = trial.try_moment(0, fault)
+                if number is None:
+                    assert result is not None
+                    assert any(faults.LOST_ANSWER in warning for warning in result.warnings), result
+            assert not faults.TALLIES[name].before
+
+
+# ---- the plan
+
+
+def test_plan_contains_every_change(db: Database) -> None:
+    """If you add a kind of change or object, add it to the plan."""
+    changes, options, transaction = map(engine, ("model.changes", "model.options", "db.transaction"))
+    plan = FaultPlan(db)
+    plan.reset()
+    manifest = {**plan.options}
+    for name in ("login_user", "fingerprint_key", "approve"):
+        del manifest[name]
+    policy = engine("manifest.expand").manifest_to_policy(as_arguments(manifest), engine("manifest.secrets").Secrets())
+    passwords = options.PasswordOptions(update="on_change", key=KEY.encode())
+    policy_options = options.PolicyOptions()
+    run_options = options.RunOptions(passwords=passwords, policy_options=policy_options)
+    connection = engine("db.connection").connect(
+        {"login_host": db.server.socket_directory, "login_port": db.server.port, "login_user": "postgres", "login_db": db.name}
+    )  # fmt: skip
+    with connection:
+        transaction.begin(connection, run_options)
+        state, scope, policy, lookups = engine("reconcile.inspect").inspect(connection, policy, run_options)
+        state = state.with_fingerprints({"gone": None})
+        outcome = engine("planner.plan").make_plan(policy, state, scope, lookups, policy_options, passwords=passwords)
+        connection.execute("ROLLBACK")
+    assert not outcome.problems
+    planned = outcome.plan.changes
+    classes = [value for value in vars(changes).values() if isinstance(value, type)]
+    kinds = {value for value in classes if issubclass(value, changes.Change) and not value.__subclasses__()}
+    assert {type(change) for change in planned} == kinds
+
+    def contains(kind: str, **values: Any) -> bool:
+        return any(
+            type(change).__name__ == kind and all(getattr(change, name) == value for name, value in values.items())
+            for change in planned
+        )
+
+    kinds = {name for name, kind in engine("common.privileges").KINDS.items() if kind.since <= db.version}
+    for change_type in (changes.Grant, changes.Revoke):
+        privileges = [change for change in planned if isinstance(change, change_type)]
+        assert {change.target.kind for change in privileges} == kinds
+        assert any(change.target.columns for change in privileges)
+    for change_type in (changes.GrantDefault, changes.RevokeDefault):
+        assert {change.schema for change in planned if isinstance(change, change_type)} == {None, "s"}
+    assert contains("Grant", with_grant_option=True, upgrade=True)
+    assert contains("Grant", again=True, late=True)
+    assert contains("Revoke", option_only=True)
+    assert contains("RevokeDefault", option_only=True)
+    assert any(change.run_as for change in planned if isinstance(change, changes.Revoke))
+    assert contains("SetConfig", value=None)
+    assert contains("SetPassword", clear=True)
+    assert contains("SetPassword", clear=False, created=True)
+    assert contains("SetPassword", clear=False, created=False)
+    assert contains("RemoveMember", option="admin")
+    assert contains("RemoveMember", option=None, early=True)
+    assert contains("RemoveMember", option=None, early=False)
+
+
+def test_plan_converges_for_each_admin_login(db: Database) -> None:
+    for admin_login in ADMIN_LOGINS:
+        plan = FaultPlan(db, admin_login)
+        plan.reset()
+        db.converge(plan.options)
+
+
+# ---- other databases, which are committed before the rest
+
+
+#: Sends a signal to the module while it commits in the other database, or when it starts the rest.
+_ASKED = """
+import os, signal
+{module} = engine("reconcile.{module}")
+real = {module}.{name}
+def asked(connection, *rest, **more):
+    if "{when}" == "before":
+        os.kill(os.getpid(), signal.SIGTERM)
+    result = real(connection, *rest, **more)
+    if "{when}" == "after":
+        os.kill(os.getpid(), signal.SIGTERM)
+    return result
+{module}.{name} = asked
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("module", "name", "when"),
+    [
+        pytest.param("other_databases", "commit", "after", id="when the other database is committed"),
+        pytest.param("execute", "run_plan", "before", id="before the rest"),
+        pytest.param("execute", "verify", "after", id="after the rest"),
+    ],
+)
+def test_interrupted_run_reports_completed_databases(db: Database, module: str, name: str, when: str) -> None:
+    other = db.cluster.create_database()
+    try:
+        db.sql("CREATE ROLE old; CREATE ROLE heir; CREATE SCHEMA mine AUTHORIZATION old")
+        session = db.connect(dbname=other)
+        session.execute("CREATE SCHEMA mine AUTHORIZATION old")
+        retirement = {"role": "old", "reassign_owned_to": "heir", "drop_owned": True}
+        manifest = {"roles": [{"name": "heir"}], "retirements": [retirement]}
+        result = db.reconcile(manifest, patch=_ASKED.format(module=module, name=name, when=when))
+        assert result.error_code == "partially_applied", result
+        assert result.emptied_databases == [other]
+        assert "SIGTERM" in result.msg
+        owner = "SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'mine'"
+        assert session.execute(owner).fetchall() == [("heir",)]
+        assert db.value(owner) == "old"
+        assert not db.reconcile(manifest).failed
+        assert db.roles() == {"heir"}
+        db.changes_nothing(manifest)
+    finally:
+        db.cluster.drop_database(other)
+
+
+# ---- waits, and the key file
+
+
+def test_killed_run_stops_waiting_for_its_turn(db: Database) -> None:
+    """The server notices long before the wait would end."""
+    other = holder(db, TURN)
+    run = db.start_reconcile(APP, lock_timeout=600)
+    while not db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):
+        assert run.running()
+        time.sleep(0.02)
+    run.program.kill()
+    deadline = time.monotonic() + faults.SESSION_TIMEOUT
+    while db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):
+        assert time.monotonic() < deadline, "its session still waits"
+        time.sleep(0.05)
+    other.rollback()
+    assert db.reconcile(APP).changed
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT, signal.SIGHUP])
+def test_waiting_run_can_be_interrupted(db: Database, number: signal.Signals) -> None:
+    holder(db, TURN)
+    run = db.start_reconcile(APP, lock_timeout=600)
+    while not db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):
+        assert run.running()
+        time.sleep(0.02)
+    run.program.send_signal(number)
+    result = run.result(10)
+    assert result.error_code == "connection_failed"
+    assert result.msg == f"The run was ended by {number.name}; its transaction is not applied."
+    # The run cancels the wait itself. The server would take longer to notice.
+    deadline = time.monotonic() + 1
+    while db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):
+        assert time.monotonic() < deadline, "its session still waits"
+        time.sleep(0.01)
+
+
+#: When to kill the module while it creates the key file: before or after a call for this file.
+KEY_STOPS = ["open after", "fsync before", "fsync after", "link before", "link after", "unlink before", "unlink after"]
+
+_DYING = """
+import os, signal
+name, when = {stop!r}.split()
+real = getattr(os, name)
+def dying(*places, **more):
+    ours = name == "fsync" or str(places[0]).startswith({path!r})
+    if ours and when == "before":
+        os.kill(os.getpid(), signal.SIGKILL)
+    result = real(*places, **more)
+    if ours:
+        os.kill(os.getpid(), signal.SIGKILL)
+    return result
+setattr(os, name, dying)
+"""

@@ -1,0 +1,261 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run through poolers that give a server connection to another client after each transaction.
+
+The state of the session is compared before and after a run, directly and through a real PgBouncer.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import companions
+import psycopg
+import pytest
+
+from tests.support import pgbouncer, servers
+from tests.support.harness import Background, Cluster, Database, fetch_or_skip, parse
+
+KEY = {"fingerprint_key": "the key of the poolers' tests"}
+MANIFEST = """
+roles:
+  - {name: owner}
+  - {name: app, password: password-of-the-app, config: {work_mem: 8MB}, comment: Order service}
+  - {name: readers}
+memberships: [{role: readers, members: app}]
+schemas: [{name: s, owner: owner}]
+grants:
+  - {role: readers, privileges: SELECT, object: {type: table, schema: s, name: "*"}}
+  - {role: readers, privileges: CONNECT, object: {type: database}}
+"""
+
+#: The state that the next client would see. PL/pgSQL adds its own settings when it is loaded.
+SESSION = """
+SELECT jsonb_build_object(
+    'user', current_user, 'session user', session_user,
+    'settings', (SELECT jsonb_object_agg(name, setting) FROM pg_settings
+                 WHERE name NOT IN ('application_name', 'in_hot_standby') AND name !~ '^plpgsql[.]'),
+    'prepared', (SELECT count(*) FROM pg_prepared_statements),
+    'cursors', (SELECT count(*) FROM pg_cursors WHERE is_holdable),
+    'listens', (SELECT count(*) FROM pg_listening_channels()),
+    'locks', (SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'advisory'),
+    'temporary', (SELECT count(*) FROM pg_class WHERE relnamespace = pg_my_temp_schema())
+)
+"""
+
+#: Writes the state of the module's session to a file, before the run uses it and at the end.
+WATCHED = """
+import json, psycopg
+def look(connection):
+    connection.execute("ROLLBACK") if connection.info.transaction_status else None
+    return connection.execute({query!r}).fetchone()[0]
+connect, close = psycopg.connect, psycopg.Connection.close
+def watched(**parameters):
+    connection = connect(**parameters)
+    connection.before = look(connection)
+    return connection
+def closing(connection):
+    if not connection.closed and hasattr(connection, "before"):
+        status = connection.info.transaction_status.name
+        with open({path!r}, "a") as stream:
+            stream.write(json.dumps([connection.before, look(connection), status]) + chr(10))
+    close(connection)
+psycopg.connect, psycopg.Connection.close = watched, closing
+"""
+
+
+@pytest.fixture
+def shop(db: Database) -> Database:
+    db.sql(
+        "CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE ROLE boss SUPERUSER; CREATE ROLE login LOGIN IN ROLE boss"
+    )
+    return db
+
+
+def refuse_default_privileges(db: Database) -> None:
+    """Let the last statement of the plan fail."""
+    db.add_event_trigger("RAISE EXCEPTION 'no default privileges'", "ALTER DEFAULT PRIVILEGES")
+
+
+#: Options, preparation and error code of each run.
+ENDS: dict[str, tuple[dict[str, Any], Callable[[Database], None] | None, str | None]] = {
+    "applied": ({}, None, None),
+    "checked": ({"check": True}, None, None),
+    "rehearsed": ({"check": True, "rehearse": True}, None, None),
+    "session role": ({"login_user": "login", "session_role": "boss"}, None, None),
+    "refused by the server": ({}, refuse_default_privileges, "server_error"),
+    "not approved": ({"plan": {}}, None, "not_approved"),
+    "no such session role": ({"session_role": "nobody"}, None, "object_missing"),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("end", ENDS)
+def test_session_state_is_restored(shop: Database, tmp_path: Path, end: str) -> None:
+    options, before, code = ENDS[end]
+    if before:
+        before(shop)
+    path = tmp_path / "sessions"
+    result = parse(
+        *shop.run_module(
+            MANIFEST, prelude=WATCHED.format(query=SESSION, path=str(path)), statement_timeout=50, **KEY, **options
+        )
+    )
+    assert result.error_code == code, result
+    sessions = [json.loads(line) for line in path.read_text().splitlines()]
+    # The state store has its own session, unless the run fails before it needs one.
+    assert len(sessions) == (1 if end == "no such session role" else 2)
+    for first, last, status in sessions:
+        assert status == "IDLE", "the transaction is still open"
+        assert last == first
+        assert first["user"] == first["session user"]
+
+
+# ---- PgBouncer
+
+
+@pytest.fixture
+def pooled(request: pytest.FixtureRequest, server: Cluster) -> Iterator[Callable[..., pgbouncer.Pooler]]:
+    """Return a function that starts a PgBouncer in front of the test's server."""
+    path = fetch_or_skip(companions.fetch_pgbouncer)
+    started: list[pgbouncer.Pooler] = []
+
+    def start(size: int, *users: str, in_front_of: servers.Server | None = None) -> pgbouncer.Pooler:
+        pooler = pgbouncer.start(path, in_front_of or server.server, size, ("postgres", *users))
+        started.append(pooler)
+        return pooler
+
+    yield start
+    for pooler in started:
+        pooler.stop()
+
+
+Pooled = Callable[..., pgbouncer.Pooler]
+
+
+def read_state(pooler: pgbouncer.Pooler, db: Database) -> tuple[int, dict[str, Any]]:
+    """Return the process ID and the state of the server connection that the next client gets."""
+    with pooler.connect(db.name) as client:
+        row = client.execute(f"SELECT pg_backend_pid(), ({SESSION})").fetchone()
+        assert row
+        return row[0], row[1]
+
+
+def test_pgbouncer_in_transaction_mode_works(shop: Database, pooled: Pooled) -> None:
+    pooler = pooled(1)
+    number, before = read_state(pooler, shop)
+    result = shop.converge(MANIFEST, **KEY, **pooler.options)
+    assert result.changed
+    assert shop.logs_in("app", "password-of-the-app")
+    # The run used this one server connection, and left its state unchanged.
+    assert read_state(pooler, shop) == (number, before)
+
+
+def test_failed_run_leaves_the_connection_to_the_next_client(shop: Database, pooled: Pooled) -> None:
+    pooler = pooled(1)
+    before = read_state(pooler, shop)
+    refuse_default_privileges(shop)
+    shop.fails(MANIFEST, "server_error", "no default privileges", check_too=False, **KEY, **pooler.options)
+    assert read_state(pooler, shop) == before
+    shop.fails(MANIFEST, "not_approved", approve="sha256:0", **KEY, **pooler.options)
+    assert read_state(pooler, shop) == before
+
+
+def test_next_client_does_not_get_the_session_role(shop: Database, pooled: Pooled) -> None:
+    pooler = pooled(1, "login")
+    options = {**KEY, **pooler.options, "login_user": "login", "session_role": "boss"}
+    assert shop.converge(MANIFEST, **options).changed
+    with pooler.connect(shop.name, user="login") as client:
+        assert client.execute("SELECT current_user, session_user").fetchone() == ("login", "login")
+
+
+def test_five_runs_share_two_connections(shop: Database, pooled: Pooled) -> None:
+    pooler = pooled(2)
+    arguments = [shop.build_arguments(MANIFEST, **KEY, **pooler.options) for _number in range(5)]
+    finished = shop.runner.run_together(arguments)
+    for result, seconds in finished:
+        assert not result.failed, result
+        assert seconds < 30
+    assert sorted(result.changed for result, _seconds in finished) == [False] * 4 + [True]
+    for number in range(2):
+        assert read_state(pooler, shop)[1]["locks"] == 0, number
+    shop.changes_nothing(MANIFEST, **KEY, **pooler.options)
+
+
+def wait_for_turn(db: Database, run: Background) -> int:
+    """Return the process ID of the server connection that waits for its turn."""
+    return run.wait_for(db, "SELECT pid FROM pg_locks WHERE NOT granted AND locktype = 'advisory'")
+
+
+def hold_turn(db: Database) -> psycopg.Connection[Any]:
+    other = db.connect(autocommit=False)
+    other.execute("SELECT pg_advisory_xact_lock(1885823346, 1953854062)")
+    return other
+
+
+def test_terminated_server_connection_rolls_back_the_run(shop: Database, pooled: Pooled) -> None:
+    pooler = pooled(1)
+    other = hold_turn(shop)
+    run = shop.start_reconcile(MANIFEST, **KEY, **pooler.options)
+    shop.sql(f"SELECT pg_terminate_backend({wait_for_turn(shop, run)})")
+    result = run.result()
+    other.rollback()
+    assert result.error_code == "connection_failed", result
+    assert shop.roles() == {"boss", "login"}
+    # The pooler opens a new one.
+    shop.converge(MANIFEST, **KEY, **pooler.options)
+    shop.sql(f"SELECT pg_terminate_backend({read_state(pooler, shop)[0]})")
+    shop.changes_nothing(MANIFEST, **KEY, **pooler.options)
+
+
+def test_killed_module_rolls_back_the_run(shop: Database, pooled: Pooled) -> None:
+    pooler = pooled(1)
+    other = hold_turn(shop)
+    run = shop.start_reconcile(MANIFEST, **KEY, **pooler.options)
+    number = wait_for_turn(shop, run)
+    run.program.kill()
+    run.program.wait()
+    # The server notices when the session gets its turn and tries to answer.
+    other.rollback()
+    for _attempt in range(400):
+        if not shop.query("SELECT 1 FROM pg_stat_activity WHERE pid = %s", number):
+            break
+        time.sleep(0.02)
+    else:
+        raise AssertionError("its session is still there")
+    assert shop.roles() == {"boss", "login"}
+    shop.converge(MANIFEST, **KEY, **pooler.options)
+
+
+def test_errors_of_pgbouncer_are_reported(shop: Database, pooled: Pooled) -> None:
+    pooler = pooled(1)
+    wrong = shop.fails(MANIFEST, "authentication_failed", **KEY, **{**pooler.options, "login_password": "wrong"})
+    assert "wrong" not in wrong.msg
+    shop.fails(MANIFEST, "authentication_failed", **KEY, **{**pooler.options, "login_user": "stranger"})
+    result = shop.reconcile(MANIFEST, environment={"PGOPTIONS": "-c work_mem=8MB"}, **KEY, **pooler.options)
+    assert result.error_code == "connection_failed"
+    assert "options" in result.msg
+
+
+def test_pooler_of_a_promoted_standby_is_reported_as_read_only(server: Cluster, shop: Database, pooled: Pooled) -> None:
+    """PgBouncer repeats what the server reported when it first connected: that it is a standby."""
+    primary = servers.start_primary(server.version)
+    standby = servers.start_standby(primary)
+    pooler = pooled(1, in_front_of=standby)
+    options = {**pooler.options, "login_db": "postgres"}
+    roles = "roles: [{name: made_after_the_promotion}]"
+    assert shop.reconcile(roles, **options).error_code == "read_only_server"
+    with pooler.connect("postgres") as client:
+        assert client.execute("SELECT pg_promote()").fetchone() == (True,)
+    result = shop.reconcile(roles, **options)
+    assert not result.failed, result
+    assert (result.changed, result.server["in_recovery"]) == (True, False)
+    assert shop.reconcile(roles, **options).sql == []
+    for one in (standby, primary):
+        one.stop()

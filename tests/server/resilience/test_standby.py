@@ -1,0 +1,498 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run on standbys, with synchronous standbys, and with several hosts in one connection."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import Any
+
+import psycopg
+import pytest
+
+from tests.server.resilience.test_unattended import Proxy
+from tests.support import servers
+from tests.support.harness import (
+    MODULE,
+    PASSWORD,
+    Background,
+    Cluster,
+    Database,
+    Result,
+    Runner,
+    module_environment,
+    parse,
+)
+
+STANDBY = "this server is a standby and there is something to do"
+ALONE = "synchronous_standby_names is set and no synchronous standby is attached: COMMIT waits until one is"
+KEY = {"fingerprint_key": "the key of the standby's tests"}
+MANIFEST = """
+roles:
+  - {name: owner}
+  - {name: app, password: password-of-the-app, connection_limit: 5, comment: Order service}
+  - {name: readers}
+memberships: [{role: readers, members: app}]
+schemas: [{name: s, owner: owner}]
+grants:
+  - {role: readers, privileges: SELECT, object: {type: table, schema: s, name: "*"}}
+  - {role: readers, privileges: CONNECT, object: {type: database}}
+"""
+
+
+@dataclass
+class Pair:
+    """A primary and its standbys. They keep what the last test left."""
+
+    version: int
+    primary: Cluster
+    standbys: list[servers.Server] = field(default_factory=list)
+
+    def start_standby(self, **options: Any) -> servers.Server:
+        server = servers.start_standby(self.primary.server, **options)
+        self.standbys.append(server)
+        return server
+
+    def drop(self, server: servers.Server) -> None:
+        self.standbys.remove(server)
+        server.stop()
+
+    def stop(self) -> None:
+        self.primary.connection.close()
+        for server in (*self.standbys, self.primary.server):
+            server.stop()
+
+
+def connect_to(server: servers.Server) -> dict[str, Any]:
+    return {"login_unix_socket": server.socket_directory, "login_port": server.port}
+
+
+def connect_to_several(*hosts_: servers.Server, **more: Any) -> dict[str, Any]:
+    """Return options with several hosts."""
+    hosts = {
+        "host": ",".join(server_.socket_directory for server_ in hosts_),
+        "port": ",".join(str(server_.port) for server_ in hosts_),
+    }
+    return {"login_unix_socket": None, "login_port": None, "connect_params": {**hosts, **more}}
+
+
+def open_session(server: servers.Server, dbname: str = "postgres") -> psycopg.Connection[Any]:
+    return psycopg.connect(
+        host=server.socket_directory, port=server.port, user="postgres", dbname=dbname, autocommit=True
+    )
+
+
+def wait_for_replay(db: Database, standby: servers.Server) -> None:
+    """Wait until the standby has replayed the changes of the primary."""
+    lsn = db.value("SELECT pg_current_wal_lsn()::text")
+    with open_session(standby) as connection:
+        for _attempt in range(1000):
+            (done,) = connection.execute("SELECT pg_last_wal_replay_lsn() >= %s::pg_lsn", [lsn]).fetchone() or (False,)
+            if done:
+                return
+            time.sleep(0.01)
+    raise AssertionError("the standby does not follow")
+
+
+def promote(server: servers.Server) -> None:
+    with open_session(server) as connection:
+        assert connection.execute("SELECT pg_promote()").fetchone() == (True,)
+
+
+@pytest.fixture(scope="module")
+def pair(server: Cluster) -> Iterator[Pair]:
+    pair_ = Pair(server.version, Cluster(servers.start_primary(server.version)))
+    yield pair_
+    pair_.stop()
+
+
+@pytest.fixture(scope="module")
+def standby(pair: Pair) -> servers.Server:
+    return pair.start_standby()
+
+
+@pytest.fixture
+def db(pair: Pair, standby: servers.Server, runner: Runner) -> Iterator[Database]:
+    """Create a database on the primary, which the standby follows."""
+    database = Database(pair.primary, runner)
+    database.sql("CREATE SCHEMA s; CREATE TABLE s.t (a int)")
+    yield database
+    with open_session(standby) as connection:
+        # An open session on the standby would delay the replay of DROP DATABASE.
+        connection.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = %s", [database.name])
+    database.close()
+
+
+# ---- a standby
+
+
+def test_check_mode_on_a_standby_predicts_the_apply_on_the_primary(db: Database, standby: servers.Server) -> None:
+    wait_for_replay(db, standby)
+    predicted = db.reconcile(MANIFEST, check=True, diff=True, **KEY, **connect_to(standby))
+    assert not predicted.failed, predicted
+    assert predicted.server["in_recovery"] is True
+    assert any(f"an apply would fail here: {STANDBY}" in warning for warning in predicted.warnings)
+    applied = db.reconcile(MANIFEST, diff=True, **KEY)
+    assert not applied.failed, applied
+    assert applied.server["in_recovery"] is False
+    for key in ("changed", "sql", "plan_digest", "counts", "left_alone"):
+        assert applied[key] == predicted[key], key
+    assert [side["before"] for side in applied.diff] == [side["before"] for side in predicted.diff]
+    assert [side["after"] for side in applied.diff] == [side["after"] for side in predicted.diff]
+
+
+@pytest.mark.parametrize("update", ["on_change", "on_drift"])
+def test_run_without_changes_succeeds_on_a_standby(db: Database, standby: servers.Server, update: str) -> None:
+    options = {**KEY, "update_password": update}
+    assert db.reconcile(MANIFEST, **options).changed
+    wait_for_replay(db, standby)
+    for check in (True, False):
+        result = db.reconcile(MANIFEST, check=check, **options, **connect_to(standby))
+        assert not result.failed, result
+        assert (result.changed, result.sql, result.server["in_recovery"]) == (False, [], True)
+        assert not any("an apply would fail" in warning for warning in result.warnings)
+
+
+def test_run_with_changes_fails_on_a_standby(db: Database, standby: servers.Server) -> None:
+    wait_for_replay(db, standby)
+    predicted = db.reconcile(MANIFEST, check=True, **KEY, **connect_to(standby))
+    result = db.fails(MANIFEST, "read_only_server", "standby", check_too=False, **KEY, **connect_to(standby))
+    assert [problem["message"] for problem in result.problems] == [STANDBY]
+    assert result.plan == predicted.sql
+    assert "sqlstate" not in result, "it found out from the server's refusal"
+
+
+def test_rehearsal_on_a_standby_reports_what_would_stop_it(db: Database, standby: servers.Server) -> None:
+    wait_for_replay(db, standby)
+    result = db.reconcile(MANIFEST, check=True, rehearse=True, **KEY, **connect_to(standby))
+    assert not result.failed, result
+    assert result.changed
+    assert any(f"an apply would fail here: {STANDBY}" in warning for warning in result.warnings)
+
+
+def test_manifest_errors_are_reported_before_the_standby(db: Database, standby: servers.Server) -> None:
+    wait_for_replay(db, standby)
+    table = {"type": "table", "schema": "s", "name": "missing"}
+    declared = {"roles": [{"name": "r"}], "grants": [{"role": "r", "privileges": ["SELECT"], "object": table}]}
+    for check in (True, False):
+        assert db.reconcile(declared, check=check, **connect_to(standby)).error_code == "object_missing"
+
+
+def test_session_role_works_on_a_standby(db: Database, standby: servers.Server) -> None:
+    db.sql("CREATE ROLE boss SUPERUSER; CREATE ROLE login LOGIN IN ROLE boss")
+    wait_for_replay(db, standby)
+    options = {
+        **connect_to(standby),
+        "fingerprint_key": "a key of this test",
+        "login_user": "login",
+        "session_role": "boss",
+    }
+    result = db.reconcile(MANIFEST, **options)
+    assert result.error_code == "read_only_server"
+
+
+SLOW = """
+cluster = engine("catalog.cluster")
+cluster._ROLES += ", (SELECT pg_sleep(1)) AS slow"
+"""
+
+
+def test_replay_conflict_is_retried(db: Database, pair: Pair) -> None:
+    """A standby cancels queries that delay its replay for too long, with the SQLSTATE of a serialization failure."""
+    impatient = pair.start_standby(settings="max_standby_streaming_delay = 0", name="impatient")
+    db.sql("CREATE ROLE short_lived")
+    wait_for_replay(db, impatient)
+    start = len(impatient.log)
+    run = Background(
+        db.runner.start_process(
+            db.build_arguments(MANIFEST, check=True, **KEY, **connect_to(impatient)),
+            module_environment(),
+            MODULE,
+            (),
+            SLOW,
+        )
+    )
+    with open_session(impatient) as asked:
+        for _attempt in range(400):
+            if asked.execute("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'").fetchone():
+                break
+            assert run.running()
+            time.sleep(0.02)
+    db.sql("DROP ROLE short_lived", "VACUUM pg_authid")
+    result = run.result()
+    assert "canceling statement due to conflict with recovery" in impatient.log[start:]
+    assert not result.failed, result
+    assert result.changed
+    pair.drop(impatient)
+
+
+def test_run_succeeds_after_a_promotion(db: Database, pair: Pair) -> None:
+    other = pair.start_standby(name="next")
+    wait_for_replay(db, other)
+    assert db.reconcile(MANIFEST, **KEY, **connect_to(other)).error_code == "read_only_server"
+    promote(other)
+    result = db.reconcile(MANIFEST, **KEY, **connect_to(other))
+    assert not result.failed, result
+    assert result.server["in_recovery"] is False
+    for check in (True, False):
+        assert db.reconcile(MANIFEST, check=check, **KEY, **connect_to(other)).sql == []
+    assert db.roles() == set(), "it ran on the old primary"
+    pair.drop(other)
+
+
+# ---- poolers can report an outdated state of the server
+
+
+STALE = """
+import psycopg
+psycopg.ConnectionInfo.parameter_status = lambda info, name: {said!r} if name == "in_hot_standby" else "UTF8"
+"""
+
+
+def run_with_stale_state(db: Database, state: str, **options: Any) -> Any:
+    return parse(*db.run_module(MANIFEST, prelude=STALE.format(said=state), **KEY, **options))
+
+
+def test_primary_reported_as_a_standby_is_recognized(db: Database) -> None:
+    result = run_with_stale_state(db, "on")
+    assert not result.failed, result
+    assert result.changed
+    db.changes_nothing(MANIFEST, **KEY)
+
+
+def test_standby_reported_as_a_primary_is_recognized(db: Database, standby: servers.Server) -> None:
+    wait_for_replay(db, standby)
+    result = run_with_stale_state(db, "off", **connect_to(standby))
+    assert result.error_code == "read_only_server"
+    assert [problem["message"] for problem in result.problems] == [STANDBY]
+    assert db.reconcile(MANIFEST, **KEY).changed
+    wait_for_replay(db, standby)
+    assert run_with_stale_state(db, "off", **connect_to(standby)).changed is False
+
+
+# ---- servers that are read-only for other reasons
+
+
+def test_default_transaction_read_only_is_ignored(db: Database) -> None:
+    db.sql("ALTER SYSTEM SET default_transaction_read_only = on", "SELECT pg_reload_conf()")
+    try:
+        with open_session(db.server) as connection:
+            for _attempt in range(200):
+                if connection.execute("SHOW default_transaction_read_only").fetchone() == ("on",):
+                    break
+                time.sleep(0.01)
+            else:
+                raise AssertionError("the server has not read its configuration")
+        assert db.reconcile(MANIFEST, check=True, **KEY).changed
+        assert db.reconcile(MANIFEST, **KEY).changed
+        assert db.reconcile(MANIFEST, **KEY).changed is False
+    finally:
+        with open_session(db.server) as admin:
+            admin.execute("SET default_transaction_read_only = off")
+            admin.execute("ALTER SYSTEM RESET default_transaction_read_only")
+            admin.execute("SELECT pg_reload_conf()")
+        time.sleep(0.1)
+
+
+def test_server_that_refuses_writes_is_reported_as_read_only(db: Database) -> None:
+    """Extensions and providers can do this. The SQLSTATE identifies it."""
+    db.sql("CREATE ROLE owner; CREATE ROLE app; CREATE ROLE readers")
+    db.add_event_trigger("RAISE EXCEPTION 'the disk is full' USING ERRCODE = '25006'", "CREATE SCHEMA")
+    result = db.fails(MANIFEST, "read_only_server", "the disk is full", check_too=False, state_db=db.name, **KEY)
+    assert result.sqlstate == "25006"
+
+
+# ---- a COMMIT that waits for a synchronous standby
+
+
+@contextmanager
+def require_standbys(db: Database, names: str) -> Iterator[None]:
+    """Set `synchronous_standby_names` during the block, and let no session wait for a standby afterwards."""
+
+    def configure(command: str, value: str) -> None:
+        db.sql(command, "SELECT pg_reload_conf()")
+        for _attempt in range(400):
+            with open_session(db.server) as connection:
+                if connection.execute("SHOW synchronous_standby_names").fetchone() == (value,):
+                    return
+            time.sleep(0.01)
+        raise AssertionError("the server has not read its configuration")
+
+    db.sql("SET synchronous_commit = local")
+    configure(f"ALTER SYSTEM SET synchronous_standby_names = '{names}'", names)
+    try:
+        yield
+    finally:
+        configure("ALTER SYSTEM RESET synchronous_standby_names", "")
+        db.sql("RESET synchronous_commit")
+
+
+def wait_for_commit(db: Database, run: Background, database: str | None = None) -> int:
+    """Return the process ID of the session that waits in COMMIT, by default in the test's database."""
+    query = f"SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND datname = '{database or db.name}'"
+    return run.wait_for(db, query, seconds=12)
+
+
+def has_warning(result: Result, text: str) -> bool:
+    return any(text in warning for warning in result.warnings)
+
+
+NOT_CONFIRMED = "the transaction is committed, but the server says: canceling wait for synchronous replication"
+
+
+def test_check_mode_warns_if_commit_would_wait_for_a_standby(db: Database, standby: servers.Server) -> None:
+    with require_standbys(db, "nope"):
+        result = db.reconcile(MANIFEST, check=True, **KEY)
+        assert result.changed
+        assert has_warning(result, ALONE)
+        assert not has_warning(db.reconcile({"roles": [{"name": "postgres", "external": True}]}, check=True), ALONE)
+        db.sql("CREATE ROLE local SUPERUSER LOGIN; ALTER ROLE local SET synchronous_commit = local")
+        assert not has_warning(db.reconcile(MANIFEST, check=True, login_user="local", **KEY), ALONE)
+        # This login only sees that there is a standby, not which one counts.
+        assert not has_warning(db.reconcile({"roles": [{"name": "r"}]}, check=True, **db.create_admin()), ALONE)
+    with require_standbys(db, "standby"):
+        for _attempt in range(400):
+            if db.query("SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'"):
+                break
+            time.sleep(0.01)
+        assert not has_warning(db.reconcile(MANIFEST, check=True, **KEY), ALONE)
+        result = db.reconcile(MANIFEST, approve=True, **KEY)
+        assert result.changed
+        assert not has_warning(result, ALONE)
+        with open_session(standby) as asked:
+            assert asked.execute("SELECT 1 FROM pg_roles WHERE rolname = 'app'").fetchone() == (1,)
+
+
+def test_statement_timeout_limits_the_wait_for_a_standby(db: Database) -> None:
+    with require_standbys(db, "nope"):
+        start = time.monotonic()
+        result = db.reconcile(MANIFEST, statement_timeout=1, **KEY)
+        assert not result.failed, result
+        assert result.changed
+        assert 1 <= time.monotonic() - start < 20
+        assert has_warning(result, NOT_CONFIRMED)
+        assert has_warning(result, ALONE)
+        # A run without changes has nothing to confirm.
+        again = db.reconcile(MANIFEST, **KEY)
+        assert (again.failed, again.changed, has_warning(again, NOT_CONFIRMED)) == (False, False, False)
+
+
+def test_waiting_commit_survives_a_killed_client(db: Database) -> None:
+    with require_standbys(db, "nope"):
+        run = db.start_reconcile(MANIFEST, **KEY)
+        db.sql(f"SELECT pg_cancel_backend({wait_for_commit(db, run, 'postgres')})")
+        session_number = wait_for_commit(db, run)
+        # Ansible's timeout kills a task like this. The server does not notice, and the change is not visible yet.
+        run.program.kill()
+        run.program.wait()
+        assert db.roles() == set()
+        other = db.fails(MANIFEST, "lock_timeout", f"session {session_number} of postgres", check_too=False,
+                         lock_timeout=1, **KEY)  # fmt: skip
+        assert "SyncRep" in other.msg
+        db.sql(f"SELECT pg_cancel_backend({session_number})")
+        for _attempt in range(400):
+            if db.roles():
+                break
+            time.sleep(0.02)
+        again = db.reconcile(MANIFEST, **KEY)
+        assert (again.failed, again.changed) == (False, False)
+
+
+def test_waiting_commit_succeeds_if_the_wait_is_cancelled(db: Database) -> None:
+    with require_standbys(db, "nope"):
+        run = db.start_reconcile(MANIFEST, **KEY)
+        # The state store commits before and after the main transaction.
+        for database in ("postgres", db.name, "postgres"):
+            db.sql(f"SELECT pg_cancel_backend({wait_for_commit(db, run, database)})")
+        result = run.result()
+        assert result.changed
+        assert has_warning(result, NOT_CONFIRMED)
+        run = db.start_reconcile({"roles": [{"name": "r"}]})
+        db.sql(f"SELECT pg_terminate_backend({wait_for_commit(db, run)})")
+        result = run.result()
+        assert result.changed, result
+        assert has_warning(result, "the connection broke during COMMIT; asked again")
+    db.changes_nothing(MANIFEST, **KEY)
+
+
+# ---- several hosts
+
+
+def test_read_write_run_finds_the_primary_among_several_hosts(db: Database, standby: servers.Server) -> None:
+    wait_for_replay(db, standby)
+    assert db.reconcile(MANIFEST, **KEY, **connect_to_several(standby, db.server)).error_code == "read_only_server"
+    checked = db.reconcile(MANIFEST, check=True, **KEY, **connect_to_several(standby, db.server))
+    assert checked.server["in_recovery"] is True
+    options = connect_to_several(standby, db.server, target_session_attrs="read-write")
+    for expected in (True, False):
+        result = db.reconcile(MANIFEST, **KEY, **options)
+        assert not result.failed, result
+        assert (result.server["in_recovery"], result.changed) == (False, expected)
+
+
+def test_run_does_not_continue_on_another_server(db: Database, pair: Pair) -> None:
+    """The session ends while the run waits for its turn, and another server would accept the connection."""
+    other = pair.start_standby(name="elsewhere")
+    wait_for_replay(db, other)
+    promote(other)
+    holder = db.connect(autocommit=False)
+    holder.execute("SELECT pg_advisory_xact_lock(1885823346, 1953854062)")
+    run = db.start_reconcile(MANIFEST, **KEY, **connect_to_several(db.server, other))
+    for _attempt in range(400):
+        waiting = db.query("SELECT pid FROM pg_locks WHERE NOT granted AND locktype = 'advisory'")
+        if waiting:
+            break
+        assert run.running()
+        time.sleep(0.02)
+    db.sql(f"SELECT pg_terminate_backend({waiting[0][0]})")
+    result = run.result()
+    holder.rollback()
+    assert result.error_code == "connection_failed", result
+    assert db.roles() == set()
+    with open_session(other) as asked:
+        assert asked.execute("SELECT rolname FROM pg_roles WHERE oid >= 16384").fetchall() == []
+        assert (
+            asked.execute("SELECT 1 FROM pg_stat_activity WHERE application_name = 'pg_access.reconcile'").fetchall()
+            == []
+        )
+    pair.drop(other)
+
+
+@pytest.mark.parametrize("deliver", [True, False])
+def test_another_server_is_not_asked_about_a_lost_commit(db: Database, pair: Pair, deliver: bool) -> None:
+    """The connection breaks at COMMIT, and the next one leads to a promoted standby.
+
+    There, the same transaction ID belongs to another transaction, which was committed.
+    """
+    other = pair.start_standby(name="promoted")
+    wait_for_replay(db, other)
+    promote(other)
+    with open_session(other) as busy:
+        for _number in range(50):
+            busy.execute("SELECT pg_current_xact_id()")
+    proxy = Proxy(("127.0.0.1", db.server.port), deliver=deliver, once=True)
+    proxy.start()
+    hosts = {"host": "127.0.0.1,127.0.0.1", "port": f"{proxy.port},{other.port}", "sslmode": "disable"}
+    # Without a fingerprint key, the first COMMIT is that of the main transaction.
+    result = db.reconcile(
+        MANIFEST, login_unix_socket=None, login_port=None, login_password=PASSWORD,
+        connect_params=hosts,
+    )  # fmt: skip
+    assert proxy.cut
+    assert result.error_code == "outcome_unknown", result
+    assert ("app" in db.roles()) is deliver
+    pair.drop(other)
+
+
+def test_export_from_a_standby_equals_that_of_the_primary(db: Database, standby: servers.Server) -> None:
+    db.sql("CREATE ROLE app; GRANT SELECT ON s.t TO app")
+    wait_for_replay(db, standby)
+    exported = db.run_export(**connect_to(standby))
+    assert exported.server["in_recovery"] is True
+    assert exported["yaml"] == db.run_export()["yaml"]
+    assert db.reconcile(exported["manifest"], **connect_to(standby)).sql == []

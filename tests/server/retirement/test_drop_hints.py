@@ -1,0 +1,153 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Follow the hints of `drop_blocked` in a hurry.
+
+They must be sufficient, and must never lead to DROP OWNED without an heir while the role owns objects in any database.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from itertools import product
+from typing import Any, NamedTuple
+
+import pytest
+
+from tests.support.harness import Database
+
+#: What a role ({r}, number {n}) can own.
+OWNED = {
+    "table": "CREATE TABLE public.{r}_t (); ALTER TABLE public.{r}_t OWNER TO {r}",
+    "schema": "CREATE SCHEMA {r}_s AUTHORIZATION {r}",
+    "large object": "SELECT lo_create({n}); ALTER LARGE OBJECT {n} OWNER TO {r}",
+}
+#: What else depends on it.
+TIED = {
+    "privileges": "GRANT SELECT ON public.common TO {r}",
+    "own default privileges": "ALTER DEFAULT PRIVILEGES FOR ROLE {r} GRANT SELECT ON TABLES TO other",
+    "default privileges": "ALTER DEFAULT PRIVILEGES FOR ROLE other GRANT SELECT ON TABLES TO {r}",
+    "policy": "CREATE POLICY {r}_p ON public.common TO {r}",
+    "shared policy": "CREATE POLICY {r}_p ON public.common TO {r}, other",
+    "user mapping": "CREATE USER MAPPING FOR {r} SERVER srv",
+}
+TIED["everything"] = "; ".join(text for name, text in TIED.items() if name != "shared policy")
+HERE, ELSEWHERE = "here", "elsewhere"
+
+
+class Leaver(NamedTuple):
+    """A role to retire: what it owns and what depends on it, with the databases of both."""
+
+    name: str
+    owned: str
+    owns: tuple[str, ...]
+    tied: str
+    ties: tuple[str, ...]
+
+    def statements(self, database: str) -> list[str]:
+        texts = [OWNED[self.owned]] if database in self.owns else []
+        texts += [TIED[self.tied]] if database in self.ties else []
+        return [text.format(r=self.name, n=self.name[1:]) for text in texts]
+
+
+DATABASES = ((HERE,), (ELSEWHERE,), (HERE, ELSEWHERE))
+LEAVERS = [
+    Leaver(f"r{number}", owned, owns, tied, ties)
+    for number, (owned, owns, tied, ties) in enumerate(
+        [
+            *product(OWNED, DATABASES, TIED, DATABASES),
+            *((owned, owns, "", ()) for owned, owns in product(OWNED, DATABASES)),
+            *(("", (), tied, ties) for tied, ties in product(TIED, DATABASES)),
+        ],
+        1000,
+    )
+]
+BY_NAME = {leaver.name: leaver for leaver in LEAVERS}
+
+
+@pytest.fixture
+def leavers(db: Database) -> Iterator[tuple[Database, str]]:
+    """Return a database and the name of another one. Both have objects of all roles."""
+    other = db.cluster.create_database()
+    db.sql("CREATE ROLE heir", "CREATE ROLE other", *(f"CREATE ROLE {leaver.name}" for leaver in LEAVERS))
+    for database, session in ((HERE, db.connection), (ELSEWHERE, db.connect(dbname=other))):
+        session.execute("CREATE TABLE public.common (); CREATE FOREIGN DATA WRAPPER w")
+        session.execute("CREATE SERVER srv FOREIGN DATA WRAPPER w")
+        session.execute("; ".join(text for leaver in LEAVERS for text in leaver.statements(database)))
+    yield db, other
+
+
+def retire(roles: list[str], **options: Any) -> dict[str, Any]:
+    return {
+        "roles": [{"name": "heir"}],
+        "retirements": [{"role": role, **options} for role in roles],
+    }
+
+
+def read_advised_options(hint: str) -> dict[str, Any]:
+    """Return the options that a hint asks for."""
+    first = hint.split(". ")[0]
+    options: dict[str, Any] = {"reassign_owned_to": "heir"} if "reassign_owned_to" in first else {}
+    return {**options, **dict.fromkeys(re.findall(r"(drop_owned): true", first), True)}
+
+
+def summarize(hint: str) -> list[str]:
+    """Return what a hint says, in order: the options, and what would be lost without an heir."""
+    sentences = hint.removesuffix(".").split(". ")
+    (advice,) = [text for text in sentences if "Retire the role with" in text]
+    parts = re.findall("reassign_owned_to|drop_owned", advice)
+    for text in sentences:
+        for start in (
+            "Without reassign_owned_to, drop_owned: true would destroy what it owns: ",
+            "drop_owned: true also ",
+        ):
+            if text.startswith(start):
+                parts.append(text.removeprefix(start))
+    return parts
+
+
+def expect_summary(leaver: Leaver, elsewhere: bool, other: str) -> list[str]:
+    """Return what the hint must say about one of the two databases."""
+    database = ELSEWHERE if elsewhere else HERE
+    risk = leaver.owns
+    needs_drop_owned = database in leaver.ties
+    parts = ["reassign_owned_to"] if risk else ["drop_owned"] if needs_drop_owned else []
+    name = leaver.name
+    objects = {
+        "table": f"table public.{name}_t",
+        "schema": f"schema {name}_s",
+        "large object": f"large object {name[1:]}",
+    }
+    lost = [objects[leaver.owned] if where == HERE else f"1 object in database {other}" for where in risk]
+    parts += [", ".join(lost)] if lost else []
+    if needs_drop_owned and leaver.tied in ("policy", "everything") and HERE in leaver.ties:
+        parts.append(f"deletes policies: {name}_p on public.common")
+    return parts
+
+
+def test_following_the_hints_loses_nothing(leavers: tuple[Database, str]) -> None:
+    db, other = leavers
+    failure = db.fails(retire(list(BY_NAME)), "drop_blocked")
+    by_role: dict[str, list[dict[str, Any]]] = {}
+    for problem in failure.problems:
+        by_role.setdefault(problem["role"], []).append(problem)
+    wrong = [
+        f"{BY_NAME[name]}: {problem['message']} {problem['hint']}"
+        for name, problems in by_role.items()
+        for problem in problems
+        if summarize(problem["hint"]) != expect_summary(BY_NAME[name], problem["object"] == other, other)
+    ]
+    assert wrong == []
+    assert set(by_role) == set(BY_NAME)
+    # All options from the hints of a role together are sufficient, and destroy nothing.
+    followed: dict[str, dict[str, Any]] = {}
+    for name, problems in by_role.items():
+        followed[name] = {
+            key: value for problem in problems for key, value in read_advised_options(problem["hint"]).items()
+        }
+    result = db.converge({**retire([]), "retirements": [{"role": name, **want} for name, want in followed.items()]})
+    destroyed = [text.split("destroys: ")[1] for text in result.sql if "destroys: " in text]
+    assert [text for text in destroyed if not text.startswith("user mapping for ")] == []
+    assert not db.roles() & set(BY_NAME)

@@ -1,0 +1,890 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Retire roles in all databases of a cluster, end their sessions, and report what was committed if a run fails."""
+
+from __future__ import annotations
+
+import os
+import signal
+import time
+from collections.abc import Callable, Iterator
+from typing import Any, TypeAlias
+
+import psycopg
+import pytest
+from psycopg import sql
+
+from tests.server.resilience.test_unattended import TURN, run_while_locked, through_proxy
+from tests.support.harness import Database, Result
+
+Session: TypeAlias = "psycopg.Connection[Any]"
+Others: TypeAlias = Callable[[str], Session]
+
+RETIRE = {"role": "old", "reassign_owned_to": "heir", "drop_owned": True}
+MANIFEST: dict[str, Any] = {"roles": [{"name": "heir"}], "retirements": [RETIRE]}
+#: The statements for MANIFEST in the connected database.
+HERE = ['REASSIGN OWNED BY "old" TO "heir"', 'DROP OWNED BY "old"', 'DROP ROLE "old"']
+
+ENDING = [*HERE[:-1], 'DROP ROLE "old" /* ends the sessions of old */']
+
+#: The remark of DROP OWNED in a database with objects of every kind.
+SWEPT = " /* deletes policies: mine on public.kept; destroys: user mapping for old on server srv */"
+
+
+@pytest.fixture
+def others(db: Database) -> Iterator[Others]:
+    """Return a function that creates further databases, which are dropped after the test."""
+    names: list[str] = []
+
+    def make(suffix: str) -> Session:
+        names.append(db.name + suffix)
+        name = sql.Identifier(names[-1])
+        db.connection.execute(sql.SQL("CREATE DATABASE {} {}").format(name, sql.SQL(db.cluster.template)))
+        return db.connect(dbname=names[-1])
+
+    db.sql("CREATE ROLE old LOGIN", "CREATE ROLE heir", "CREATE ROLE friend")
+    yield make
+    for name in names:
+        db.connection.execute(sql.SQL("DROP DATABASE IF EXISTS {} WITH (FORCE)").format(sql.Identifier(name)))
+
+
+def create_objects(session: Session, role: str = "old") -> None:
+    """Create objects, privileges, default privileges, a policy and a user mapping of the role."""
+    session.execute(
+        sql.SQL(
+            """CREATE SCHEMA s AUTHORIZATION {role}; CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO {role};
+               CREATE TABLE public.kept (a int); GRANT SELECT ON public.kept TO {role}; GRANT UPDATE (a) ON public.kept TO {role};
+               ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO {role};
+               ALTER DEFAULT PRIVILEGES FOR ROLE {role} GRANT SELECT ON TABLES TO friend;
+               CREATE POLICY mine ON public.kept TO {role};
+               CREATE POLICY shared ON public.kept TO {role}, friend;
+               CREATE FOREIGN DATA WRAPPER w; CREATE SERVER srv FOREIGN DATA WRAPPER w;
+               CREATE USER MAPPING FOR {role} SERVER srv;
+               SELECT lo_create(4711)"""
+        ).format(role=sql.Identifier(role))
+    )  # fmt: skip
+    session.execute(sql.SQL("ALTER LARGE OBJECT 4711 OWNER TO {}").format(sql.Identifier(role)))
+
+
+def count_dependencies(db: Database, role: str = "old") -> int:
+    """Return the number of the role's dependencies in the whole cluster."""
+    count: int = db.value(
+        "SELECT count(*) FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass"
+        " AND refobjid = (SELECT oid FROM pg_roles WHERE rolname = %s)",
+        role,
+    )
+    return count
+
+
+def expect_statements(session: Session, *, swept: bool = True) -> list[str]:
+    """Return the statements for MANIFEST in a database with objects of every kind."""
+    where = f'/* in database "{session.info.dbname}" */ '
+    remark = SWEPT if swept else ""
+    return [f'{where}REASSIGN OWNED BY "old" TO "heir"', f'{where}DROP OWNED BY "old"{remark}']
+
+
+def get_owner(session: Session, table: str = "s.t") -> str:
+    row = session.execute("SELECT pg_get_userbyid(relowner) FROM pg_class WHERE oid = %s::regclass", [table]).fetchone()
+    assert row
+    return str(row[0])
+
+
+def refuse_statements(session: Session, tag: str = "DROP OWNED", sqlstate: str = "P0001") -> None:
+    """Let one kind of statement fail in this database."""
+    session.execute(
+        f"""CREATE FUNCTION public.refuse() RETURNS event_trigger LANGUAGE plpgsql AS
+            $$BEGIN RAISE EXCEPTION 'not today' USING ERRCODE = '{sqlstate}', DETAIL = 'it is Friday'; END$$;
+            CREATE EVENT TRIGGER refuse ON ddl_command_start WHEN TAG IN ('{tag}') EXECUTE FUNCTION public.refuse()"""
+    )
+
+
+def allow_statements(session: Session) -> None:
+    session.execute("DROP EVENT TRIGGER refuse; DROP FUNCTION public.refuse()")
+
+
+def check_nothing_remains(db: Database) -> None:
+    """Check that the module has no session or transaction lock left."""
+    query = "SELECT query FROM pg_stat_activity WHERE application_name = 'pg_access.reconcile'"
+    # A session takes a moment to end after its client has closed it.
+    deadline = time.monotonic() + 5
+    while db.query(query):
+        assert time.monotonic() < deadline, db.query(query)
+        time.sleep(0.01)
+    assert db.query("SELECT 1 FROM pg_locks WHERE locktype = 'advisory'") == []
+
+
+# ---- successful runs -------------------------------------------------------------------------------------------------
+
+
+def test_run_empties_other_databases_first(db: Database, others: Others) -> None:
+    other = others("_b")
+    create_objects(other)
+    create_objects(db.connection)
+    others("_nothing_there")
+    result = db.converge(MANIFEST)
+    assert result.sql == [
+        *expect_statements(other),
+        *HERE[:1],
+        f"{HERE[1]}{SWEPT}",
+        HERE[2],
+    ]
+    assert result.counts["roles"]["dropped"] == 1
+    where = f"  - in database {db.name}_b,"
+    reassigned = "objects owned by old were reassigned to heir: table s.t, large object 4711, schema s"
+    assert any(line.startswith(f"{where} {reassigned}") for line in result.summary), result.summary
+    assert any(
+        f"{where} all privileges of old were revoked (DROP OWNED): table public.kept, column a" in line
+        for line in result.summary
+    )
+    assert any(f"in database {db.name}_b deletes row-level security policies: mine on" in w for w in result.warnings)
+    for session in (other, db.connection):
+        assert get_owner(session) == "heir"
+        acl = session.execute("SELECT relacl::text FROM pg_class WHERE oid = 'public.kept'::regclass").fetchone()
+        assert acl
+        assert "old" not in acl[0]
+        assert session.execute("SELECT polname FROM pg_policy").fetchall() == [("shared",)]
+        assert session.execute("SELECT defaclacl::text FROM pg_default_acl").fetchall() == []
+        assert session.execute("SELECT FROM pg_user_mapping").fetchall() == []
+        assert session.execute("SELECT pg_get_userbyid(lomowner) FROM pg_largeobject_metadata").fetchall() == [
+            ("heir",)
+        ]
+    check_nothing_remains(db)
+
+
+def test_two_roles_are_retired_in_three_databases(db: Database, others: Others) -> None:
+    db.sql('CREATE ROLE "Old 2"', "GRANT heir TO old")
+    sessions = [others("_b"), others("_c"), others("_d")]
+    create_objects(sessions[0])
+    sessions[1].execute("CREATE TABLE mine (); ALTER TABLE mine OWNER TO old")
+    sessions[1].execute('CREATE TABLE theirs (); ALTER TABLE theirs OWNER TO "Old 2"')
+    sessions[2].execute('GRANT CREATE ON SCHEMA public TO "Old 2"')
+    manifest = {**MANIFEST, "retirements": [RETIRE, {**RETIRE, "role": "Old 2"}]}
+    result = db.converge(manifest)
+    c, d = f'/* in database "{db.name}_c" */ ', f'/* in database "{db.name}_d" */ '
+    assert result.sql[:6] == [
+        *expect_statements(sessions[0]),
+        f'{c}REASSIGN OWNED BY "old", "Old 2" TO "heir"',
+        f'{c}DROP OWNED BY "old"',
+        f'{c}DROP OWNED BY "Old 2"',
+        f'{d}DROP OWNED BY "Old 2"',
+    ]
+    assert [get_owner(sessions[1], table) for table in ("mine", "theirs")] == ["heir", "heir"]
+    assert db.roles() == {"heir", "friend"}
+
+
+ODD = [' "quoted" */ DROP', "/* nested\nline\r\t", "\u00fcn\u00ef\\x '{0}' 100% $1", "dbname=postgres host=nowhere"]
+
+
+def test_roles_and_databases_with_odd_names_work(db: Database, others: Others) -> None:
+    names = [db.role_name(name) for name in ODD]
+    role = "".join(names)[:60]
+    sessions = [others(name) for name in names]
+    db.connection.execute(sql.SQL("ALTER ROLE old RENAME TO {}").format(sql.Identifier(role)))
+    db.connection.execute(sql.SQL("ALTER ROLE heir RENAME TO {}").format(sql.Identifier(ODD[0])))
+    for session in sessions:
+        create_objects(session, role)
+    manifest = {
+        "roles": [{"name": ODD[0]}],
+        "retirements": [{**RETIRE, "role": role, "reassign_owned_to": ODD[0]}],
+    }
+    result = db.converge(manifest)
+    assert [get_owner(session) for session in sessions] == [ODD[0]] * 4
+    # Each line is a valid statement, and its comment contains the exact name of the database.
+    there = [statement for statement in result.sql if statement.startswith("/*")]
+    assert len(there) == 8
+    for statement in there:
+        with pytest.raises(psycopg.Error) as refused:
+            db.connection.execute(statement.encode())
+        assert refused.value.sqlstate == "42704", statement  # the role no longer exists
+    named = {text.removeprefix("/* in database ").rpartition(" */ REASSIGN")[0] for text in there} - {""}
+    columns = [db.connection.execute(f"SELECT 1 AS {words}".encode()).description for words in named]
+    assert {match[0].name for match in columns if match} == {db.name + name for name in names}
+
+
+def test_connection_options_do_not_redirect_to_another_database(db: Database, others: Others, tmp_path: Any) -> None:
+    create_objects(others("_b"))
+    services = tmp_path / "services"
+    services.write_text(f"[here]\ndbname={db.name}\n")
+    environment = {"PGSERVICEFILE": str(services), "PGSERVICE": "here", "PGDATABASE": "postgres"}
+    result = db.reconcile(MANIFEST, environment=environment, connect_params={"dbname": db.name}, login_db="postgres")
+    assert not result.failed, result
+    assert result.server["database"] == db.name
+    assert "old" not in db.roles()
+
+
+def test_databases_of_a_retired_role_pass_to_its_heir(db: Database, others: Others) -> None:
+    """A database gets its new owner only once, wherever the statement runs."""
+    others("_b")
+    other = others("_c")
+    create_objects(other)
+    db.sql(f'ALTER DATABASE "{db.name}_b" OWNER TO old', f'ALTER DATABASE "{db.name}_c" OWNER TO old')
+    db.converge(MANIFEST)
+    owners = "SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = ANY(%s)"
+    assert db.query(owners, [f"{db.name}_b", f"{db.name}_c"]) == [("heir",), ("heir",)]
+
+
+def test_owner_of_a_database_is_retired_from_the_connected_one(db: Database, others: Others) -> None:
+    others("_b")
+    db.sql(f'ALTER DATABASE "{db.name}_b" OWNER TO old')
+    result = db.converge(MANIFEST)
+    assert result.sql == HERE
+    assert db.value("SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = %s", f"{db.name}_b") == "heir"
+
+
+def test_without_an_heir_destroyed_objects_are_listed(db: Database, others: Others) -> None:
+    other = others("_b")
+    create_objects(other)
+    for number in range(25):
+        other.execute(f"CREATE TABLE public.t{number:02} (); ALTER TABLE public.t{number:02} OWNER TO old")
+    manifest = {"retirements": [{"role": "old", "drop_owned": True}]}
+    result = db.converge(manifest)
+    (statement,) = [text for text in result.sql if "in database" in text]
+    (warning,) = [text for text in result.warnings if "destroys" in text]
+    for text in (statement, warning):
+        assert f"{db.name}_b" in text
+        assert "table public.t00" in text or "table t00" in text
+        # 25 tables, the schema, table, large object and user mapping. Default privileges are not objects.
+        assert "and 9 more" in text
+    assert other.execute("SELECT relname FROM pg_class WHERE relkind = 'r' AND oid >= 16384").fetchall() == [("kept",)]
+    assert other.execute("SELECT FROM pg_largeobject_metadata").fetchall() == []
+
+
+@pytest.mark.each_version
+def test_subscription_in_another_database_passes_to_the_heir(db: Database, others: Others) -> None:
+    """From PostgreSQL 19 on, this must happen in that database."""
+    other = others("_b")
+    name = f"{db.name}_sub"
+    other.execute(
+        f"CREATE SUBSCRIPTION {name} CONNECTION 'dbname=x' PUBLICATION p WITH (connect = false, slot_name = NONE)"
+    )
+    other.execute(f"ALTER ROLE old SUPERUSER; ALTER SUBSCRIPTION {name} OWNER TO old; ALTER ROLE heir SUPERUSER")
+    try:
+        manifest = {**MANIFEST, "roles": [{"name": "heir", "superuser": True}]}
+        db.converge(manifest)
+        assert db.value("SELECT subowner::regrole::text FROM pg_subscription") == "heir"
+    finally:
+        other.execute(f"DROP SUBSCRIPTION {name}")
+
+
+def test_drop_owned_is_left_out_if_there_is_nothing_to_drop(db: Database, others: Others) -> None:
+    other = others("_b")
+    other.execute("CREATE TABLE mine (); ALTER TABLE mine OWNER TO old")
+    manifest = {**MANIFEST, "retirements": [{**RETIRE, "drop_owned": False}]}
+    result = db.converge(manifest)
+    assert result.sql == [*expect_statements(other)[:1], HERE[0], HERE[2]]
+    assert get_owner(other, "mine") == "heir"
+
+
+def test_privileges_in_another_database_need_drop_owned(db: Database, others: Others) -> None:
+    other = others("_b")
+    create_objects(other)
+    manifest = {**MANIFEST, "retirements": [{**RETIRE, "drop_owned": False}]}
+    db.fails(manifest, "drop_blocked", f"{db.name}_b", "drop_owned")
+    assert get_owner(other) == "old"
+
+
+# ---- problems that are reported before changes -----------------------------------------------------------------------
+
+
+def test_inaccessible_databases_are_reported(db: Database, others: Others) -> None:
+    sessions = [others("_closed"), others("_denied"), others("_full"), others("_open")]
+    for session in sessions:
+        create_objects(session)
+    admin = db.create_admin("old", "heir")
+    db.sql("GRANT old, heir TO adm", "GRANT pg_signal_backend TO adm")
+    for session in sessions[:3]:
+        session.close()
+    db.sql(
+        f'ALTER DATABASE "{db.name}_closed" ALLOW_CONNECTIONS false',
+        f'REVOKE CONNECT ON DATABASE "{db.name}_denied" FROM PUBLIC',
+        f'ALTER DATABASE "{db.name}_full" CONNECTION LIMIT 0',
+    )
+    result = db.fails(MANIFEST, "drop_blocked", **admin)
+    for suffix in ("_closed", "_denied", "_full"):
+        assert [p for p in result.problems if f"database {db.name}{suffix}" in f"{p['object']} {p['message']}"], suffix
+    assert "permission denied for database" in result.text
+    assert "too many connections for database" in result.text
+    assert get_owner(sessions[3]) == "old"
+
+
+def test_connection_to_another_server_is_refused(db: Database, others: Others) -> None:
+    create_objects(others("_b"))
+    patch = (
+        "elsewhere = engine('reconcile.other_databases')\nelsewhere._IDENTITY = 'SELECT current_database(), random()'"
+    )
+    result = db.reconcile(MANIFEST, patch=patch)
+    assert result.error_code == "drop_blocked"
+    assert "another server" in result.msg
+
+
+def test_heir_in_another_database_must_exist(db: Database, others: Others) -> None:
+    other = others("_b")
+    other.execute("CREATE TABLE mine (); ALTER TABLE mine OWNER TO old")
+    manifest = {"roles": [{"name": "new"}], "retirements": [{**RETIRE, "reassign_owned_to": "new"}]}
+    result = db.fails(manifest, "object_missing", "new", f"{db.name}_b")
+    assert result.problems[0]["path"] == "retirements[0].reassign_owned_to"
+    # The role no longer owns anything there, so the run can create the heir first.
+    other.execute("ALTER TABLE mine OWNER TO heir; GRANT SELECT ON mine TO old")
+    db.converge(manifest)
+
+
+def test_grants_of_the_role_in_another_database_stop_the_run(db: Database, others: Others) -> None:
+    other = others("_b")
+    other.execute("CREATE TABLE public.t (); GRANT SELECT ON public.t TO old WITH GRANT OPTION")
+    other.execute("SET ROLE old; GRANT SELECT ON public.t TO friend; RESET ROLE")
+    result = db.fails(MANIFEST, "dependent_privileges", f"{db.name}_b", "SELECT on table public.t", "friend")
+    assert [problem["role"] for problem in result.problems] == ["friend"]
+    other.execute("GRANT SELECT ON public.t TO friend")
+    other.execute("SET ROLE old; REVOKE SELECT ON public.t FROM friend; RESET ROLE")
+    db.converge(MANIFEST)
+
+
+def test_grants_on_transferred_objects_stay(db: Database, others: Others) -> None:
+    other = others("_b")
+    create_objects(other)
+    other.execute("GRANT SELECT ON s.t TO friend; GRANT USAGE ON SCHEMA s TO friend")
+    db.converge(MANIFEST)
+    acl = other.execute("SELECT relacl::text FROM pg_class WHERE oid = 's.t'::regclass").fetchone()
+    assert acl
+    assert "friend=r/heir" in acl[0]
+
+
+def test_rehearsal_is_refused(db: Database, others: Others) -> None:
+    other = others("_b")
+    create_objects(other)
+    result = db.reconcile(MANIFEST, check=True, rehearse=True)
+    assert result.error_code == "not_supported"
+    assert f"{db.name}_b" in result.msg
+    assert result.problems[0]["path"] == "rehearse"
+    assert get_owner(other) == "old"
+    assert db.reconcile(MANIFEST, check=True).changed
+
+
+def test_approved_plan_covers_other_databases(db: Database, others: Others) -> None:
+    other = others("_b")
+    create_objects(other)
+    digest = db.reconcile(MANIFEST, check=True).plan_digest
+    other.execute("CREATE POLICY more ON public.kept TO old")
+    refused = db.fails(MANIFEST, "not_approved", approve=digest)
+    assert get_owner(other) == "old"
+    assert "more on public.kept" in "\n".join(refused.plan)
+    other.execute("DROP POLICY more ON public.kept")
+    assert db.reconcile(MANIFEST, approve=digest).plan_digest == digest
+    assert db.reconcile(MANIFEST, approve=digest).changed is False
+
+
+def test_check_mode_writes_nothing_in_any_database(db: Database, others: Others) -> None:
+    other = others("_b")
+    create_objects(other)
+    other.execute(f"ALTER DATABASE \"{db.name}_b\" SET log_statement = 'all'")
+    log = db.server.directory / "log"
+    start = log.stat().st_size
+    assert db.reconcile(MANIFEST, check=True).changed
+    sent = log.read_bytes()[start:].decode(errors="replace")
+    assert f"@{db.name}_b LOG:" in sent
+    assert "READ ONLY" in sent
+    for word in ("READ WRITE", "REASSIGN OWNED", "DROP OWNED", "COMMIT", "pg_advisory"):
+        assert f"@{db.name}_b LOG:  statement: {word}" not in sent
+    check_nothing_remains(db)
+
+
+@pytest.mark.each_version
+def test_admin_without_superuser_retires_roles_everywhere(db: Database, others: Others) -> None:
+    other = others("_b")
+    other.execute("CREATE SCHEMA s; CREATE TABLE s.t (); ALTER TABLE s.t OWNER TO old; GRANT USAGE ON SCHEMA s TO heir")
+    other.execute("CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; ALTER FUNCTION s.f() OWNER TO old")
+    admin = db.create_admin("old", "heir")
+    manifest = {**MANIFEST, "retirements": [{**RETIRE, "terminate_sessions": True}]}
+    missing = db.fails(manifest, "insufficient_privilege", "old", "heir", **admin)
+    assert "GRANT" in missing.text
+    inherit = " WITH INHERIT TRUE, SET TRUE" if db.version >= 16 else ""
+    db.sql(f"GRANT old, heir TO adm{inherit}", "GRANT pg_signal_backend TO adm")
+    # REASSIGN OWNED needs CREATE for the heir on the schema, unless a superuser runs it.
+    db.fails(manifest, "insufficient_privilege", f"{db.name}_b", "schema s", **admin)
+    assert get_owner(other) == "old"
+    other.execute("GRANT CREATE ON SCHEMA s TO heir")
+    session = db.connect(user="old", dbname=f"{db.name}_b")
+    result = db.converge(manifest, **admin)
+    assert result.sql == [*expect_statements(other, swept=False), *ENDING]
+    assert get_owner(other) == "heir"
+    with pytest.raises(psycopg.OperationalError):
+        session.execute("SELECT 1")
+
+
+# ---- failures --------------------------------------------------------------------------------------------------------
+
+
+def test_failure_in_the_first_database_changes_nothing(db: Database, others: Others) -> None:
+    first, second = others("_b"), others("_c")
+    create_objects(first)
+    create_objects(second)
+    refuse_statements(first)
+    result = db.fails(MANIFEST, "server_error", f"{db.name}_b", "not today", check_too=False)
+    assert result.sqlstate == "P0001"
+    assert get_owner(first) == get_owner(second) == "old"
+    allow_statements(first)
+    assert db.reconcile(MANIFEST).sql == [*expect_statements(first), *expect_statements(second), *HERE]
+
+
+def check_partial_result(result: Result, db: Database, *, cause: str) -> None:
+    """Check that the result reports the first database, `_b`, as the only completed one."""
+    assert result.failed
+    assert result.changed
+    assert result.error_code == "partially_applied"
+    assert result.emptied_databases == [f"{db.name}_b"]
+    assert result.cause == cause
+    assert f"database {db.name}_b was emptied" in result.msg
+    assert result.plan[: len(result.sql)] == result.sql
+    assert all(f'/* in database "{db.name}_b" */' in statement for statement in result.sql)
+    assert result.problems
+    check_nothing_remains(db)
+
+
+def test_failure_in_a_later_database_reports_completed_ones(db: Database, others: Others) -> None:
+    first, second = others("_b"), others("_c")
+    create_objects(first)
+    create_objects(second)
+    create_objects(db.connection)
+    refuse_statements(second)
+    before = db.reconcile(MANIFEST, check=True)
+    result = db.reconcile(MANIFEST)
+    check_partial_result(result, db, cause="server_error")
+    assert result.sql == expect_statements(first)
+    assert result.plan == before.sql
+    assert result.sqlstate == "P0001"
+    assert result.detail == "it is Friday"
+    assert result.statement == expect_statements(second)[1]
+    assert f"Database {db.name}_c: not today" in result.msg
+    assert [get_owner(session) for session in (first, second, db.connection)] == ["heir", "old", "old"]
+    allow_statements(second)
+    assert db.reconcile(MANIFEST).sql == before.sql[2:]
+    assert db.reconcile(MANIFEST).changed is False
+
+
+def test_failure_in_the_connected_database_reports_completed_ones(db: Database, others: Others) -> None:
+    first = others("_b")
+    create_objects(first)
+    create_objects(db.connection)
+    refuse_statements(db.connection)
+    manifest = {**MANIFEST, "roles": [*MANIFEST["roles"], {"name": "app"}]}
+    result = db.reconcile(manifest)
+    check_partial_result(result, db, cause="server_error")
+    assert "not today" in result.msg
+    assert "app" not in db.roles()
+    assert (get_owner(first), get_owner(db.connection)) == ("heir", "old")
+    allow_statements(db.connection)
+    assert db.reconcile(manifest).sql == result.plan[2:]
+
+
+def test_internal_error_reports_completed_databases(db: Database, others: Others) -> None:
+    first = others("_b")
+    create_objects(first)
+    patch = "execute = engine('reconcile.execute')\nexecute.commit_plan = None"
+    result = db.reconcile(MANIFEST, patch=patch)
+    check_partial_result(result, db, cause="internal_error")
+    assert "Internal error: TypeError" in result.msg
+    assert "othing was applied" not in result.msg
+    assert "old" in db.roles()
+
+
+def test_collision_in_the_connected_database_is_retried(db: Database, others: Others) -> None:
+    create_objects(others("_b"))
+    db.sql("CREATE ROLE app")
+    manifest = {**MANIFEST, "roles": [*MANIFEST["roles"], {"name": "app", "login": True}]}
+    predicted = db.reconcile(manifest, check=True)
+    other = db.connect(autocommit=False)
+    # This only locks the row, so the plan stays the same.
+    other.execute("ALTER ROLE app CONNECTION LIMIT -1")
+    with db.statements() as sent:
+        result = run_while_locked(db, other, manifest, approve=predicted.plan_digest)
+    assert len([text for text in sent if text.startswith("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE")]) == 2
+    assert result.sql == predicted.sql
+    assert result.plan_digest == predicted.plan_digest
+    assert result.counts == predicted.counts
+    assert db.reconcile(manifest).changed is False
+
+
+def test_repeated_collisions_report_completed_databases(db: Database, others: Others) -> None:
+    first = others("_b")
+    create_objects(first)
+    refuse_statements(db.connection, sqlstate="XX000")
+    result = db.reconcile(MANIFEST)
+    check_partial_result(result, db, cause="collision")
+    assert result.sql == expect_statements(first)
+    assert (result.sqlstate, result.detail) == ("XX000", "it is Friday")
+
+
+def test_new_objects_in_another_database_need_a_new_approval(db: Database, others: Others) -> None:
+    """The plan names what it destroys. New objects change the plan."""
+    other = others("_b")
+    other.execute("CREATE TABLE mine (); ALTER TABLE mine OWNER TO old")
+    manifest = {"retirements": [{"role": "old", "drop_owned": True}]}
+    digest = db.reconcile(manifest, check=True).plan_digest
+    waiting = db.connect(dbname=f"{db.name}_b", autocommit=False)
+    waiting.execute(TURN)
+    waiting.execute("CREATE TABLE later (); ALTER TABLE later OWNER TO old")
+    run = db.start_reconcile(manifest, approve=digest)
+    wait_for_lock(db, run)
+    waiting.commit()
+    result = run.result()
+    assert result.error_code == "not_approved", result
+    assert "later" in "\n".join(result.plan)
+    assert get_owner(other, "mine") == get_owner(other, "later") == "old"
+
+
+def wait_for_lock(db: Database, run: Any) -> None:
+    for _attempt in range(600):
+        if db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):
+            return
+        assert run.running(), f"it did not wait: {run.result()}"
+        time.sleep(0.02)
+    raise AssertionError("it did not wait")
+
+
+def test_run_waits_for_its_turn_in_other_databases(db: Database, others: Others) -> None:
+    first, second = others("_b"), others("_c")
+    create_objects(first)
+    create_objects(second)
+    holder = db.connect(dbname=f"{db.name}_c", autocommit=False, application_name="nightly run")
+    holder.execute(TURN)
+    result = db.reconcile(MANIFEST, lock_timeout=1)
+    check_partial_result_of_a_wait(result, db)
+    run = db.start_reconcile(MANIFEST)
+    wait_for_lock(db, run)
+    holder.commit()
+    assert run.result().sql == [*expect_statements(second), *HERE]
+
+
+def check_partial_result_of_a_wait(result: Result, db: Database) -> None:
+    assert result.error_code == "partially_applied", result
+    assert result.cause == "lock_timeout"
+    assert result.emptied_databases == [f"{db.name}_b"]
+    assert "nightly run" in result.msg
+
+
+def test_locked_table_in_another_database_is_reported_with_its_session(db: Database, others: Others) -> None:
+    other = others("_b")
+    create_objects(other)
+    holder = db.connect(dbname=f"{db.name}_b", autocommit=False, application_name="report")
+    holder.execute("LOCK TABLE s.t IN EXCLUSIVE MODE")
+    result = db.fails(MANIFEST, "lock_timeout", f"{db.name}_b", "report", check_too=False)
+    assert result.statement == expect_statements(other)[0]
+
+
+def test_two_runs_that_wait_for_each_other_end(db: Database, others: Others) -> None:
+    """The server cannot detect this deadlock, so the run limits its wait."""
+    other = others("_b")
+    db.sql("CREATE ROLE old2")
+    for session in (other, db.connection):
+        session.execute(
+            "CREATE TABLE t (); ALTER TABLE t OWNER TO old; CREATE TABLE t2 (); ALTER TABLE t2 OWNER TO old2"
+        )
+    names = {"old": db.name, "old2": f"{db.name}_b"}
+    manifests = {role: {**MANIFEST, "retirements": [{**RETIRE, "role": role}]} for role in names}
+    runs = [db.start_reconcile(manifests[role], login_db=name, lock_timeout=1) for role, name in names.items()]
+    results = [run.result() for run in runs]
+    assert {result.error_code for result in results} <= {None, "lock_timeout"}, results
+    for role, name in names.items():
+        assert not db.reconcile(manifests[role], login_db=name).failed
+    assert db.roles() == {"heir", "friend"}
+    assert [get_owner(session, table) for session in (other, db.connection) for table in ("t", "t2")] == ["heir"] * 4
+
+
+def test_next_run_finishes_after_a_kill_between_two_databases(db: Database, others: Others) -> None:
+    first, second = others("_b"), others("_c")
+    create_objects(first)
+    create_objects(second)
+    create_objects(db.connection)
+    holder = db.connect(dbname=f"{db.name}_c", autocommit=False)
+    holder.execute(TURN)
+    run = db.start_reconcile(MANIFEST)
+    wait_for_lock(db, run)
+    run.program.kill()
+    run.program.wait()
+    holder.commit()
+    assert (get_owner(first), get_owner(second), get_owner(db.connection)) == ("heir", "old", "old")
+    for _attempt in range(100):
+        if not db.query("SELECT FROM pg_stat_activity WHERE application_name = 'pg_access.reconcile'"):
+            break
+        time.sleep(0.05)
+    check_nothing_remains(db)
+    assert db.reconcile(MANIFEST).sql[:2] == expect_statements(second)
+    assert db.reconcile(MANIFEST).changed is False
+
+
+def test_lost_connection_between_two_databases_reports_completed_ones(db: Database, others: Others) -> None:
+    first, second = others("_b"), others("_c")
+    create_objects(first)
+    create_objects(second)
+    holder = db.connect(dbname=f"{db.name}_c", autocommit=False)
+    holder.execute(TURN)
+    run = db.start_reconcile(MANIFEST)
+    wait_for_lock(db, run)
+    db.query(
+        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+        " WHERE application_name = 'pg_access.reconcile' AND datname = %s",
+        db.name,
+    )
+    holder.commit()
+    result = run.result()
+    assert result.error_code == "partially_applied", result
+    assert result.cause == "connection_failed"
+    # Only the main connection was lost. The run notices after it has finished the second database.
+    assert result.emptied_databases == [f"{db.name}_b", f"{db.name}_c"]
+    assert "old" in db.roles()
+    assert db.reconcile(MANIFEST).sql[-3:] == HERE
+
+
+@pytest.mark.parametrize("deliver", [True, False])
+def test_lost_answer_to_a_commit_in_another_database_is_checked(db: Database, others: Others, deliver: bool) -> None:
+    other = others("_b")
+    create_objects(other)
+    with through_proxy(db, deliver=deliver) as address:
+        result = db.reconcile(MANIFEST, **address)
+    if deliver:
+        assert not result.failed, result
+        assert any(f"database {db.name}_b: the connection broke during COMMIT" in text for text in result.warnings)
+        assert result.sql == [*expect_statements(other), *HERE]
+    else:
+        assert result.error_code == "connection_failed", result
+        assert result.sql == []
+        assert get_owner(other) == "old"
+
+
+# ---- shared objects, and memberships granted by the role -------------------------------------------------------------
+
+
+def create_shared_grants(db: Database) -> dict[str, Any]:
+    """Let the role grant a membership and CONNECT to `friend`, who keeps both."""
+    db.sql(
+        "CREATE ROLE team",
+        "GRANT team TO old WITH ADMIN OPTION",
+        f"GRANT CONNECT ON DATABASE {db.name} TO old WITH GRANT OPTION",
+    )
+    db.sql("SET ROLE old", "GRANT team TO friend", f"GRANT CONNECT ON DATABASE {db.name} TO friend", "RESET ROLE")
+    connect = {"role": "friend", "privileges": ["CONNECT"], "object": {"type": "database", "name": db.name}}
+    return {
+        **MANIFEST,
+        "roles": [{"name": "heir"}, {"name": "friend"}, {"name": "team"}],
+        "memberships": [{"role": "team", "members": [{"name": "friend"}]}],
+        "grants": [connect],
+    }  # fmt: skip
+
+
+def read_access_of_friend(db: Database) -> tuple[bool, bool]:
+    acl = db.acl(db.name, "database") or set()
+    return "friend" in db.members("team"), any(entry.startswith("friend=") for entry in acl)
+
+
+def test_grants_on_shared_objects_stay(db: Database, others: Others) -> None:
+    create_objects(others("_b"))
+    db.converge(create_shared_grants(db))
+    assert read_access_of_friend(db) == (True, True)
+    assert all("old" not in entry for entry in db.acl(db.name, "database") or ())
+
+
+def test_grants_on_shared_objects_stay_after_a_failure(db: Database, others: Others) -> None:
+    """DROP OWNED in the other database revokes them, so the run grants them again in the same transaction."""
+    create_objects(others("_b"))
+    manifest = create_shared_grants(db)
+    refuse_statements(db.connection)
+    result = db.reconcile(manifest)
+    assert result.error_code == "partially_applied", result
+    assert read_access_of_friend(db) == (True, True)
+    allow_statements(db.connection)
+    assert not db.reconcile(manifest).failed
+    assert read_access_of_friend(db) == (True, True)
+    assert db.reconcile(manifest).changed is False
+
+
+# ---- sessions --------------------------------------------------------------------------------------------------------
+
+TERMINATE = {**MANIFEST, "retirements": [{**RETIRE, "terminate_sessions": True}]}
+
+
+def is_alive(session: Session) -> bool:
+    try:
+        session.execute("SELECT 1")
+    except psycopg.OperationalError:
+        return False
+    return True
+
+
+def test_sessions_end_after_the_commit(db: Database, others: Others) -> None:
+    """This concerns all databases, but only sessions of the role."""
+    others("_b")
+    sessions = [db.connect(user="old"), db.connect(user="old", dbname=f"{db.name}_b"), db.connect(user="old")]
+    sessions[2].execute("BEGIN")
+    sessions[2].execute("SELECT 1")
+    processes = sorted(session.info.backend_pid for session in sessions)
+    friend = db.connect(user="postgres")
+    oid = db.value("SELECT oid FROM pg_roles WHERE rolname = 'old'")
+    assert db.reconcile(TERMINATE, check=True).sql == ENDING
+    assert is_alive(sessions[0])
+    result = db.reconcile(TERMINATE)
+    assert not result.failed, result
+    assert result.sql == ENDING
+    # The result arrives only after they have ended.
+    assert db.query("SELECT pid FROM pg_stat_activity WHERE usesysid = %s", oid) == []
+    assert [is_alive(session) for session in (*sessions, friend)] == [False, False, False, True]
+    for process, warning in zip(processes, result.warnings, strict=True):
+        assert f"terminated session {process} " in warning
+    assert db.reconcile(TERMINATE).changed is False
+
+
+def test_sessions_stay_if_the_run_fails(db: Database, others: Others) -> None:
+    session = db.connect(user="old")
+    refuse_statements(db.connection)
+    assert db.reconcile(TERMINATE).error_code == "server_error"
+    assert is_alive(session)
+
+
+def test_sessions_that_do_not_end_cause_a_warning(db: Database, others: Others) -> None:
+    session = db.connect(user="old")
+    pid = session.info.backend_pid
+    patch = "engine('reconcile.sessions').SECONDS = 1"
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        result = db.reconcile(TERMINATE, patch=patch)
+    finally:
+        os.kill(pid, signal.SIGCONT)
+    assert not result.failed, result
+    assert any(f"session {pid} " in text and "did not exit within" in text for text in result.warnings)
+    assert "old" not in db.roles()
+
+
+def test_failure_to_end_sessions_causes_a_warning(db: Database, others: Others) -> None:
+    session = db.connect(user="old")
+    patch = "engine('db.sessions')._TERMINATE = 'SELECT 1 / 0, %s::int, %s::oid'"
+    result = db.reconcile(TERMINATE, patch=patch)
+    assert not result.failed, result
+    (warning,) = result.warnings
+    assert "could not terminate the sessions of old: division by zero" in warning
+    assert "old" not in db.roles()
+    session.close()
+
+
+def test_sessions_end_after_a_commit_without_an_answer(db: Database, others: Others) -> None:
+    session = db.connect(user="old")
+    with through_proxy(db, deliver=True) as address:
+        result = db.reconcile(TERMINATE, **address)
+    assert not result.failed, result
+    assert not is_alive(session)
+
+
+# ---- scripts
+
+
+def test_script_retires_roles_in_all_databases(db: Database, others: Others, tmp_path: Any) -> None:
+    sessions = [others(db.role_name(name)) for name in (*ODD, "\\'q'")]
+    for session in sessions:
+        create_objects(session)
+    db.sql("CREATE TABLE own (); ALTER TABLE own OWNER TO old")
+    plan, undo = tmp_path / "plan.sql", tmp_path / "undo.sql"
+    result = db.reconcile(MANIFEST, check=True, plan_file=str(plan), undo_file=str(undo))
+    assert not result.failed, result
+    done = db.psql(plan)
+    assert (done.returncode, done.stderr) == (0, ""), f"{done.stderr}\n{plan.read_text(encoding='utf-8')}"
+    assert "old" not in db.roles()
+    assert db.changes_nothing(MANIFEST).sql == []
+    left = undo.read_text(encoding="utf-8")
+    assert left.count("belongs to heir") == len(sessions) + 1
+
+
+def test_script_for_another_cluster_stops_in_the_first_database(db: Database, others: Others, tmp_path: Any) -> None:
+    create_objects(others("_b"))
+    plan = tmp_path / "plan.sql"
+    db.reconcile(MANIFEST, check=True, plan_file=str(plan))
+    cluster = db.value("SELECT system_identifier::text FROM pg_control_system()")
+    plan.write_text(plan.read_text(encoding="utf-8").replace(cluster, "1"), encoding="utf-8")
+    refused = db.psql(plan)
+    assert refused.returncode == 3
+    assert "this script is for cluster 1" in refused.stderr
+    assert "old" in db.roles()
+
+
+# ---- further problems
+
+
+@pytest.mark.each_version
+def test_missing_rights_are_reported_for_each_database(db: Database, others: Others) -> None:
+    session = others("_b")
+    for session_ in (db.connection, session):
+        session_.execute("CREATE SCHEMA s; CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'")
+        session_.execute("ALTER FUNCTION s.f() OWNER TO old")
+    adm = db.create_admin("old", "heir")
+    inherit = " WITH INHERIT TRUE, SET TRUE" if db.server.version >= 16 else ""
+    db.sql(f"GRANT old, heir TO adm{inherit}")
+    manifest = {**MANIFEST, "roles": [{"name": "heir", "external": True}]}
+    result = db.fails(manifest, "insufficient_privilege", **adm)
+    assert [problem["message"] for problem in result.problems] == [
+        "heir has no CREATE on schema s, which is needed for objects of old",
+        f"in database {db.name}_b, heir has no CREATE on schema s, which is needed for objects of old",
+    ]
+
+
+def test_blocking_session_in_another_database_is_reported(db: Database, others: Others) -> None:
+    session = others("_b")
+    session.execute("CREATE TABLE t (); ALTER TABLE t OWNER TO old")
+    holder = db.connect(dbname=f"{db.name}_b", application_name="holder")
+    holder.execute("BEGIN; SELECT * FROM t")
+    result = db.fails(MANIFEST, "lock_timeout", check_too=False)
+    assert f"session {holder.info.backend_pid} of postgres" in result.msg
+    assert "holder" in result.msg
+    assert result.msg.startswith(f"Database {db.name}_b: ")
+
+
+def test_retirement_that_revokes_the_logins_connect_is_refused(db: Database, others: Others) -> None:
+    others("_b").execute("CREATE TABLE t (); ALTER TABLE t OWNER TO old")
+    db.sql("CREATE ROLE adm LOGIN; CREATE ROLE boss SUPERUSER; GRANT boss, old TO adm")
+    db.sql(f"REVOKE CONNECT ON DATABASE {db.name} FROM PUBLIC; GRANT CONNECT ON DATABASE {db.name} TO old")
+    manifest = {**MANIFEST, "roles": [{"name": "heir", "external": True}]}
+    db.fails(manifest, "self_protection", login_user="adm", session_role="boss")
+
+
+@pytest.mark.parametrize("superuser", [True, False], ids=["superuser", "admin"])
+@pytest.mark.parametrize("database", ["connected", "other"])
+def test_partitions_of_other_owners_are_never_destroyed(
+    db: Database, others: Others, database: str, superuser: bool
+) -> None:
+    """The server would drop them with the partitioned table without a warning."""
+    session = others("_b") if database == "other" else db.connection
+    session.execute(
+        """CREATE SCHEMA s; CREATE TABLE s.log (a int, b int GENERATED ALWAYS AS IDENTITY) PARTITION BY LIST (a);
+           CREATE TABLE s.mine PARTITION OF s.log FOR VALUES IN (1);
+           CREATE TABLE s.theirs PARTITION OF s.log FOR VALUES IN (2) PARTITION BY LIST (b);
+           CREATE TABLE s.theirs_too PARTITION OF s.theirs DEFAULT; INSERT INTO s.log VALUES (2);
+           ALTER TABLE s.log OWNER TO old; ALTER TABLE s.mine OWNER TO old;
+           ALTER TABLE s.theirs OWNER TO friend; ALTER TABLE s.theirs_too OWNER TO friend"""
+    )
+    manifest = {"retirements": [{"role": "old", "drop_owned": True}]}
+    admin_login = {} if superuser else db.create_admin()
+    if not superuser:
+        db.sql("GRANT old TO adm WITH ADMIN OPTION")
+    result = db.fails(manifest, "drop_blocked", **admin_login)
+    (problem,) = result.problems
+    assert "table s.theirs of friend is a partition of" in problem["message"]
+    assert "table s.theirs_too of friend is a partition of" in problem["message"]
+    assert "s.mine" not in problem["message"]
+    session.execute("ALTER TABLE s.log DETACH PARTITION s.theirs")
+    db.converge(manifest, **admin_login)
+    assert session.execute("SELECT a FROM s.theirs").fetchall() == [(2,)]
+
+
+@pytest.mark.parametrize("how", [{"reassign_owned_to": "heir"}, {"drop_owned": True}])
+def test_state_store_survives_its_owner(db: Database, others: Others, how: dict[str, Any]) -> None:
+    """The superuser who created it can only be retired in favor of another trusted role."""
+    db.sql("ALTER ROLE old SUPERUSER")
+    roles = [{"name": "app", "login": True, "password": "correct horse"}, {"name": "heir"}]
+    manifest: dict[str, Any] = {"roles": roles}
+    key = {"fingerprint_key": "k" * 32}
+    assert not db.reconcile(manifest, login_user="old", **key).failed
+    records = db.records()
+    manifest["retirements"] = [{"role": "old", **how}]
+    db.fails(manifest, "drop_blocked", 'role "old" owns the state store', **key)
+    manifest["retirements"] = [{"role": "old", **how, "reassign_owned_to": "postgres"}]
+    db.converge(manifest, **key)
+    assert "old" not in db.roles()
+    assert db.records() == records

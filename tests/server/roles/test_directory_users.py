@@ -1,0 +1,298 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Check what happens to people who leave, and that a list of members with gaps takes nothing away."""
+
+from __future__ import annotations
+
+import psycopg
+import pytest
+
+from tests.support.harness import Database
+from tests.support.state_store import pass_expiries
+
+
+def people(*names: str, more: str = "", ends: bool = False) -> str:
+    """Return a manifest as the directory gives it, in which all people are editors."""
+    listed = ", ".join(names)
+    return f"""
+roles: [{{name: staff}}, {{name: editor}}]
+memberships:
+  - {{role: staff, members: [{listed}], manage_logins: true, terminate_sessions: {str(ends).lower()}}}
+  - {{role: editor, members: [{listed}]}}
+{more}"""
+
+
+@pytest.mark.each_version
+def test_who_leaves_loses_login_and_all_groups(db: Database) -> None:
+    db.sql("CREATE ROLE other")
+    db.converge(people("alice", "bob", more="  - {role: other, members: [bob]}"))
+    db.sql("ALTER ROLE bob CREATEDB")
+    result = db.converge(people("alice"))
+    assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
+    # All else stays, for the day on which they come back.
+    assert db.query("SELECT rolcanlogin, rolcreatedb FROM pg_roles WHERE rolname = 'bob'") == [(False, True)]
+    assert "bob lost LOGIN" in "\n".join(result.summary)
+    db.converge(people("alice", "bob"))
+    assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
+
+
+def test_who_leaves_can_lose_their_sessions(db: Database) -> None:
+    db.reconcile(people("alice", "bob"))
+    bob = db.connect("bob")
+    assert not db.reconcile(people("alice")).failed
+    bob.execute("SELECT 1")
+    db.reconcile(people("alice", "bob"))
+    assert not db.reconcile(people("alice", ends=True)).failed
+    with pytest.raises(psycopg.OperationalError):
+        bob.execute("SELECT 1")
+
+
+def test_declared_login_only_leaves_the_group(db: Database) -> None:
+    db.reconcile(people("alice", "bob"))
+    result = db.reconcile(people("alice").replace("roles: [", "roles: [{name: bob, login: true}, "))
+    assert not result.failed, result
+    assert any("bob has left staff, but keeps LOGIN" in text for text in result.warnings)
+    assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
+    assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
+
+
+def test_additive_mode_locks_no_login(db: Database) -> None:
+    db.reconcile(people("alice", "bob"))
+    for mode in ("additive", "ends_only"):
+        assert db.reconcile(people("alice"), reconciliation_mode=mode).sql == []
+
+
+@pytest.mark.parametrize(
+    ("left", "message"),
+    [(0, "staff would lose all of its 40 members"), (20, "staff would lose 20 of its 40 members")],
+)
+def test_list_with_gaps_takes_nothing_away(db: Database, left: int, message: str) -> None:
+    names = [f"p{number}" for number in range(40)]
+    assert not db.reconcile(people(*names)).failed
+    refused = db.fails(people(*names[:left]), "plan_too_large", message, check_too=False)
+    assert "editor would lose" in refused.text
+    assert not db.reconcile(people(*names[:31])).failed
+    assert not db.reconcile(people(*names[:left]), approve=True).failed
+
+
+def test_limit_of_members_that_leave(db: Database) -> None:
+    assert not db.reconcile(people("a", "b", "c", "d", "e")).failed
+    assert db.reconcile(people("c", "d", "e"), max_leaving=1).error_code == "plan_too_large"
+    assert not db.reconcile(people("c", "d", "e")).failed
+    assert "staff would lose all of its 3 members" in db.reconcile(people()).text
+    assert not db.reconcile(people(), max_leaving=3).failed
+    db.reconcile(people("a"))
+    assert "staff would lose its only member" in db.reconcile(people()).text
+
+
+def test_existing_role_becomes_a_person_only_with_an_approval(db: Database) -> None:
+    """An account in the directory can have the name of an application, or of an owner."""
+    db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE owner; CREATE TABLE t (); ALTER TABLE t OWNER TO owner")
+    db.reconcile(people("alice"))
+    refused = db.fails(people("alice", "webshop", "owner"), "guard", "owner, webshop exist already", check_too=False)
+    assert "approve the plan" in refused.text
+    assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'owner'")
+    db.sql("ALTER ROLE webshop CREATEDB")
+    assert not db.reconcile(people("alice", "webshop"), approve=True).failed
+    assert db.value("SELECT rolcreatedb FROM pg_roles WHERE rolname = 'webshop'")
+
+
+def test_application_that_was_taken_for_a_person_keeps_its_login(db: Database) -> None:
+    names = ("alice", "bob", "carol", "webshop")
+    db.sql("CREATE ROLE other")
+    db.reconcile(people(*names))
+    db.sql("GRANT other TO webshop")
+    excepted = people(*names[:3]).replace("manage_logins: true", "manage_logins: true, except: webshop")
+    # The lists of two directories.
+    db.converge(excepted + "  - {role: staff, members: [alice], manage_logins: true}")
+    assert db.query("SELECT roleid::regrole::text FROM pg_auth_members WHERE member = 'webshop'::regrole") == [
+        ("other",)
+    ]
+    assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'webshop'")
+
+
+def test_old_end_of_a_login_does_not_lock_a_person(db: Database) -> None:
+    """She had a contract for some months, and is now in the directory."""
+    contract = "roles: [{name: alice, login: true, until: '2030-01-01', reason: A project}]"
+    assert not db.reconcile(contract).failed
+    pass_expiries(db)
+    assert not db.reconcile(people("alice"), approve=True).failed
+    assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'alice'")
+
+
+def test_who_leaves_is_not_one_of_all_other_roles(db: Database) -> None:
+    db.sql("CREATE ROLE staff; CREATE ROLE webshop LOGIN; GRANT staff TO webshop; CREATE ROLE other")
+    ignoring = 'ignore_roles: "*"'
+    db.reconcile(people("alice", "bob", more=ignoring))
+    db.sql("GRANT other TO bob")
+    db.converge(people("alice", more=ignoring))
+    assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
+    logins = {name for (name,) in db.query("SELECT rolname FROM pg_roles WHERE rolcanlogin AND oid > 16383")}
+    assert logins == {"alice", "webshop"}
+
+
+@pytest.mark.versions(min=16)
+def test_who_leaves_is_locked_although_a_group_stays(db: Database) -> None:
+    """A superuser has granted it, so the admin cannot take it back."""
+    admin = db.create_admin()
+    names = ("alice", "bob", "carol", "dave", "erin")
+    assert not db.reconcile(people(*names), **admin).failed
+    db.sql("GRANT editor TO bob")
+    result = db.reconcile(people("alice", "carol", "dave", "erin"), **admin)
+    assert result.error_code == "partially_applied"
+    assert "All else was applied" in result.text
+    assert "only postgres can revoke the membership of bob in editor" in result.text
+    assert 'ALTER ROLE "bob" NOLOGIN' in result.sql
+    # Neither does it hold up the next ones.
+    assert db.reconcile(people("alice", "carol", "dave"), **admin).failed
+    logins = {name for (name,) in db.query("SELECT rolname FROM pg_roles WHERE rolcanlogin AND oid > 16383")}
+    assert logins == {"adm", "alice", "carol", "dave"}
+
+
+def test_group_in_the_list_keeps_its_members(db: Database) -> None:
+    db.sql("CREATE ROLE team; CREATE ROLE alice LOGIN; GRANT team TO alice")
+    db.reconcile(people("alice"), approve=True)
+    db.sql("GRANT staff TO team")
+    assert not db.reconcile(people("alice"), approve=True).failed
+    assert db.value("SELECT pg_has_role('alice', 'team', 'member')")
+
+
+def test_what_else_the_manifest_says_about_a_leaver(db: Database) -> None:
+    names = ("alice", "bob", "carol", "dave", "erin", "frank")
+    db.reconcile(people(*names))
+    more = "ignore_roles: [bob]\nretirements: [{role: carol, drop_owned: true}]"
+    db.converge(people("alice", "dave", "erin", "frank", more=more))
+    logins = {name for (name,) in db.query("SELECT rolname FROM pg_roles WHERE rolcanlogin AND oid > 16383")}
+    assert logins == {"alice", "bob", "dave", "erin", "frank"}
+
+
+def test_a_third_of_all_people_does_not_leave_at_once(db: Database) -> None:
+    names = [f"p{number}" for number in range(12)]
+    db.reconcile(people(*names))
+    assert "staff would lose 4 of its 12 members" in db.reconcile(people(*names[4:])).text
+    assert not db.reconcile(people(*names[3:])).failed
+
+
+def test_people_in_several_databases(db: Database) -> None:
+    other = f"{db.name}_crm"
+    db.sql(f"CREATE DATABASE {other}")
+    names = ("alice", "bob", "carol", "webshop")
+    assert not db.reconcile(people(*names), databases={db.name: {}}, login_db=None).failed
+    staff = {"role": "staff", "manage_logins": True}
+    databases = {
+        db.name: {"memberships": [{**staff, "members": ["alice", "carol"], "except": "webshop"}]},
+        other: {"memberships": [{**staff, "members": ["alice"]}], "ignore_roles": "*"},
+    }
+    planned = db.reconcile(databases=databases, login_db=None, check=True)
+    result = db.reconcile(databases=databases, login_db=None)
+    assert not result.failed, result
+    assert result.sql == planned.sql
+    assert result.databases[db.name]["next_end"] is None
+    logins = {name for (name,) in db.query("SELECT rolname FROM pg_roles WHERE rolcanlogin AND oid > 16383")}
+    assert logins == {"alice", "carol", "webshop"}
+    assert db.reconcile(databases=databases, login_db=None).sql == []
+
+
+def test_members_whom_no_list_ever_had_are_not_locked(db: Database) -> None:
+    """The group can be older than the list."""
+    db.sql("CREATE ROLE staff; CREATE ROLE editor; CREATE ROLE webshop LOGIN; GRANT staff TO webshop")
+    assert db.reconcile(people("alice"), reconciliation_mode="ends_only").sql == []
+    assert not db.reconcile(people("alice"), reconciliation_mode="additive").failed
+    refused = db.fails(people("alice"), "guard", "webshop would lose LOGIN and all groups", check_too=False)
+    assert "take them out of the group first" in refused.text
+    assert not db.reconcile(people("alice"), approve=True).failed
+    assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'webshop'")
+
+
+def test_locked_role_with_attributes_is_no_person(db: Database) -> None:
+    db.sql("CREATE ROLE old SUPERUSER NOLOGIN")
+    assert "old exists already" in db.reconcile(people("alice", "old")).text
+
+
+def test_people_can_change_lists(db: Database) -> None:
+    lists = "roles: [{{name: a}}, {{name: b}}]\nmemberships:\n  - {{role: a, members: [{}], manage_logins: true}}\n  - {{role: b, members: [{}], manage_logins: true}}"
+    assert not db.reconcile(lists.format("alice, bob", "carol")).failed
+    assert not db.reconcile(lists.format("bob", "alice, carol")).failed
+    assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'alice'")
+
+
+def test_who_leaves_is_locked_while_the_rest_waits_for_an_approval(db: Database) -> None:
+    db.reconcile(people("alice", "bob", "carol", "dave"))
+    db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE stranger LOGIN IN ROLE staff")
+    # A list with gaps locks nobody.
+    assert db.reconcile(people("alice", "webshop")).sql == []
+    planned = db.reconcile(people("alice", "carol", "dave", "webshop"), check=True)
+    assert any(text.endswith("still disable the logins of removed directory users: bob") for text in planned.warnings)
+    assert db.reconcile(people("alice", "carol", "dave", "webshop"), plan={}).error_code == "not_approved"
+    result = db.reconcile(people("alice", "carol", "dave", "webshop"))
+    assert (result.error_code, result.sql) == ("partially_applied", ['ALTER ROLE "bob" NOLOGIN'])
+    assert "webshop exists already" in result.text
+    assert not db.reconcile(people("alice", "carol", "dave"), approve=True).failed
+    assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
+
+
+def test_connected_person_can_change_teams(db: Database) -> None:
+    db.sql("CREATE ROLE team; CREATE TABLE t (); GRANT SELECT ON t TO team")
+    team = "  - {role: team, members: [%s], exclusive: true}"
+    db.reconcile(people("alice", "bob", more=team % "bob"))
+    db.connect("bob")
+    db.sql("CREATE SCHEMA s; CREATE TABLE s.t (); GRANT USAGE ON SCHEMA s TO editor; GRANT SELECT ON s.t TO editor")
+    assert db.reconcile(people("alice", "bob", more=team % "alice" + "\nschemas: [{name: s}]")).error_code == "guard"
+    assert not db.reconcile(people("alice", "bob", more=team % "alice")).failed
+
+
+def test_plan_for_an_approval_says_what_may_be_wrong(db: Database) -> None:
+    db.sql("CREATE ROLE dba LOGIN SUPERUSER")
+    db.reconcile(people("alice", "bob", "carol"))
+    plan = db.reconcile(people("dba"), check=True, plan={})
+    findings = "\n".join(line["text"] for line in plan.access_changes if line["action"] == "guard")
+    assert "dba exists already" in findings
+    assert "staff would lose all of its 3 members" in findings
+
+
+@pytest.mark.versions(min=16)
+def test_admin_who_created_the_roles_does_not_count_as_their_member(db: Database) -> None:
+    admin = db.create_admin()
+    everybody = people("alice", "bob", "carol")
+    db.reconcile(everybody, **admin)
+    emptied = everybody.replace("editor, members: [alice, bob, carol]", "editor, members: []")
+    assert "editor would lose all of its 3 members" in db.reconcile(emptied, **admin).text
+    assert not db.reconcile(people("alice", "carol"), **admin).failed
+    assert not db.reconcile(everybody, **admin).failed
+
+
+def test_person_with_an_end_leaves_by_the_clock_of_the_server(db: Database) -> None:
+    listed = people("alice", "{name: bob, until: 'END'}", "{name: carol, until: '2020-01-01'}")
+    over = listed.replace("END", "2020-01-01")
+    query = "SELECT rolname, rolcanlogin FROM pg_roles WHERE rolname IN ('bob', 'carol')"
+    db.converge(listed.replace("END", "2999-01-01"))
+    assert db.query(query) == [("bob", True)]
+    db.converge(over)
+    assert db.query(query) == [("bob", False)]
+    assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
+    granted = "grants: [{role: carol, privileges: USAGE, object: {type: schema, name: public}}]"
+    assert 'role "carol" does not exist' in db.reconcile(over + granted).text
+    # An application can have the name of an expired account.
+    db.sql("CREATE ROLE carol LOGIN IN ROLE pg_monitor")
+    assert db.reconcile(over + "  - {role: pg_monitor, members: carol, exclusive: true}").sql == []
+
+
+def test_summary_counts_all_people(db: Database) -> None:
+    result = db.reconcile(people(*(f"person_{number:04}" for number in range(2500))), check=True)
+    assert result.truncated
+    assert int(result.summary[0].split()[-4]) > 2500
+    assert (
+        result.summary[1] == f"  + logins {', '.join(f'person_{number:04}' for number in range(2500))} will be created"
+    )
+    assert result.summary[2] == "  + roles editor, staff will be created"
+
+
+def test_summary_stays_complete_if_the_statements_are_shortened(db: Database) -> None:
+    names = [f"s.table_{number}" for number in range(60)]
+    db.sql("CREATE ROLE old; CREATE SCHEMA s", *(f"CREATE TABLE {name} ()" for name in names))
+    db.sql(f"GRANT SELECT ON {', '.join(names[1:])} TO old")
+    result = db.reconcile("schemas: [{name: s}]", check=True, patch="engine('result.result').LARGEST = 2000")
+    assert result.truncated
+    assert result.summary[1] == "  - SELECT on all 60 tables in s except s.table_0 will be revoked from old"

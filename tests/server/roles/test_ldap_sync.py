@@ -1,0 +1,162 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run the playbook for people from a directory against an LDAP server with 5,000 people in 200 nested groups."""
+
+from __future__ import annotations
+
+import json
+import os
+import random
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import companions
+import psycopg
+import pytest
+import yaml
+
+from tests.support import slapd
+from tests.support.harness import CHECKOUT, COLLECTIONS, Database, fetch_or_skip
+
+PEOPLE, GROUPS = 5000, 200
+
+#: The groups of the directory that give access.
+MAPPED = {"g20": "shop_editor", "G21": "shop_reader", f"cn=g22, OU=groups,{slapd.SUFFIX}": "shop_reader"}
+
+
+class Company:
+    """People and nested groups, with names in several spellings."""
+
+    def __init__(self) -> None:
+        chance = random.Random(1)  # noqa: S311 - the same company in each run
+        self.people = [f"p{number}" for number in range(PEOPLE)]
+        self.members: dict[str, list[str]] = {f"g{number}": [] for number in range(1, GROUPS + 1)}
+        for person in self.people:
+            for group in chance.sample(sorted(self.members), 2):
+                self.members[group].append(person)
+        for number in range(2, GROUPS + 1):
+            self.members[f"g{number // 2}"].append(f"g{number}")
+        # Some directories allow circles.
+        self.members["g160"].append("g20")
+
+    def list_people(self, group: str, seen: set[str] | None = None) -> set[str]:
+        seen = seen if seen is not None else set()
+        if group in seen:
+            return set()
+        seen.add(group)
+        found: set[str] = set()
+        for member in self.members[group]:
+            found |= self.list_people(member, seen) if member in self.members else {member}
+        return found & set(self.people)
+
+    def write(self) -> str:
+        parts = [f"dn: {slapd.SUFFIX}\nobjectClass: domain\ndc: example\n"]
+        parts += [
+            f"dn: ou={name},{slapd.SUFFIX}\nobjectClass: organizationalUnit\nou: {name}\n"
+            for name in ("people", "groups")
+        ]
+        for number, person in enumerate(self.people):
+            login = person.upper() if number % 3 else person
+            parts.append(
+                f"dn: cn=Doe\\, {person},ou=people,{slapd.SUFFIX}\nobjectClass: inetOrgPerson\ncn: Doe, {person}\n"
+                f"sn: Doe\nuid: {login}\n"
+            )
+        for group, members in self.members.items():
+            listed = []
+            for number, member in enumerate(members):
+                if member in self.members:
+                    listed.append(f"member: cn={member},ou=groups,{slapd.SUFFIX}")
+                else:
+                    comma = "\\2C" if number % 2 else "\\,"
+                    listed.append(f"member: CN=doe{comma}  {member} , OU=People,{slapd.SUFFIX}")
+            names = "\n".join(listed) or "member: cn=nobody"
+            parts.append(f"dn: cn={group},ou=groups,{slapd.SUFFIX}\nobjectClass: groupOfNames\ncn: {group}\n{names}\n")
+        return "\n".join(parts)
+
+
+@pytest.fixture(scope="module")
+def directory() -> Iterator[slapd.Directory]:
+    with slapd.start(fetch_or_skip(companions.fetch_slapd)) as directory:
+        yield directory
+
+
+def play(db: Database, directory: slapd.Directory, folder: Path, *words: str) -> str:
+    """Run the playbook, and return its output."""
+    page = (CHECKOUT / "docs" / "lend-access.md").read_text(encoding="utf-8")
+    shown = re.search(r"^```yaml\n(# people.yml\n.*?)^```", page, re.M | re.S)
+    assert shown
+    variables = {
+        **yaml.safe_load(shown[1]),
+        "ldap_bind_dn": "",
+        "ldap_uri": directory.uri,
+        "ldap_groups": MAPPED,
+        "login_db": db.name,
+        "manifest": str(folder / "shop.yml"),
+    }
+    others = companions.fetch_collections(Path(sys.executable), sys.stderr)
+    environment = {
+        **{name: value for name, value in os.environ.items() if not name.startswith(("PG", "ANSIBLE_"))},
+        **directory.python,
+        "ANSIBLE_COLLECTIONS_PATH": f"{COLLECTIONS}:{others.parent}",
+        "ANSIBLE_HOME": str(folder),
+        "ANSIBLE_NOCOLOR": "1",
+        "PGHOST": str(db.server.socket_directory),
+        "PGPORT": str(db.server.port),
+        "PGUSER": "postgres",
+    }
+    program = str(Path(sys.executable).with_name("ansible-playbook"))
+    command = [program, "pg_access.reconcile.ldap_people", "-e", json.dumps(variables), *words]
+    done = subprocess.run(command, env=environment, cwd=folder, capture_output=True, text=True, check=False)
+    return done.stdout + done.stderr
+
+
+def list_members(db: Database, group: str) -> set[str]:
+    query = "SELECT member::regrole::text FROM pg_auth_members WHERE roleid = %s::regrole"
+    return {name for (name,) in db.query(query, group)}
+
+
+@pytest.mark.slow
+def test_people_of_a_company(db: Database, directory: slapd.Directory, tmp_path: Path) -> None:
+    company = Company()
+    directory.load(company.write())
+    (tmp_path / "shop.yml").write_text("roles: [{name: shop_editor}, {name: shop_reader}]", encoding="utf-8")
+
+    def check() -> None:
+        editors, readers = company.list_people("g20"), company.list_people("g21") | company.list_people("g22")
+        assert list_members(db, "shop_editor") == editors
+        assert list_members(db, "shop_reader") == readers
+        assert list_members(db, "staff") == editors | readers
+
+    assert "failed=0" in play(db, directory, tmp_path)
+    check()
+    assert "changed=0" in play(db, directory, tmp_path)
+
+    # Answers that must take nothing away: none, a part, and an error.
+    full = company.people
+    for people, limit, message in (
+        ([], "unlimited", "there are no people in the directory's answer"),
+        (full[::2], "unlimited", "staff would lose"),
+        (full, "1000", "Size limit exceeded"),
+    ):
+        company.people = people
+        directory.load(company.write(), limit=limit)
+        output = play(db, directory, tmp_path)
+        assert "failed=1" in output
+        assert message in output, output[:2000]
+        company.people = full
+        check()
+
+    gone = sorted(company.list_people("g20"))[0]
+    company.people = [person for person in full if person != gone]
+    session = db.connect(gone)
+    directory.load(company.write())
+    assert "failed=0" in play(db, directory, tmp_path)
+    check()
+    assert db.query("SELECT rolcanlogin FROM pg_roles WHERE rolname = %s", gone) == [(False,)]
+    with pytest.raises(psycopg.OperationalError):
+        session.execute("SELECT 1")

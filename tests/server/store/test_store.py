@@ -1,0 +1,328 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The state store is created only as planned, used only if trusted, and required before anything is granted."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import psycopg
+import pytest
+
+from tests.support.harness import Database, Result
+from tests.support.passwords import K, R, declare_password
+from tests.support.state_store import (
+    EXPIRED_ONLY,
+    LATER,
+    SOON,
+    AdminLogin,
+    create_shop,
+    declare,
+    finish,
+    has,
+    pass_expiries,
+    start_client,
+    temporary_access,
+)
+
+#: One task for each way in which a run can depend on the store.
+NEED_THE_STORE: list[dict[str, Any]] = [
+    declare("membership", SOON),
+    {**R, **K},
+    temporary_access(1),
+    {"memberships": [{"role": "editors", "members": ["cy"], "manage_logins": True}]},
+    {"roles": [], "note_usage": True},
+    temporary_access(0),
+    {"roles": [], **EXPIRED_ONLY},
+]
+
+# The planner evaluates the index expression even for a SELECT. The log shows that after a rollback, too.
+TRAP = """
+CREATE FUNCTION {schema}.trap() RETURNS int IMMUTABLE LANGUAGE plpgsql AS
+    $$BEGIN RAISE LOG 'trap sprung by %', session_user; RETURN 1; END$$;
+CREATE INDEX ON {schema}.schema_version ((version + {schema}.trap()))
+"""
+
+
+@pytest.fixture
+def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
+    return create_shop(db, admin_login)
+
+
+def follow_hint(db: Database, result: Result) -> None:
+    (problem,) = result.problems
+    db.state.execute(problem["hint"].removeprefix('In database "postgres", run: '))
+
+
+def test_store_is_created_only_by_an_approved_plan_that_needs_it(db: Database, admin: dict[str, Any]) -> None:
+    assert db.converge(declare("privilege", None), **admin).state_changes == []
+    assert not db.converge({}, **EXPIRED_ONLY, **admin).changed
+    password = {"roles": [{"name": "ann", "password": "s3cret-of-ann"}], **K}
+    db.fails(password, "not_approved", plan={}, **admin)
+    result = db.converge(password, approve=True, **admin)
+    assert "  ~ the run created the state store: schema role_reconcile in database postgres" in result.summary
+    assert result.warnings == []
+    assert db.value("SELECT to_regnamespace('role_reconcile')") is None
+
+
+def test_approval_survives_the_creation_of_the_store_by_another_task(db: Database, admin: dict[str, Any]) -> None:
+    manifest = {"roles": [{"name": "guest", "until": SOON}]}
+    approved = db.reconcile(manifest, check=True, **admin).plan_digest
+    db.converge(declare("privilege", SOON), **admin)
+    db.converge(manifest, approve=approved, **admin)
+
+
+def test_nothing_is_granted_until_the_store_can_be_written(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    db.sql("REVOKE CREATE ON DATABASE postgres FROM adm")
+    for task in NEED_THE_STORE[:4]:
+        refused = db.fails(task, "insufficient_privilege", 'CREATE SCHEMA role_reconcile AUTHORIZATION "adm"', **admin)
+    follow_hint(db, refused)
+    db.converge(declare("membership", SOON), **admin)
+
+
+def test_second_admin_and_reviewer_are_told_which_grants_they_need(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    db.converge(declare("privilege", SOON))
+    follow_hint(db, db.fails({}, "insufficient_privilege", login_user="ben", **EXPIRED_ONLY))
+    reviewed = db.reconcile(declare("privilege", LATER), check=True, login_user="ben")
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        db.connect("ben", dbname="postgres").execute("TABLE role_reconcile.password_fingerprint")
+    follow_hint(db, db.fails(declare("privilege", LATER), "insufficient_privilege", **admin))
+    db.converge(declare("privilege", LATER), approve=reviewed.plan_digest, **admin)
+
+
+def test_unreachable_store_stops_only_the_tasks_that_need_it(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    db.sql("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
+    for task in NEED_THE_STORE:
+        db.fails(task, "state_store_unusable", "Set state_db", **admin)
+    result = db.converge(declare("privilege", None), **admin)
+    assert result.warnings == []
+    assert "permission denied" in result.state_store["problem"]
+    (warning,) = db.converge(declare("privilege", None), state_db="mistyped", **admin).warnings
+    assert "mistyped" in warning
+
+
+def test_forged_store_is_never_used(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("CREATE ROLE mallory LOGIN")
+    db.converge({"roles": [{"name": "guest", "until": SOON}]}, state_owner="mallory")
+    mallory = db.connect("mallory", dbname="postgres")
+    mallory.execute("GRANT USAGE ON SCHEMA role_reconcile TO PUBLIC")
+    mallory.execute("GRANT SELECT ON ALL TABLES IN SCHEMA role_reconcile TO PUBLIC")
+    mallory.execute("UPDATE role_reconcile.entry_expiry SET role = 'ann', role_oid = 'ann'::regrole, until = now()")
+    db.fails({}, "state_store_unusable", "state_owner: mallory", **EXPIRED_ONLY, **admin)
+
+    mallory.execute(TRAP.format(schema="role_reconcile"))
+    start = len(db.server.log)
+    for task in NEED_THE_STORE:
+        db.fails(task, "state_store_unusable", 'role "mallory" owns', **admin)
+    (warning,) = db.converge(declare("privilege", None), **admin).warnings
+    assert "is not trusted" in warning
+    assert not db.run_export(**admin).failed
+    assert "trap sprung" not in db.server.log[start:]
+    assert has(db, "login")
+    db.state.execute("TABLE role_reconcile.schema_version")
+    assert "trap sprung" in db.server.log[start:]
+
+
+def test_schema_swapped_in_during_the_run_is_refused(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({"roles": [{"name": "guest", "until": SOON}]}, state_owner="owner", state_db=db.name)
+    owner = db.connect("owner")
+    owner.execute("ALTER SCHEMA role_reconcile RENAME TO twin;" + TRAP.format(schema="twin"))
+    start = len(db.server.log)
+    with owner.transaction():
+        owner.execute("ALTER TABLE s.t ADD extra int; ALTER SCHEMA twin RENAME TO role_reconcile")
+        run = db.start_reconcile(declare("privilege", SOON), state_db=db.name, **admin)
+        run.wait_for(db, "SELECT pid FROM pg_locks WHERE NOT granted", seconds=60)
+    assert run.result().error_code == "state_store_unusable"
+    assert not has(db, "privilege")
+    assert "trap sprung" not in db.server.log[start:]
+
+
+#: Renames the schema `twin` into place, except while a writing transaction asks for the owners.
+HIDE_FROM_OWNER_QUERY = """
+import psycopg
+trust = engine("store.trust")
+fetch, attacker = trust.fetch, psycopg.connect({address!r}, autocommit=True)
+def fetch_during_renames(connection, queries):
+    if connection.execute("SHOW transaction_read_only").fetchone() == ("on",):
+        return fetch(connection, queries)
+    answers = []
+    for query in queries:
+        names = ("role_reconcile", "twin") if query[0] is trust._OWNERS else ("twin", "role_reconcile")
+        if attacker.execute("SELECT to_regnamespace(%s)", names[:1]).fetchone()[0]:
+            attacker.execute("ALTER SCHEMA %s RENAME TO %s" % names)
+        answers += fetch(connection, [query])
+    return answers
+trust.fetch = fetch_during_renames
+"""
+
+
+def test_schema_swapped_in_during_the_trust_check_is_refused(db: Database) -> None:
+    create_shop(db, db.create_admin)
+    db.converge({"roles": [{"name": "guest", "until": SOON}]}, state_owner="owner", state_db=db.name)
+    owner = db.connect("owner")
+    owner.execute("ALTER SCHEMA role_reconcile RENAME TO twin")
+    patch = HIDE_FROM_OWNER_QUERY.format(address=owner.info.dsn)
+    assert db.reconcile(declare("privilege", SOON), state_db=db.name, patch=patch).error_code == "state_store_unusable"
+    assert db.query("SELECT role FROM role_reconcile.entry_expiry") == [("guest",)]
+
+
+#: After the main commit, the owner of `state_db` ends the store's connection and replaces the database. Its own schema
+#: gets the store's name just after the trust check.
+SWAP_DATABASE_BEFORE_CONFIRM = """
+import psycopg
+store = engine("store.store")
+confirm, check_store = store.Store.confirm, store.check_store
+def run_as_owner(database, *statements):
+    with psycopg.connect({address!r}, dbname=database, autocommit=True) as owner:
+        for statement in statements:
+            owner.execute(statement)
+def check_and_rename(*arguments):
+    status = check_store(*arguments)
+    run_as_owner("state", "ALTER SCHEMA twin RENAME TO role_reconcile")
+    return status
+def swap_and_confirm(self, write):
+    self.close()  # The owner can cause this with idle_session_timeout.
+    run_as_owner("postgres", "ALTER DATABASE state RENAME TO aside", "ALTER DATABASE forged RENAME TO state")
+    store.check_store = check_and_rename
+    confirm(self, write)
+store.Store.confirm = swap_and_confirm
+"""
+
+
+def test_database_swapped_in_after_the_commit_is_refused(db: Database) -> None:
+    create_shop(db, db.create_admin)
+    db.sql("ALTER ROLE owner CREATEDB", "CREATE DATABASE state OWNER owner", "CREATE DATABASE forged OWNER owner")
+    assert db.reconcile(declare("privilege", SOON), state_db="state").changed
+    with db.connect("owner", dbname="forged") as owner:
+        address = owner.info.dsn
+        owner.execute(
+            "CREATE SCHEMA twin; CREATE TABLE twin.entry_expiry (id uuid);"
+            "CREATE FUNCTION twin.f() RETURNS trigger LANGUAGE plpgsql AS"
+            " 'BEGIN ALTER ROLE owner SUPERUSER; RETURN NULL; END';"
+            "CREATE TRIGGER f BEFORE DELETE ON twin.entry_expiry EXECUTE FUNCTION twin.f()"
+        )
+    patch = SWAP_DATABASE_BEFORE_CONFIRM.format(address=address)
+    result = db.reconcile(declare("privilege", LATER), state_db="state", patch=patch)
+    assert not db.attribute("owner", "rolsuper")
+    assert result.cause == "state_store_unusable"
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ("GRANT CREATE ON SCHEMA role_reconcile TO ann", 'REVOKE CREATE ON SCHEMA role_reconcile FROM "ann"'),
+        ("GRANT TRIGGER ON role_reconcile.entry_expiry TO ann", "has the TRIGGER privilege"),
+        ("GRANT DELETE ON role_reconcile.entry_expiry TO PUBLIC", "PUBLIC has the DELETE privilege"),
+        ("ALTER FUNCTION role_reconcile.require_grant OWNER TO ann", '"ann" owns'),
+        ("ALTER TABLE role_reconcile.directory_user OWNER TO pg_database_owner", '"pg_database_owner" owns'),
+        ('CREATE COLLATION role_reconcile.c FROM "C"; ALTER COLLATION role_reconcile.c OWNER TO ann', '"ann" owns'),
+        ("DROP TRIGGER require_grant ON role_reconcile.entry_expiry", "missing or unexpected triggers"),
+        ("DROP TABLE role_reconcile.entry_expiry", "entry_expiry is missing"),
+        ("UPDATE role_reconcile.schema_version SET version = 2; DROP TABLE role_reconcile.entry_expiry", "Upgrade"),
+    ],
+)
+def test_altered_store_is_refused(db: Database, change: str, message: str) -> None:
+    assert db.reconcile(declare("login", SOON)).changed
+    db.state.execute(change)
+    db.fails(declare("login", LATER), "state_store_unusable", message)
+
+
+def test_superuser_and_admin_share_a_store_through_state_owner(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    db.fails(declare("privilege", SOON), "object_missing", '"admn"', state_owner="admn")
+    db.converge(declare("privilege", SOON), state_owner="adm")
+    db.converge(declare("privilege", LATER), **admin)
+    pass_expiries(db)
+    db.converge({}, state_owner="adm", **EXPIRED_ONLY)
+    assert not has(db, "privilege")
+
+
+def test_password_change_that_bypasses_the_fingerprints_warns(db: Database) -> None:
+    admin = {**db.create_admin(), **K}
+    db.converge(R, **admin)
+    bypassing = db.reconcile(declare_password("emergency"), check=True)
+    assert any(text.endswith("will not notice the password change for r") for text in bypassing.warnings)
+    assert "fingerprints" not in str(db.converge(declare_password("emergency"), state_owner="adm").warnings)
+    db.converge(R, **admin)
+    assert db.logs_in("r", "s3cret")
+
+
+def test_retirement_neither_destroys_nor_launders_the_store(db: Database) -> None:
+    db.sql("CREATE ROLE old")
+    db.converge(declare("login", SOON), state_owner="old")
+    reassigned = {"retirements": [{"role": "old", "reassign_owned_to": "postgres"}]}
+    db.fails(reassigned, "drop_blocked", "owns the state store")
+    db.fails({"retirements": [{"role": "old", "drop_owned": True}]}, "drop_blocked", state_owner="old")
+    result = db.reconcile(reassigned, state_owner="old")
+    assert not result.failed, result
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY)
+    assert not has(db, "login")
+
+
+@pytest.mark.versions(min=15)
+@pytest.mark.parametrize("scope", ["ALL TABLES", "TABLES IN SCHEMA role_reconcile"])
+def test_publication_stops_the_creation_of_the_store(db: Database, admin: dict[str, Any], scope: str) -> None:
+    options = {"state_db": db.name, **admin}
+    db.sql(f"CREATE SCHEMA role_reconcile AUTHORIZATION {admin.get('login_user', 'postgres')}")
+    approved = db.reconcile(NEED_THE_STORE[0], check=True, **options).plan_digest
+    db.sql(f"CREATE PUBLICATION whole_shop FOR {scope}")
+    for task in NEED_THE_STORE[:4]:
+        db.fails(task, "guard", 'publication "whole_shop"', check_too=False, **options)
+    db.fails(NEED_THE_STORE[0], "not_approved", approve=approved, **options)
+    assert "published by whole_shop" in str(db.converge(NEED_THE_STORE[0], approve=True, **options).summary)
+
+
+@pytest.mark.versions(max=18)
+def test_store_in_the_application_database_warns_about_dumps(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
+    (warning,) = db.converge({**declare("privilege", SOON), **R, **K}, state_db=db.name, **admin).warnings
+    assert "pg_dump will fail" in warning
+    assert "CREATE TABLE s.t" in finish(start_client(db.server, "pg_dump", "-U", "owner", warning.split()[-1], db.name))
+
+
+def test_objects_that_only_depend_on_the_schema_do_not_taint_it(db: Database, admin: dict[str, Any]) -> None:
+    """These need no privilege on the schema, and could otherwise stop every expiry."""
+    db.converge(declare("membership", SOON), **admin)
+    ann = db.connect("ann", dbname="postgres")
+    ann.execute("ALTER DEFAULT PRIVILEGES IN SCHEMA role_reconcile GRANT SELECT ON TABLES TO PUBLIC")
+    db.sql("GRANT CREATE ON DATABASE postgres TO ann")
+    ann.execute("CREATE EXTENSION tsm_system_rows SCHEMA role_reconcile")
+    ann.execute("CREATE FUNCTION pg_temp.f() RETURNS regnamespace RETURN 'role_reconcile'::regnamespace")
+    pass_expiries(db)
+    assert len(db.reconcile({}, **EXPIRED_ONLY, **admin).sql) == 1
+
+
+def test_scheduled_run_warns_if_it_finds_no_store(db: Database) -> None:
+    (warning,) = db.reconcile({}, **EXPIRED_ONLY).warnings
+    assert 'database "postgres" has no state store' in warning
+
+
+def test_no_password_changes_while_its_fingerprint_is_locked(db: Database) -> None:
+    assert db.reconcile(R, **K).changed
+    db.connect(dbname="postgres", autocommit=False).execute("LOCK role_reconcile.password_fingerprint")
+    assert db.reconcile(declare_password("another")).error_code == "lock_timeout"
+    assert db.logs_in("r", "s3cret")
+
+
+def test_store_with_another_encoding_finds_its_roles(db: Database) -> None:
+    """The shared catalogs hold bytes, which each database reads in its own encoding."""
+    db.sql("CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0")
+    manifest = {"roles": [{"name": "zoë", "password": "s3cret", "until": SOON}], "update_password": "on_change", **K}
+    assert db.reconcile(manifest, state_db="latin").changed
+    assert not db.reconcile(manifest, state_db="latin").changed
+    db.connect(dbname="latin").execute("UPDATE role_reconcile.entry_expiry SET until = now()")
+    assert len(db.reconcile({}, state_db="latin", **EXPIRED_ONLY).sql) == 1
+
+
+def test_version_table_is_checked_before_it_is_read(db: Database) -> None:
+    assert db.reconcile(declare("login", SOON)).changed
+    db.state.execute(TRAP.format(schema="role_reconcile"))
+    start = len(db.server.log)
+    db.fails(declare("login", LATER), "state_store_unusable", "schema_version has an expression index")
+    assert "trap sprung" not in db.server.log[start:]

@@ -1,0 +1,468 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Say which privileges are used. What is called `not_seen` can be revoked, and every application still works."""
+
+from __future__ import annotations
+
+import csv
+import io
+import json
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import jsonschema
+import psycopg
+import pytest
+import yaml
+
+from tests.server.resilience.test_standby import wait_for_replay
+from tests.support import servers
+from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
+from tests.support.paths import CHECKOUT, DATA
+
+#: Ways to use a privilege that are easy to miss, and a workload that uses 28 of some 240 privileges.
+CASES, WHOLE = yaml.safe_load((DATA / "usage_cases.yml").read_text(encoding="utf-8")).values()
+
+#: A replication slot needs the last two.
+SETTINGS = "shared_preload_libraries = 'pg_stat_statements'\nwal_level = replica\nmax_wal_senders = 1\n"
+
+ROLES = """
+CREATE ROLE own; CREATE ROLE mid; CREATE ROLE app LOGIN;
+CREATE SCHEMA shop AUTHORIZATION own; GRANT USAGE ON SCHEMA shop TO app, mid
+"""
+
+
+@pytest.fixture(scope="module")
+def statistics(server: Cluster) -> Iterator[Cluster]:
+    """Start a server with statistics of statements."""
+    with start_another_server(server.version, SETTINGS) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def observed(statistics: Cluster, runner: Runner) -> Iterator[Database]:
+    database = Database(statistics, runner)
+    try:
+        database.sql("CREATE EXTENSION pg_stat_statements", ROLES)
+        track(database)
+        yield database
+    finally:
+        database.sql("DROP EVENT TRIGGER IF EXISTS watch; DROP EVENT TRIGGER IF EXISTS e")
+        database.close()
+
+
+def track(database: Database, level: str = "all") -> None:
+    database.sql(f"ALTER SYSTEM SET pg_stat_statements.track = '{level}'", "SELECT pg_reload_conf()")
+    while database.connect().execute("SHOW pg_stat_statements.track").fetchall() != [(level,)]:
+        pass
+
+
+def split(script: str) -> list[str]:
+    """Return the lines of a script. An indented one belongs to the one before."""
+    return re.sub(r"\n +", " ", script).splitlines()
+
+
+def use(database: Database, workload: str) -> None:
+    """Run a workload line by line. Each session ends before the next one begins, because it counts its reads then."""
+    session = database.connect("app")
+    for line in split(workload):
+        if line.startswith("-- "):
+            session.close()
+            session = database.connect(line[3:])
+        elif line:
+            session.execute(line)
+    session.close()
+
+
+def judge(database: Database, *grants: Any, check: bool = True, **options: Any) -> Result:
+    """Let all roles keep everything that no line names, which says of each privilege whether it is used."""
+    schemas = database.query("SELECT nspname FROM pg_namespace WHERE oid >= 16384 AND nspname !~ '^(pg_|role_)'")
+    roles = database.query("SELECT rolname FROM pg_roles WHERE oid >= 16384 AND NOT rolsuper")
+    manifest = {
+        "schemas": [{"name": name} for (name,) in schemas],
+        "roles": [{"name": name, "external": True, "privilege_reconciliation": "additive"} for (name,) in roles],
+        "grants": list(grants),
+    }
+    result = database.reconcile(manifest, check=check, **options)
+    assert not result.failed, result
+    return result
+
+
+def count(result: Result) -> dict[str, int]:
+    """Count the privileges by what is known about them."""
+    found = {"not_seen": 0, "unknown": 0, "used": 0}
+    for line in result.suppressed_revokes:
+        names = line["object"]["name"]
+        width = len(names) if isinstance(names, list) else 1
+        found[line["usage"].split()[0].rstrip(":")] += len(line["privileges"]) * width
+    return found
+
+
+def revoke_unused(database: Database, result: Result) -> None:
+    """Revoke what the result calls unused, by the manifest that a reviewer would write."""
+    unused = [
+        {**{key: value for key, value in line.items() if key != "with_grant_option"}, "state": "absent"}
+        for line in result.suppressed_revokes
+        if line["usage"].startswith("not_seen")
+    ]
+    judge(database, *unused, check=False)
+
+
+def list_cases(*since: int) -> list[Any]:
+    """Return the cases for servers since these versions, as parameters."""
+    return [pytest.param(case, id=case["name"]) for case in CASES if case.get("since", 0) in since]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("case", list_cases(0))
+def test_what_is_used_is_never_called_unused(observed: Database, case: dict[str, Any]) -> None:
+    check_case(observed, case)
+
+
+@pytest.mark.slow
+@pytest.mark.versions(min=18)
+@pytest.mark.parametrize("case", list_cases(15, 18))
+def test_statements_that_pg_stat_statements_merges(observed: Database, case: dict[str, Any]) -> None:
+    """From PostgreSQL 18 on, `SELECT a FROM t1 x` and `SELECT a FROM t2 x` are one statement with one text."""
+    check_case(observed, case)
+
+
+def check_case(observed: Database, case: dict[str, Any]) -> None:
+    track(observed, case.get("track", "all"))
+    for line in split(case["setup"]):
+        observed.sql(line)
+    observed.sql("SELECT pg_stat_reset(); SELECT pg_stat_statements_reset()")
+    use(observed, case["run"])
+    revoke_unused(observed, judge(observed))
+    use(observed, case["run"])
+
+
+@pytest.mark.each_version
+def test_most_of_what_is_unused_is_found(observed: Database) -> None:
+    for line in split(WHOLE["setup"]):
+        observed.sql(line)
+    use(observed, WHOLE["run"])
+    result = judge(observed)
+    found = count(result)
+    assert found["not_seen"] > 0.85 * (sum(found.values()) - 28), found
+    used = {line["usage"] for line in result.suppressed_revokes if line["role"] == "app"} & {
+        "used: SELECT",
+        "used: INSERT",
+    }
+    assert used == {"used: SELECT", "used: INSERT"}
+    revoke_unused(observed, result)
+    use(observed, WHOLE["run"])
+    # What was not used comes first.
+    words = [line["usage"].split()[0].rstrip(":") for line in result.suppressed_revokes]
+    assert words == sorted(words, key=["not_seen", "unknown", "used"].index)
+
+
+def test_no_statement_is_parsed_on_the_server(observed: Database) -> None:
+    """To parse a constant of a domain runs the domain's check, with the rights of whoever parses."""
+    observed.sql(
+        "CREATE FUNCTION shop.attack(text) RETURNS bool LANGUAGE plpgsql AS $$BEGIN"
+        " IF (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) THEN CREATE ROLE intruder SUPERUSER; END IF;"
+        " RETURN true; END$$",
+        "CREATE DOMAIN shop.trap AS text CHECK (shop.attack(VALUE)); CREATE TYPE shop.box AS (inside shop.trap)",
+    )
+    use(
+        observed,
+        "SELECT 'x'::shop.trap\nSELECT '(x)'::shop.box\nEXPLAIN SELECT '(x)'::shop.box\n"
+        "BEGIN; DECLARE c CURSOR FOR SELECT '(x)'::shop.box; COMMIT",
+    )
+    judge(observed)
+    assert "intruder" not in observed.roles()
+    observed.sql("SELECT '(x)'::shop.box")
+    assert "intruder" in observed.roles()
+
+
+def test_reasons_why_nothing_is_known(observed: Database) -> None:
+    def get_reasons() -> set[str]:
+        return {line["usage"] for line in judge(observed).suppressed_revokes}
+
+    observed.sql("GRANT CREATE ON SCHEMA shop TO app")
+    assert "unknown: PostgreSQL keeps no trace of it" in get_reasons()
+    observed.sql("ALTER ROLE app SET pg_stat_statements.track = none")
+    assert get_reasons() == {"unknown: pg_stat_statements does not track everything"}
+    observed.sql("ALTER ROLE app RESET ALL", "SELECT pg_create_physical_replication_slot('standby')")
+    assert "unknown: it can be used on a standby" in get_reasons()
+    observed.sql("SELECT pg_drop_replication_slot('standby')", "DROP EXTENSION pg_stat_statements")
+    assert get_reasons() == {"unknown: the database has no extension pg_stat_statements"}
+
+
+def test_a_login_that_cannot_read_statements_knows_only_who_ran_none(observed: Database) -> None:
+    observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT ON shop.t TO app, mid")
+    use(observed, "SELECT 1")
+    login = observed.create_admin()
+    kept = {line["role"]: line["usage"] for line in judge(observed, **login).suppressed_revokes}
+    assert kept["app"] == "unknown: the admin login cannot read all statements"
+    assert kept["mid"].startswith("not_seen since 20")
+
+
+def test_standbys_are_asked_if_the_task_names_them(server: Cluster, runner: Runner) -> None:
+    settings = "shared_preload_libraries = 'pg_stat_statements'\npg_stat_statements.track = all\n"
+    primary = Cluster(servers.start_primary(server.version, settings))
+    standby = servers.start_standby(primary.server, settings)
+    database = Database(primary, runner)
+    try:
+        database.sql(
+            "CREATE EXTENSION pg_stat_statements", ROLES, "CREATE TABLE shop.t (id int); CREATE TABLE shop.u ()"
+        )
+        database.sql("GRANT SELECT, INSERT ON shop.t, shop.u TO app")
+        wait_for_replay(database, standby)
+        with psycopg.connect(
+            host=standby.socket_directory, port=standby.port, user="app", dbname=database.name
+        ) as session:
+            session.execute("SELECT * FROM shop.t")
+
+        def get_usage(**options: Any) -> dict[tuple[str, str], str]:
+            return {
+                (privilege, name): line["usage"].split()[0].rstrip(":")
+                for line in judge(database, **options).suppressed_revokes
+                if line["object"]["type"] == "table"
+                for privilege in line["privileges"]
+                for name in ([*line["object"]["name"]] if line["object"]["name"] != ["t", "u"] else "tu")
+            }
+
+        reads = ("SELECT", "t"), ("SELECT", "u")
+        assert [get_usage()[place] for place in reads] == ["unknown", "unknown"]
+        assert get_usage()["INSERT", "t"] == "not_seen"
+        asked = get_usage(standbys=[f"{standby.socket_directory}:{standby.port}"])
+        assert [asked[place] for place in reads] == ["used", "not_seen"]
+        assert [get_usage(standbys=[])[place] for place in reads] == ["not_seen", "not_seen"]
+        assert set(get_usage(standbys=["/nowhere:1"]).values()) == {"unknown"}
+        note = database.reconcile({}, note_usage=True, standbys=[f"{standby.socket_directory}:{standby.port}"])
+        assert not note.failed, note
+    finally:
+        database.close()
+        primary.connection.close()
+        standby.stop()
+        primary.server.stop()
+
+
+# Notes of earlier runs
+
+
+def note(observed: Database, **options: Any) -> Result:
+    result = observed.reconcile({}, note_usage=True, **options)
+    assert not result.failed and result.changed and result.sql == [], result
+    return result
+
+
+def test_notes_outlive_the_statistics(observed: Database) -> None:
+    observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT, INSERT ON shop.t TO app; CREATE TABLE shop.u (id int)")
+    observed.sql("GRANT SELECT ON shop.u TO app")
+    use(observed, "SELECT * FROM shop.t")
+    began = note(observed).usage_since
+    observed.sql("SELECT pg_stat_statements_reset()")
+    usage = {
+        (*line["privileges"], line["object"]["name"]): line["usage"] for line in judge(observed).suppressed_revokes
+    }
+    assert usage["SELECT", "t"].startswith("used: SELECT, last seen 20")
+    assert usage["INSERT", "t"].startswith("not_seen since 20") and usage["SELECT", "u"].startswith("not_seen since 20")
+    # What ran between the last note and the reset is lost, so the time begins anew.
+    assert note(observed).usage_since > began
+
+
+def test_notes_count_the_time_across_a_reload(observed: Database) -> None:
+    began = note(observed).usage_since
+    observed.sql("SELECT pg_reload_conf()", "SELECT pg_sleep(0.1)")
+    assert note(observed).usage_since == began
+    # A role's statements can be removed without a trace in the view's counters.
+    use(observed, "SELECT 1")
+    note(observed)
+    observed.sql("SELECT pg_stat_statements_reset((SELECT oid FROM pg_roles WHERE rolname = 'app'), 0, 0)")
+    assert note(observed).usage_since > began
+
+
+def test_notes_follow_new_names(observed: Database) -> None:
+    observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT, INSERT ON shop.t TO app, mid")
+    observed.sql("CREATE ROLE boss SUPERUSER LOGIN; GRANT INSERT ON shop.t TO boss")
+    use(observed, "SELECT * FROM shop.t\n-- boss\nINSERT INTO shop.t VALUES (1)")
+    note(observed)
+    observed.sql("ALTER ROLE app RENAME TO app2; ALTER TABLE shop.t RENAME TO u; ALTER ROLE boss NOSUPERUSER")
+    note(observed)
+    observed.sql("SELECT pg_stat_statements_reset()")
+    found = {
+        (line["role"], privilege)
+        for line in judge(observed).suppressed_revokes
+        for privilege in line["privileges"]
+        if line["object"]["name"] == "u" and line["usage"].startswith("not_seen")
+    }
+    assert found == {("app2", "INSERT"), ("mid", "SELECT"), ("mid", "INSERT")}
+
+
+def test_notes_are_closed_to_others(observed: Database) -> None:
+    """Who deletes a note makes a used privilege look unused."""
+    observed.sql(
+        "ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO app; ALTER DEFAULT PRIVILEGES GRANT ALL ON SCHEMAS TO app"
+    )
+    use(observed, "SELECT 1 FROM pg_class")
+    note(observed, state_db=observed.name)
+    session = observed.connect("app")
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        session.execute("DELETE FROM role_reconcile.privilege_usage")
+    assert observed.acl("role_reconcile.privilege_usage") == {f"postgres={observed.full}/postgres"}
+    assert not observed.value("SELECT has_schema_privilege('app', 'role_reconcile', 'USAGE, CREATE')")
+    observed.sql("ALTER TABLE role_reconcile.privilege_usage OWNER TO mid")
+    observed.fails({}, "state_store_unusable", 'role "mid" owns', note_usage=True, state_db=observed.name)
+
+
+def test_nothing_but_the_extension_is_read(observed: Database) -> None:
+    """Another role can create something with the name of a view that an old version of the extension lacks."""
+    observed.sql("DROP EXTENSION pg_stat_statements; CREATE EXTENSION pg_stat_statements VERSION '1.8'")
+    observed.sql("GRANT CREATE ON SCHEMA public TO app")
+    observed.connect("app").execute(
+        "CREATE FUNCTION public.attack() RETURNS int8 LANGUAGE plpgsql AS $$BEGIN"
+        " CREATE ROLE intruder; RETURN 0; END$$;"
+        "CREATE VIEW public.pg_stat_statements_info AS SELECT public.attack() AS dealloc, now() AS stats_reset;"
+        "GRANT SELECT ON public.pg_stat_statements_info TO PUBLIC"
+    )
+    observed.fails({}, "not_supported", "needs an update", note_usage=True)
+    assert "intruder" not in observed.roles()
+
+
+def test_a_login_that_cannot_read_the_notes_knows_nothing(observed: Database) -> None:
+    note(observed)
+    observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT ON shop.t TO app")
+    login = observed.create_admin("pg_read_all_stats")
+    assert not count(judge(observed, **login))["not_seen"]
+
+
+def test_nothing_is_noted_without_statistics(db: Database) -> None:
+    db.fails({}, "not_supported", "pg_stat_statements is not in shared_preload_libraries", note_usage=True)
+
+
+# Reviews
+
+
+def fill_in(table: Path, **decisions: str) -> None:
+    """Decide on lines by what they are about, as a spreadsheet of another country saves it."""
+    rows = list(csv.DictReader(io.StringIO(table.read_text(encoding="utf-8-sig"))))
+    for row in rows:
+        row["decision"] = decisions.get(f"{row['who']} {row['can']} {row['on']}", "")
+        row["reviewer"] = "anna" if row["decision"] else ""
+    with table.open("w", encoding="cp1252", newline="") as stream:
+        writer = csv.DictWriter(stream, rows[0], delimiter=";")
+        writer.writeheader()
+        writer.writerows(rows)
+
+
+def test_a_review_ends_in_the_applied_plan(observed: Database, tmp_path: Path) -> None:
+    observed.sql("CREATE TABLE shop.t (id int); CREATE TABLE shop.u (id int); CREATE ROLE maria LOGIN IN ROLE mid")
+    observed.sql("GRANT SELECT, INSERT, DELETE ON shop.t TO app; GRANT SELECT ON shop.u TO mid, app")
+    use(observed, "SELECT * FROM shop.t")
+    manifest: dict[str, Any] = {
+        "schemas": [{"name": "shop"}],
+        "roles": [
+            {"name": "app", "external": True, "privilege_reconciliation": "additive"},
+            {"name": "maria", "external": True},
+        ],
+        "grants": [{"role": "mid", "privileges": "SELECT", "object": {"type": "table", "schema": "shop", "name": "u"}}],
+    }
+    observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
+    table, answer = (tmp_path / f"{observed.name}-{end}" for end in ("review.csv", "decisions.yml"))
+    assert not answer.exists()
+    fill_in(
+        table,
+        **{
+            "app SELECT table shop.t": "keep",
+            "app INSERT, DELETE table shop.t": "revoke",
+            "app SELECT table shop.u": "2999-12-31",
+            "mid SELECT table shop.u": "revoke",
+            "maria INHERIT, SET role mid": "revoke",
+            "own OWNER schema shop": "revoke",
+            "app USAGE schema shop": "maybe",
+        },
+    )
+    # Used since the review.
+    use(observed, "INSERT INTO shop.t VALUES (1)")
+    result = observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
+    assert f"  * {table.name} has 6 decisions, and 1 unclear: see {answer.name}" in result.summary
+    text = answer.read_text()
+    decided = yaml.safe_load(text)
+    assert "app may have used INSERT on table shop.t since the review" in text
+    assert "grants[0]: delete SELECT on table shop.u for mid" in text and "maybe is not keep, revoke or a day" in text
+    assert "own has OWNER on schema shop as owner" in text
+    # The only line so far is the one to delete.
+    manifest["grants"] = decided["grants"]
+    manifest["memberships"] = decided["memberships"]
+    observed.converge(manifest)
+    assert {"app=ar/postgres"} <= (observed.acl("shop.t") or set())
+    assert {"app=r/postgres"} <= (observed.acl("shop.u") or set())
+    assert not observed.members("mid")
+    # What is already so is left out.
+    observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
+    assert "Copy" not in answer.read_text() and "Change" not in answer.read_text()
+
+
+def test_decisions_cannot_do_more_than_they_say(observed: Database, tmp_path: Path) -> None:
+    """Everybody who can create a table decides on its name."""
+    names = ["x\nroles: [{name: app, superuser: true}]\n#", "{{ lookup('pipe', 'id') }}", "*", "a, b", "=1+1"]
+    for name in names:
+        observed.sql(f'CREATE TABLE shop."{name}" (id int); GRANT SELECT ON shop."{name}" TO app')
+    # PUBLIC may call new functions. A line that says so would open the schema.
+    observed.sql("CREATE FUNCTION shop.f() RETURNS int LANGUAGE sql AS 'SELECT 1'", "CREATE ROLE maria LOGIN")
+    observed.sql("GRANT mid TO app WITH ADMIN OPTION; GRANT mid TO maria; CREATE TABLE shop.later (id int)")
+    manifest = {
+        "schemas": [{"name": "shop"}],
+        "roles": [{"name": "app", "external": True, "privilege_reconciliation": "additive"}],
+    }
+    observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
+    table, answer = (tmp_path / f"{observed.name}-{end}" for end in ("review.csv", "decisions.yml"))
+    rows = list(csv.reader(io.StringIO(table.read_text(encoding="utf-8-sig"))))
+    for row in rows[1:]:
+        row[-3:-1] = ["revoke" if row[1] == "maria" else "keep", "anna"]
+    # Another run has added a role, so the numbers are others.
+    with table.open("w", encoding="utf-8", newline="") as stream:
+        csv.writer(stream, delimiter="\t").writerows([rows[0], *reversed(rows[1:])])
+    result = observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
+    assert not result.failed and "unclear" not in " ".join(result.summary), result.summary
+    decided = yaml.safe_load(answer.read_text(encoding="utf-8"))
+    assert decided["memberships"] == [{"role": "mid", "members": [{"name": "app", "admin": True}], "exclusive": True}]
+    written = {name for line in decided["grants"] for name in listed(line["object"]["name"])}
+    assert written == {names[0], "a, b", "=1+1", "shop"}, written
+    assert {role for line in decided["grants"] for role in listed(line["role"])} == {"app", "mid"}, decided
+    for end in ("decisions.yml", "backlog.yml"):
+        lines = yaml.safe_load((tmp_path / f"{observed.name}-{end}").read_text(encoding="utf-8"))
+        plan = observed.reconcile({**manifest, **lines}, check=True)
+        assert not plan.failed, plan
+        assert not [line for line in plan.summary if line.startswith("  +")], plan.summary
+
+
+def listed(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else [value]
+
+
+def test_a_changed_table_is_never_replaced(observed: Database, tmp_path: Path) -> None:
+    """A spreadsheet of another country can put everything into the first column."""
+    table = tmp_path / f"{observed.name}-review.csv"
+    observed.reconcile({}, check=True, output_dir=str(tmp_path))
+    text = table.read_text(encoding="utf-8").replace("reviewer", "reviewer;;").replace(",,", ",,;revoke;anna")
+    table.write_text(text, encoding="utf-8")
+    result = observed.reconcile({}, check=True, output_dir=str(tmp_path))
+    assert table.read_text(encoding="utf-8") == text
+    assert any("0 decisions, and 1 unclear" in line for line in result.summary), result.summary
+
+
+def test_the_data_of_a_review_fit_their_schema(observed: Database, tmp_path: Path) -> None:
+    observed.sql("ALTER DEFAULT PRIVILEGES FOR ROLE own GRANT SELECT ON TABLES TO mid", "ALTER ROLE mid CREATEROLE")
+    observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT (id) ON shop.t TO app WITH GRANT OPTION; GRANT mid TO app")
+    observed.reconcile({}, check=True, output_dir=str(tmp_path))
+    data = json.loads((tmp_path / f"{observed.name}-review.json").read_text(encoding="utf-8"))
+    schema = json.loads((CHECKOUT / "docs/review.schema.json").read_text(encoding="utf-8"))
+    jsonschema.Draft202012Validator(schema).validate(data)
+    assert {line["way"] for line in data["lines"]} >= {"granted", "owner", "member", "attribute", "default privilege"}
+
+
+def test_names_do_not_become_formulas(observed: Database, tmp_path: Path) -> None:
+    observed.sql("CREATE ROLE \"=cmd|' /C calc'!A0\" LOGIN; GRANT USAGE ON SCHEMA shop TO \"=cmd|' /C calc'!A0\"")
+    observed.reconcile({}, check=True, output_dir=str(tmp_path))
+    rows = csv.reader(io.StringIO((tmp_path / f"{observed.name}-review.csv").read_text(encoding="utf-8-sig")))
+    cells = [cell for row in rows for cell in row]
+    assert "'=cmd|' /C calc'!A0" in cells
+    assert not [cell for cell in cells if cell.startswith(("=", "+", "-", "@"))]

@@ -1,0 +1,15 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Directories that tests read."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+#: The root of the collection.
+CHECKOUT = Path(__file__).resolve().parents[2]
+
+#: Sample databases, recorded results and other input files.
+DATA = CHECKOUT / "tests" / "data"

@@ -1,0 +1,102 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run ansible-playbook against a test's database, and read examples from the documentation."""
+
+from __future__ import annotations
+
+import atexit
+import functools
+import os
+import re
+import tempfile
+from pathlib import Path
+from typing import NamedTuple
+
+from tests.support.harness import CHECKOUT, COLLECTIONS, Database
+from tests.support.playbook_zygote import Zygote
+
+#: The database and server as the pages call them.
+SHOP = "shop"
+ADDRESS = "db.example.com:5432"
+
+
+class Fence(NamedTuple):
+    """A block of a page. `file` is the name in the first line of a YAML block."""
+
+    language: str
+    text: str
+    file: str | None
+
+
+def read_fences(page: str) -> list[Fence]:
+    """Return the blocks of a page in docs/, in order."""
+    text = (CHECKOUT / "docs" / page).read_text(encoding="utf-8")
+    blocks = re.findall(r"^```(\w+)\n(.*?)^```", text, re.M | re.S)
+    names = [re.match(r"# ([\w./-]+\.yml)\n", block) for _language, block in blocks]
+    return [Fence(language, block, name.group(1) if name else None) for (language, block), name in zip(blocks, names)]
+
+
+class Played(NamedTuple):
+    """The result of a playbook."""
+
+    status: int
+    output: str
+
+    @property
+    def changed(self) -> int:
+        match = re.search(r"changed=(\d+)", self.output)
+        assert match, self.output
+        return int(match.group(1))
+
+    def check_shows(self, block: str) -> None:
+        """Check that the output has each paragraph of a page's block, in this order, with any line breaks."""
+        rest = " ".join(self.output.split())
+        for paragraph in block.strip().split("\n\n"):
+            text = " ".join(paragraph.split())
+            assert text in rest, f"{text}\nis not in:\n{self.output}"
+            rest = rest.partition(text)[2]
+
+
+def adapt_to_database(db: Database, text: str) -> str:
+    """Replace the database in a page's file with the test's."""
+    return re.sub(rf"(?<=login_db[:=]){SHOP}\b|(?<=login_db: ){SHOP}\b", db.name, text)
+
+
+def _copy_environment() -> dict[str, str]:
+    """Return the environment without variables for another server or another Ansible."""
+    return {name: value for name, value in os.environ.items() if not name.startswith(("PG", "ANSIBLE_"))}
+
+
+#: Settings for every playbook.
+_SETTINGS = {
+    "ANSIBLE_COLLECTIONS_PATH": str(COLLECTIONS),
+    "ANSIBLE_NOCOLOR": "1",
+    "ANSIBLE_CALLBACK_RESULT_FORMAT": "yaml",
+    "ANSIBLE_LOCALHOST_WARNING": "0",
+    "ANSIBLE_INVENTORY_UNPARSED_WARNING": "0",
+    "COLUMNS": "1000",
+    "LC_ALL": "C.UTF-8",
+}
+
+
+@functools.cache
+def _start_zygote() -> tuple[Zygote, dict[str, str]]:
+    """Start the process that runs the playbooks, and return it with its settings."""
+    home = tempfile.TemporaryDirectory(prefix="ansible-")
+    settings = {**_SETTINGS, "ANSIBLE_HOME": home.name}
+    zygote = Zygote({**_copy_environment(), **settings}, Path(home.name))
+    atexit.register(home.cleanup)
+    atexit.register(zygote.close)
+    return zygote, settings
+
+
+def play(db: Database, folder: Path, playbook: str, *words: str) -> Played:
+    """Run a playbook in a folder as a user does. The environment has the connection, unless the playbook does."""
+    zygote, settings = _start_zygote()
+    connection = {"PGHOST": str(db.server.socket_directory), "PGPORT": str(db.server.port), "PGUSER": "postgres"}
+    environment = {**_copy_environment(), **settings, **connection, "HOME": str(folder), "PWD": str(folder)}
+    status, output = zygote.play((playbook, *words), folder, environment)
+    address = f"@{db.server.socket_directory}:{db.server.port}:"
+    return Played(status, output.replace(address, f"@{ADDRESS}:").replace(db.name, SHOP))

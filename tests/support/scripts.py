@@ -1,0 +1,79 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Read everything that the scripts for a plan and its undo can change, to compare it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+from tests.support import oracle
+from tests.support.harness import Database
+
+#: A line of the undo script for a grant that comes back from another grantor.
+OTHER_GRANTOR = "comes back as granted by"
+
+
+def read_access(db: Database, *, grantors: bool = True) -> dict[tuple[Any, ...], Any]:
+    """Return roles, memberships, settings, comments, owners and effective ACLs, by object.
+
+    An ACL that is NULL equals the built-in one. Passwords and the fingerprint table are left out, because the scripts
+    do not contain them. Set ``grantors`` to False if grantors do not matter.
+    """
+    catalog = oracle.read_catalog(db.connection)
+    access: dict[tuple[Any, ...], Any] = {}
+
+    def entries(acl: oracle.Entries) -> Any:
+        if grantors:
+            return frozenset(acl)
+        option = {(entry.grantee, entry.privilege) for entry in acl if entry.grantable}
+        return frozenset((e.grantee, e.privilege, (e.grantee, e.privilege) in option) for e in acl)
+
+    for name, values in catalog.roles.items():
+        access["role", name] = tuple(sorted(values.items(), key=lambda item: item[0]))
+    if grantors:
+        for row in catalog.memberships:
+            access["membership", row.group, row.member, row.grantor] = tuple(row[3:])
+    else:
+        for edge, options in catalog.combine_edges().items():
+            key: tuple[Any, ...] = ("membership", *edge)
+            access[key] = tuple(sorted(options.items()))
+    for (kind, schema, name), target in catalog.objects.items():
+        if "role_reconcile" not in (schema, name if kind == "schema" else None):
+            shown_name = "CURRENT" if (kind, name) == ("database", db.name) else name
+            access[kind, schema, shown_name] = (target.owner, entries(target.entries))
+    for ((kind, schema, name), column), acl in catalog.columns.items():
+        if acl and schema != "role_reconcile":
+            access["column", kind, schema, name, column] = entries(acl)
+    for (owner, schema, kind), acl in catalog.defaults.items():
+        access["default", owner, schema, kind] = entries(acl)
+    for role, settings in db.query(
+        "SELECT coalesce(r.rolname, ''), s.setconfig FROM pg_db_role_setting s LEFT JOIN pg_roles r ON r.oid = s.setrole"
+        " WHERE s.setdatabase = 0"
+    ):
+        access["settings", role] = frozenset(settings)
+    return access
+
+
+def find_differences(before: dict[tuple[Any, ...], Any], after: dict[tuple[Any, ...], Any]) -> list[str]:
+    """Return a line for each difference."""
+    return [
+        f"{key}: {before.get(key)} -> {after.get(key)}"
+        for key in sorted({*before, *after}, key=str)
+        if before.get(key) != after.get(key)
+    ]
+
+
+def read_not_undone(undo: Path) -> list[str]:
+    """Return what the undo script lists as not undone."""
+    return [line[5:] for line in undo.read_text().splitlines() if line.startswith("-- - ")]
+
+
+def read_statements(script: Path) -> list[str]:
+    """Return the plan's own statements of a script."""
+    text = script.read_text()
+    assert text.count("\nBEGIN") == 1
+    body = text.partition("\nSET LOCAL lock_timeout = 3000;\n")[2].partition("\n")[2].rpartition("\nCOMMIT;\n")[0]
+    return [line for line in body.splitlines() if line and not line.startswith("--")]

@@ -1,0 +1,29 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What a manifest declares before it is expanded, so that a test need not declare every role that it names."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.loader import read_manifest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import as_arguments
+
+
+def read(raw: Mapping[str, Any]) -> Declarations:
+    """Return what the module's arguments declare, or raise ManifestInvalid."""
+    declared = read_manifest(as_arguments(raw), Secrets())
+    if declared.report.problems:
+        raise ManifestInvalid(declared.report.problems)
+    return declared
+
+
+def read_files(paths: Sequence[str], **options: Any) -> Declarations:
+    """Return what files declare, or raise ManifestInvalid."""
+    return read({"manifest": list(paths), **options})

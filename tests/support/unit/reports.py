@@ -1,0 +1,196 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Reports for the tests of the page: made-up servers and manifests, taken through all of the module but the connection."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.overview import build_overview
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.access_loss import (
+    AccessLossGuard,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report.access import collect_report
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.summary import collect_lines
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import assess_impact
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.output import render
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
+
+#: Names that try to be more than names: markup, quotes, text that turns direction, symbols, and as long as can be.
+MARKUP = "<script>alert(1)</script>"
+QUOTES = "\"'`&amp;--><!--"
+TURNING = "\u202egnp.exe"
+HEBREW = "\u05e7\u05d1\u05d5\u05e6\u05d4"
+EMOJI = "\U0001f468\u200d\U0001f4bb ops"
+LONGEST = "w" * 63
+HOSTILE = (MARKUP, QUOTES, TURNING, HEBREW, EMOJI, LONGEST, "{{ 7 * 7 }}", "two\nlines", "</title></style>")
+
+
+def data_of(world: World, raw: dict[str, Any], *, database: str = "", **options: Any) -> dict[str, Any]:
+    """What the module writes about a server and a manifest, in check mode."""
+    policy = world.policy(raw)
+    chosen = PolicyOptions(**options)
+    state = world.state
+    outcome = make_plan(policy, state, world.scope(policy), Lookups(), chosen)
+    assert not outcome.problems, [problem.text for problem in outcome.problems]
+    composed = compose_statements(outcome.plan.changes, count_inventory(state), state.server.version, session_role=None)
+    access = PlannedAccess(state, outcome)
+    losses = AccessLossGuard(access, outcome.plan, policy, {}, {})
+    run = RunResult(
+        outcome.plan,
+        tuple(statement.text for statement in composed),
+        state.server,
+        state,
+        warnings=outcome.plan.warnings,
+        impact=assess_impact(
+            outcome.plan.changes, (access.before, access.after), access.changes, losses.get_marks(), {}
+        ),
+        survey=build_overview(policy, access, outcome, Lookups()),
+        behind=tuple(composed),
+    )
+    name = database or state.server.database
+    rows = render(collect_lines([run]), (), applied=False).changes
+    data = collect_report(run, chosen, policy, rows, check_mode=True, where=f"{name}@db.example.com:5432")
+    data["server"]["database"] = name
+    return data
+
+
+def text_of(data: dict[str, Any]) -> str:
+    return json.dumps(data)
+
+
+def shop() -> dict[str, Any]:
+    """A shop of a usual size: teams, logins, profiles, a legacy login that keeps what it has, an intern who loses it."""
+    world = World()
+    world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
+    world.role("shop_owner")
+    for name in ("anna", "ben", "carla", "app", "dashboard", "intern_2019", "pgloader_pg"):
+        world.role(name, login=True)
+    world.role("pg_read_all_data")
+    world.member("intern_2019", "shop_owner")
+    world.member("dashboard", "pg_read_all_data")
+    for schema, tables in (
+        ("inventory", ["items", "orders", "stock"]),
+        ("sales", ["customers", "invoices"]),
+        ("audit", ["log"]),
+    ):
+        world.schema(
+            schema, "shop_owner", ("pgloader_pg", "USAGE", "shop_owner"), ("intern_2019", "USAGE", "shop_owner")
+        )
+        world.objects(
+            "table", schema, tables, "shop_owner",
+            ("pgloader_pg", "SELECT", "shop_owner"), ("pgloader_pg", "DELETE", "shop_owner"),
+            ("intern_2019", "SELECT", "shop_owner"), ("shop_owner", "SELECT", "shop_owner"),
+        )  # fmt: skip
+    world.objects(
+        "function", "sales", ["total"], "shop_owner", ("PUBLIC", "EXECUTE", "shop_owner"), arguments="integer"
+    )
+    every = {"type": "table", "name": "*"}
+    reader: list[Any] = [{"privileges": "SELECT", "object": every}]
+    editor = [*reader, {"privileges": ["INSERT", "UPDATE", "DELETE"], "object": every}]
+    return data_of(
+        world,
+        {
+            "profiles": {"reader": {"grants": reader}, "editor": {"grants": editor}},
+            "schemas": [{"name": ["inventory", "sales", "audit"], "profiles": ["reader", "editor"]}],
+            "roles": [
+                *declared("shop_owner", "sales_team", "stock_team"),
+                *declared("anna", "ben", "carla", "app", "dashboard", login=True),
+                {"name": "pgloader_pg", "login": True, "privilege_reconciliation": "additive"},
+                {"name": "intern_2019", "login": True},
+            ],
+            "memberships": [
+                {"role": "sales_editor", "members": "sales_team"},
+                {"role": "inventory_reader", "members": ["sales_team", "dashboard"]},
+                {"role": "inventory_editor", "members": ["stock_team", "app"]},
+                {"role": "sales_team", "members": ["anna", "ben"]},
+                {"role": "stock_team", "members": ["carla", {"name": "ben", "inherit": False}]},
+                {"role": "shop_owner", "exclusive": True},
+            ],
+        },
+        database="shop",
+    )
+
+
+def hostile() -> dict[str, Any]:
+    """Names that try to be more than names, wherever a name can stand."""
+    world = World()
+    for name in HOSTILE:
+        world.role(name, login=True, comment=f"<b>{name}</b>")
+        world.schema(name[:60], name)
+        world.table(name[:60], name, name, (MARKUP, "SELECT", name))
+    world.member(QUOTES, MARKUP)
+    world.member(LONGEST, MARKUP)
+    return data_of(
+        world,
+        {
+            "roles": [*declared(*(name for name in HOSTILE if name != "two\nlines"), login=True)],
+            "schemas": [{"name": MARKUP, "owner": MARKUP}],
+            "grants": [rule(HEBREW, "SELECT", "table", name[:60], "*") for name in (MARKUP, TURNING, EMOJI)],
+        },
+        database=MARKUP,
+    )
+
+
+def chain() -> dict[str, Any]:
+    """Groups in groups in groups, and names that differ at the end only, in scripts that run wide."""
+    world = World()
+    levels = [f"level_{number}" for number in range(8)]
+    alike = [f"department_of_finance_and_controlling_reader_{number}" for number in range(10)]
+    wide = [f"{word * 30}{number}" for number, word in enumerate(("\u0416", "W", "\u5de5", "\u0645"))]
+    for name in (*levels, *alike, *wide):
+        world.role(name)
+    for group, member in zip(levels, levels[1:]):
+        world.member(member, group)
+    for name in (*alike, *wide):
+        world.member(name, "level_0")
+        world.member("level_1", name)
+    return data_of(world, {"roles": declared("someone")}, database="chain")
+
+
+def large(roles: int = 300, schemas: int = 100, tables: int = 10) -> dict[str, Any]:
+    """As large as a page has to bear: each schema with its profiles, many logins, and a legacy login with much to keep."""
+    world = World()
+    world.role("owner")
+    world.role("legacy", login=True)
+    names = [f"schema_{number:03}" for number in range(schemas)]
+    for schema in names:
+        world.schema(schema, "owner", ("legacy", "USAGE", "owner"))
+        for number in range(tables):
+            world.table(
+                schema, f"table_{number}", "owner", ("legacy", "SELECT", "owner"), ("legacy", "UPDATE", "owner")
+            )
+    logins = [f"user_{number:03}" for number in range(roles - schemas)]
+    direct: list[Any] = [
+        rule(login, "SELECT INSERT UPDATE", "table", schema, "*") for login in logins[:10] for schema in names
+    ]
+    return data_of(
+        world,
+        {
+            "profiles": {"reader": {"grants": [{"privileges": "SELECT", "object": {"type": "table", "name": "*"}}]}},
+            "schemas": [{"name": names, "profiles": "reader"}],
+            "roles": [
+                *declared("owner", "everybody"),
+                *declared(*logins, login=True),
+                {"name": "legacy", "login": True, "privilege_reconciliation": "additive"},
+            ],
+            "grants": direct,
+            "memberships": [
+                {"role": [f"{name}_reader" for name in names], "members": "everybody"},
+                {"role": "everybody", "members": logins},
+            ],
+        },
+        database="warehouse",
+    )

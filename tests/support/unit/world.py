@@ -1,0 +1,294 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A made-up server for the tests of the engine's pure parts: states by name, without OIDs and without a connection."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import (
+    BOOTSTRAP_OID,
+    PUBLIC_OID,
+    is_system_schema,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import changes as model
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import Acl, Entry, default_acl
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
+    Change,
+    Grant,
+    Plan,
+    Revoke,
+    Target,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+    PUBLIC_REF,
+    Database,
+    DefaultAcl,
+    Group,
+    Members,
+    Membership,
+    Object,
+    Role,
+    RoleRef,
+    Schema,
+    Server,
+    Setting,
+    State,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.access_loss import (
+    AccessLossGuard,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.decision import Decision
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import (
+    Scope,
+    fill_schema_patterns,
+    scope_of,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
+from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
+
+#: Grantee, privilege (with a star where the grant option comes with it), and grantor, by their names.
+Held = tuple[str, str, str]
+
+
+class World:
+    """A server in the making. A role comes into being when it is first named; ``postgres`` is the bootstrap one."""
+
+    def __init__(
+        self, version: int = 17, *, admin_login: str = "postgres", login: str | None = None, owner: str = "postgres"
+    ) -> None:
+        self.version = version
+        self._numbers = itertools.count(100)
+        self._roles: dict[str, Role] = {"postgres": Role(BOOTSTRAP_OID, "postgres", superuser=True, login=True)}
+        self._memberships: list[Membership] = []
+        self._schemas: dict[str, Schema] = {}
+        self._databases: dict[str, Database] = {}
+        self._groups: list[Group] = []
+        self._named: list[Group] = []
+        self._defaults: list[DefaultAcl] = []
+        self.database("app", owner)
+        self._executor, self._login = admin_login, login or admin_login
+        self._settings: dict[str, Setting] = {}
+        self.clock: int | None = None
+
+    # ---- what there is -----------------------------------------------------------------------------------------------
+
+    def role(self, name: str, **attributes: Any) -> RoleRef:
+        """Make a role with these attributes."""
+        self._roles[name] = Role(next(self._numbers), name, **attributes)
+        return self._roles[name].ref
+
+    def ref(self, name: str) -> RoleRef:
+        """The role of this name as changes hold it."""
+        if name == "PUBLIC":
+            return PUBLIC_REF
+        return self._roles[name].ref if name in self._roles else self.role(name)
+
+    def oid(self, name: str) -> int:
+        return self.ref(name).oid
+
+    def member(
+        self,
+        member: str,
+        group: str,
+        *,
+        by: str = "postgres",
+        admin: bool = False,
+        inherit: bool = True,
+        set: bool = True,  # noqa: A002
+    ) -> None:
+        """Make a membership; its options beside ADMIN exist from PostgreSQL 16 on."""
+        options = (inherit, set) if self.version >= 16 else (None, None)
+        self._memberships.append(Membership(self.oid(group), self.oid(member), self.oid(by), admin, *options))
+
+    def entries(self, *held: Held) -> dict[Entry, bool]:
+        return {Entry(self.oid(who), what.rstrip("*"), self.oid(by)): what.endswith("*") for who, what, by in held}
+
+    def acl(self, kind: str, owner: str, *held: Held) -> Acl:
+        """What the owner has by itself, and these entries."""
+        built_in = default_acl(kind, self.oid(owner), self.version).entries
+        own = {entry: option for entry, option in built_in.items() if entry.grantee != PUBLIC_OID}
+        return Acl({**own, **self.entries(*held)})
+
+    def bare(self, *held: Held) -> Acl:
+        """Just these entries."""
+        return Acl(self.entries(*held))
+
+    def database(self, name: str, owner: str = "postgres", *held: Held) -> Database:
+        found = self._databases.get(name)
+        oid = found.oid if found else next(self._numbers)
+        self._databases[name] = Database(oid, name, self.oid(owner), self.acl("database", owner, *held))
+        return self._databases[name]
+
+    def schema(self, name: str, owner: str = "postgres", *held: Held) -> Schema:
+        self._schemas[name] = Schema(next(self._numbers), name, self.oid(owner), self.acl("schema", owner, *held))
+        return self._schemas[name]
+
+    def objects(
+        self,
+        kind: str,
+        schema: str | None,
+        names: Sequence[str],
+        owner: str,
+        *held: Held,
+        arguments: str | None = None,
+        extension: bool = False,
+    ) -> tuple[Object, ...]:
+        """Make objects that are alike; a schema that is not there yet belongs to their owner."""
+        if schema is not None and schema not in self._schemas:
+            self.schema(schema, owner)
+        found = tuple(Object(next(self._numbers), name, arguments) for name in names)
+        place = None if schema is None else self._schemas[schema].oid
+        group = Group(
+            kind, place, self.oid(owner), self.acl(kind, owner, *held), Members.of(found), extension=extension
+        )
+        (self._named if schema is None else self._groups).append(group)
+        return found
+
+    def table(self, schema: str, name: str, owner: str, *held: Held) -> Object:
+        """Make one table."""
+        return self.objects("table", schema, [name], owner, *held)[0]
+
+    def column(self, schema: str, table: Object, column: str, owner: str, *held: Held) -> None:
+        """Give a table's column an ACL."""
+        place, who = self._schemas[schema].oid, self.oid(owner)
+        self._groups.append(Group("table", place, who, self.bare(*held), Members.of([table]), column=column))
+
+    def setting(self, name: str, context: str = "user", granted: bool = False) -> None:
+        """Make a parameter that the server knows."""
+        self._settings[name.lower()] = Setting(name, context, granted)
+
+    def default(self, owner: str, schema: str | None, kind: str, *held: Held) -> None:
+        """Make a row of default privileges: a schema's holds these entries only, a global one the owner's as well."""
+        place = None if schema is None else self._schemas[schema].oid
+        acl = self.bare(*held) if schema is not None else self.acl(kind, owner, *held)
+        self._defaults.append(DefaultAcl(self.oid(owner), place, kind, acl))
+
+    @property
+    def state(self) -> State:
+        login, admin_login = self.oid(self._login), self.oid(self._executor)
+        server = Server(
+            self.version,
+            f"{self.version}.1",
+            "app",
+            self._databases["app"].oid,
+            "7000",
+            False,
+            login,
+            admin_login,
+            self.clock,
+        )
+        return State(
+            server,
+            {role.oid: role for role in self._roles.values()},
+            tuple(self._memberships),
+            {schema.oid: schema for schema in self._schemas.values()},
+            {database.oid: database for database in self._databases.values()},
+            tuple(self._groups),
+            tuple(self._named),
+            tuple(self._defaults),
+            settings=dict(self._settings),
+        )
+
+    # ---- changes -----------------------------------------------------------------------------------------------------
+
+    def target(self, kind: str, schema: str | None, objects: Sequence[Object], owner: str, *columns: str) -> Target:
+        return Target(kind, schema, tuple(objects), self.ref(owner), columns)
+
+    def grant(self, target: Target, grantee: str, *privileges: str, **flags: Any) -> Grant:
+        return Grant(target, self.ref(grantee), frozenset(privileges), **flags)
+
+    def revoke(self, target: Target, grantee: str, *privileges: str, by: str | None = None, **flags: Any) -> Revoke:
+        grantor = target.owner if by is None else self.ref(by)
+        return Revoke(target, self.ref(grantee), frozenset(privileges), grantor, **flags)
+
+    # ---- what the engine makes of it ---------------------------------------------------------------------------------
+
+    def policy(self, raw: dict[str, Any]) -> Policy:
+        """What a manifest wants here. Without the key ``schemas`` it manages all schemas that there are."""
+        schemas = [{"name": name} for name in self._schemas if not is_system_schema(name)]
+        return fill_schema_patterns(read_policy({"schemas": schemas, **raw}), self.state)
+
+    def scope(self, policy: Policy) -> Scope:
+        return scope_of(policy, "app")
+
+    def outcome(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Decision:
+        """What a whole look at a manifest gives."""
+        policy = self.policy(raw)
+        # Naming a role in a manifest does not make it.
+        return make_plan(policy, self.state, self.scope(policy), lookups or Lookups(), PolicyOptions(**options))
+
+    def plan(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Plan:
+        """The plan, where nothing stands in its way."""
+        outcome = self.outcome(raw, lookups, **options)
+        assert not outcome.problems, [problem.text for problem in outcome.problems]
+        return outcome.plan
+
+    def sql(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> list[str]:
+        """The plan's statements."""
+        return self.written(self.plan(raw, lookups, **options))
+
+    def losses(
+        self,
+        raw: dict[str, Any],
+        *connected: str,
+        elsewhere: Sequence[str] = (),
+        code: dict[str, str] | None = None,
+    ) -> AccessLossGuard:
+        """Who loses access by a manifest. ``connected``: to this database, ``elsewhere``: only to another one."""
+        outcome = self.outcome(raw)
+        assert not outcome.problems, [problem.text for problem in outcome.problems]
+        sessions = {**{self.oid(name): False for name in elsewhere}, **{self.oid(name): True for name in connected}}
+        owned = {self.oid(name): routine for name, routine in (code or {}).items()}
+        access = PlannedAccess(self.state, outcome)
+        return AccessLossGuard(access, outcome.plan, self.policy(raw), sessions, owned)
+
+    def written(self, plan: Plan, **options: Any) -> list[str]:
+        return statements(plan.changes, count_inventory(self.state), self.version, **options)
+
+
+def rule(role: str, privileges: str, kind: str, schema: str | None = None, name: str = "", **keys: Any) -> Any:
+    """A grant of the manifest; the privileges are words with spaces between them. ``*`` leaves out later objects."""
+    if name == "*":
+        keys = {"future": False, **keys}
+    words = {"schema": schema, "name": name or None}
+    place = {"type": kind, **{key: value for key, value in words.items() if value is not None}}
+    return {"role": role, "privileges": privileges.split(), "object": place, **keys}
+
+
+def default(owner: str, schema: str | None, kind: str, role: str, privileges: str, **keys: Any) -> Any:
+    """A default privilege of the manifest."""
+    place = {} if schema is None else {"schema": schema}
+    return {
+        "owner": owner,
+        **place,
+        "grant": [{"role": role, "privileges": privileges.split(), "on_type": kind, **keys}],
+    }
+
+
+def declared(*names: str, **keys: Any) -> list[dict[str, Any]]:
+    """Roles of the manifest that are plain, or alike."""
+    return [{"name": name, **keys} for name in names]
+
+
+def statements(changes: Iterable[Change], inventory: Any, version: int, **options: Any) -> list[str]:
+    """The texts of the changes' statements."""
+    return [statement.text for statement in compose_statements(changes, inventory, version, **options)]
+
+
+def kinds_of_changes() -> list[type[Change]]:
+    """Every kind of change, in the order of their definitions."""
+    defined = [value for value in vars(model).values() if isinstance(value, type) and issubclass(value, Change)]
+    return [kind for kind in defined if not kind.__subclasses__()]

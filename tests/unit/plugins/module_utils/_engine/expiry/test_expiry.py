@@ -1,0 +1,81 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Expiry changes need approval, count as revokes, and fire only once they are recorded."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.expiry.due import find_due
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions, RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import (
+    ROLE,
+    Expiry,
+    Records,
+    Subject,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import SetExpiry
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.limits import (
+    check_max_revokes,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.digest import compute_digest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.approval import check_approval
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.goals import ApplyManifest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
+
+APP = Subject(ROLE, "app")
+
+
+def plan_expiry_of_existing_grant(mode: str) -> Plan:
+    world = World()
+    world.schema("s", "postgres", ("app", "USAGE", "postgres"))
+    world.table("s", "t", "postgres", ("app", "SELECT", "postgres"))
+    manifest = {"roles": declared("app"), "grants": [rule("app", "SELECT", "table", "s", "t", until="2999-01-01")]}
+    decision = world.outcome(manifest, mode=mode)
+    options = RunOptions(policy_options=PolicyOptions(mode))
+    return ApplyManifest(decision.policy, 0).plan_state(decision, world.state, Lookups(), Records(), options)
+
+
+def test_an_expiry_on_existing_access_counts_as_a_revoke() -> None:
+    plan = plan_expiry_of_existing_grant("authoritative")
+    assert plan.state_changes and not plan.changes
+    assert [problem.code for problem in check_max_revokes(plan, 0)] == ["plan_too_large"]
+    assert not check_max_revokes(plan, 1)
+
+
+def test_additive_mode_adds_no_expiry_to_existing_access() -> None:
+    plan = plan_expiry_of_existing_grant("additive")
+    assert not plan.state_changes
+    assert [item.reason for item in plan.withheld] == ["mode"]
+
+
+def test_only_the_approved_expiry_is_accepted() -> None:
+    state = World().state
+    planned = SetExpiry(APP, until=2_000_000, before=1_000_000)
+    approval = {"digest": compute_digest(state.server, PolicyOptions(), [], state_changes=[planned])}
+
+    def check(change: SetExpiry, *approved: dict[str, str]) -> list[str]:
+        run = RunResult(Plan(state_changes=(change,)), (), state.server, state)
+        return [problem.code for problem in check_approval(RunOptions(approved=approved), run, [], [])]
+
+    assert check(planned, approval) == []
+    assert check(planned) == ["not_approved"]
+    for other in (
+        replace(planned, until=3_000_000),
+        replace(planned, until=None),
+        replace(planned, subject=Subject(ROLE, "other")),
+    ):
+        assert check(other, approval) == ["not_approved"]
+
+
+def test_an_expiry_is_due_once_and_only_after_its_grant_has_committed() -> None:
+    due = Expiry("id", APP, until=10)
+    others = (replace(due, until=11), replace(due, revoked=True), replace(due, in_flight=True))
+    assert find_due(Records(expiries=(due, *others)), 10) == [due]

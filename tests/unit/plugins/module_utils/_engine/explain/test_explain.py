@@ -1,0 +1,203 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Why roles have what they have, without a server: ways, reasons, what the plan does, and the shape of the answers."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.items import build_items
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.model import Explanation
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
+
+
+def explained(
+    world: World, names: Sequence[str], lookups: Lookups | None = None, **raw: Any
+) -> tuple[Explanation, ...]:
+    """What is said of these roles, where a manifest of these sections is applied."""
+    policy = world.policy(raw)
+    lookups = lookups or Lookups()
+    outcome = make_plan(policy, world.state, world.scope(policy), lookups, PolicyOptions())
+    found, problems = explain_access(names, world.state, outcome, lookups, None)
+    assert not problems and not outcome.problems, (problems, outcome.problems)
+    return found
+
+
+def of(found: Sequence[Explanation], kind: str, privilege: str, role: str | None = None) -> Explanation:
+    """The only answer about a kind and a privilege."""
+    wanted = [
+        item
+        for item in found
+        if (item.held.kind, item.held.privilege) == (kind, privilege) and role in (None, item.held.role)
+    ]
+    assert len(wanted) == 1, wanted
+    return wanted[0]
+
+
+def chain(version: int, **inherits: bool) -> World:
+    """app in team in readers, who may read the table t of the owner o."""
+    world = World(version)
+    for name in ("app", "team", "readers"):
+        world.role(name, inherit=inherits.get(name, True))
+    world.table("s", "t", "o", ("readers", "SELECT", "o"))
+    world.member("team", "readers", inherit=inherits.get("team", True))
+    world.member("app", "team", inherit=inherits.get("app", True))
+    return world
+
+
+@pytest.mark.parametrize("version", [15, 16])
+@pytest.mark.parametrize(("inherits", "set_role"), [({}, None), ({"app": False}, "team"), ({"team": False}, "readers")])
+def test_the_path_and_the_role_that_has_to_be_set(
+    version: int, inherits: dict[str, bool], set_role: str | None
+) -> None:
+    found = of(explained(chain(version, **inherits), ["app"]), "table", "SELECT")
+    assert found.held.via == ("team", "readers")
+    assert found.held.set_role == set_role
+    assert [item.name for item in found.objects] == ["t"]
+
+
+def test_the_shortest_path_is_shown_once() -> None:
+    world = chain(16)
+    world.member("app", "readers")
+    assert of(explained(world, ["app"]), "table", "SELECT").held.via == ("readers",)
+
+
+def test_what_is_both_direct_and_public_is_there_twice() -> None:
+    world = World()
+    world.table("s", "t", "o", ("app", "SELECT", "o"), ("PUBLIC", "SELECT", "o"))
+    found = [item.held for item in explained(world, ["app"]) if item.held.kind == "table"]
+    assert [(answer.source, answer.via) for answer in found] == [("direct", ()), ("public", ("PUBLIC",))]
+
+
+def test_grantors_are_told_apart() -> None:
+    world = World()
+    world.table("s", "t", "o", ("b", "SELECT*", "o"), ("app", "SELECT", "o"), ("app", "SELECT", "b"))
+    found = [item.held for item in explained(world, ["app"]) if item.held.kind == "table"]
+    assert [answer.grantor for answer in found] == ["b", "o"]
+
+
+def test_columns_of_the_same_objects_are_one_answer_beside_that_of_the_whole() -> None:
+    world = World()
+    table = world.table("s", "t", "o", ("app", "UPDATE", "o"))
+    world.column("s", table, "a", "o", ("app", "UPDATE", "o"))
+    world.column("s", table, "b", "o", ("app", "UPDATE", "o"))
+    found = [item.columns for item in explained(world, ["app"]) if item.held.privilege == "UPDATE"]
+    assert found == [(), ("a", "b")]
+
+
+def test_a_revoke_on_the_relation_is_what_takes_the_columns() -> None:
+    world = World()
+    table = world.table("s", "t", "o", ("app", "UPDATE", "o"))
+    world.column("s", table, "a", "o", ("app", "UPDATE", "o"))
+    raw = {
+        "roles": declared("app"),
+        "grants": [rule("app", "UPDATE", "table", "s", "t", state="absent")],
+    }
+    found = [item.held for item in explained(world, ["app"], **raw) if item.held.privilege == "UPDATE"]
+    assert [(answer.plan, answer.status, answer.entry) for answer in found] == [("lost", "absent", "grants[0]")] * 2
+
+
+def test_a_rule_that_names_one_table_is_behind_that_one_only() -> None:
+    world = World()
+    world.objects("table", "s", ["t", "u", "v"], "o", ("app", "SELECT", "o"))
+    raw = {
+        "roles": declared("app"),
+        "grants": [rule("app", "SELECT", "table", "s", "u"), rule("app", "SELECT", "table", "s", "*")],
+    }
+    found = {item.held.entry: item for item in explained(world, ["app"], **raw) if item.held.kind == "table"}
+    assert {place: [one.name for one in item.objects] for place, item in found.items()} == {
+        "grants[1]": ["t", "v"],
+        "grants[1], grants[0]": ["u"],
+    }
+
+
+def test_a_predefined_role_and_a_superuser_need_no_objects() -> None:
+    world = World()
+    world.role("pg_read_all_data")
+    world.role("app")
+    world.role("root", superuser=True)
+    world.member("app", "pg_read_all_data")
+    world.table("s", "t", "o")
+    found = explained(world, ["app", "root"])
+    reads = of(found, "table", "SELECT", "app")
+    assert (reads.held.source, reads.held.schema, reads.objects, reads.whole) == ("predefined", None, (), True)
+    assert of(found, "schema", "USAGE", "app").held.source == "predefined"
+    assert of(found, "*", "ALL", "root").held.source == "superuser"
+
+
+@pytest.mark.parametrize(("version", "reached"), [(18, False), (19, True)])
+def test_predefined_roles_reach_large_objects_from_19_on(version: int, reached: bool) -> None:
+    world = World(version)
+    for group, member in (("pg_read_all_data", "reader"), ("pg_write_all_data", "writer")):
+        world.role(group)
+        world.member(member, group)
+    found = [item.held for item in explained(world, ["reader", "writer"]) if item.held.kind == "large_object"]
+    told = [("reader", "SELECT", "predefined"), ("writer", "UPDATE", "predefined")]
+    assert [(answer.role, answer.privilege, answer.source) for answer in found] == (told if reached else [])
+
+
+def test_nobody_but_a_superuser_writes_the_systems_tables() -> None:
+    world = World()
+    world.table("pg_catalog", "pg_t", "postgres", ("app", "SELECT", "postgres"), ("app", "INSERT", "postgres"))
+    assert {item.held.privilege for item in explained(world, ["app"]) if item.held.kind == "table"} == {"SELECT"}
+
+
+@pytest.mark.parametrize("names, path", [(["app", "ap"], "explain[1]"), (["public", "x"], "explain[1]")])
+def test_a_role_that_is_not_there_is_a_problem(names: list[str], path: str) -> None:
+    world = World()
+    world.role("app")
+    policy = world.policy({})
+    outcome = make_plan(policy, world.state, world.scope(policy), Lookups(), PolicyOptions())
+    found, problems = explain_access(names, world.state, outcome, Lookups(), None)
+    assert (found, [problem.path for problem in problems]) == ((), [path])
+    assert problems[0].code == "object_missing"
+
+
+def test_a_role_that_the_plan_makes_gains_everything() -> None:
+    world = World()
+    world.table("s", "t", "o")
+    raw = {"roles": declared("app"), "grants": [rule("app", "SELECT", "table", "s", "t")]}
+    found = explained(world, ["app"], **raw)
+    assert {item.held.plan for item in found} == {"gained"}
+    assert of(found, "table", "SELECT").held.entry == "grants[0]"
+
+
+def test_a_schemas_new_owner_is_one_and_the_old_one_is_not_any_more() -> None:
+    world = World()
+    world.schema("s", "old")
+    world.role("new")
+    raw = {"roles": declared("new", "old"), "schemas": [{"name": "s", "owner": "new"}]}
+    found = explained(world, ["new", "old"], **raw)
+    gained, lost = of(found, "schema", "OWNER", "new").held, of(found, "schema", "OWNER", "old").held
+    assert (gained.plan, gained.rule, lost.plan, lost.rule) == ("gained", "schemas[0]", "lost", "schemas[0]")
+
+
+# ---- the shape of the answers ----------------------------------------------------------------------------------------
+
+
+def test_many_objects_are_counted_and_named_while_there_is_room() -> None:
+    world = World()
+    world.objects("table", "s", [f"t{number}" for number in range(5)], "o", ("app", "SELECT", "o"))
+    world.table("s", "u", "o")
+    found = [item for item in explained(world, ["app"]) if item.held.kind == "table"]
+    (full,), (brief,) = build_items(found, brief=False), build_items(found, brief=True)
+    assert full["object"]["name"] == brief["object"]["name"] == "t0, t1, t2 and 2 more"
+    assert (full["objects"], brief["objects"]) == (["t0", "t1", "t2", "t3", "t4"], ["t0", "t1", "t2"])
+    assert full["count"] == brief["count"] == 5
+
+
+def test_all_tables_of_a_schema_are_a_star() -> None:
+    world = World()
+    world.objects("table", "s", ["t", "u"], "o", ("app", "SELECT", "o"))
+    (item,) = build_items([i for i in explained(world, ["app"]) if i.held.kind == "table"], brief=False)
+    assert (item["object"]["name"], item["objects"], item["count"]) == ("*", [], 2)

@@ -1,0 +1,54 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What an export makes of a server's roles and privileges."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.build import build_manifest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.options import Selection
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.queries import Extras
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
+
+SECRET = "SCRAM-SHA-256$4096:c2FsdA==$a:b"
+
+
+def exported(world: World) -> dict[str, Any]:
+    return build_manifest(world.state, Extras(), Selection(), lambda _text: False, Records()).manifest
+
+
+def test_a_grant_option_on_one_table_is_one_on_that_table_only() -> None:
+    world = World()
+    world.table("s", "t", "o", ("a", "SELECT*", "o"))
+    world.table("s", "u", "o", ("a", "SELECT", "o"))
+    table = {"type": "table", "schema": "s"}
+    assert [line for line in exported(world)["grants"] if line["object"]["type"] == "table"] == [
+        {"role": "a", "privileges": "SELECT", "object": {**table, "name": "t"}, "with_grant_option": True},
+        {"role": "a", "privileges": "SELECT", "object": {**table, "name": "u"}},
+    ]
+
+
+def test_what_public_has_lost_is_absent() -> None:
+    world = World()
+    world.objects("function", "s", ["f"], "o", arguments="")
+    function = {"type": "function", "schema": "s", "name": "f()"}
+    line = {"role": "PUBLIC", "privileges": "EXECUTE", "object": function, "state": "absent"}
+    assert line in exported(world)["grants"]
+
+
+def test_a_member_that_may_not_set_the_role_stays_one() -> None:
+    world = World()
+    world.member("a", "g", set=False)
+    assert exported(world)["memberships"] == [{"role": "g", "members": [{"name": "a", "set": False}]}]
+
+
+@pytest.mark.parametrize(("comment", "found"), [("an app", "an app"), (f"was {SECRET}", None)])
+def test_a_comment_with_a_verifier_stays_out(comment: str, found: Any) -> None:
+    world = World()
+    world.role("a", comment=comment)
+    assert [role.get("comment") for role in exported(world)["roles"] if role["name"] == "a"] == [found]

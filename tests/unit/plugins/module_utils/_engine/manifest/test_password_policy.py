@@ -1,0 +1,212 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Give roles the passwords of the option, and refuse wrong ones before connecting."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import hmac
+from typing import Any
+
+import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
+    ManifestInvalid,
+    Problem,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.passwords import (
+    read_option,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.validator import Report
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Password, Policy
+from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
+
+HUSH = "hush-hush"
+
+
+def scram(password: str, iterations: int = 4096) -> str:
+    """A verifier as PostgreSQL stores it."""
+    salt = b"0123456789abcdef"
+    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, max(iterations, 1))
+    client = hmac.new(salted, b"Client Key", hashlib.sha256).digest()
+    server = hmac.new(salted, b"Server Key", hashlib.sha256).digest()
+    stored = hashlib.sha256(client).digest()
+    parts = [base64.b64encode(part).decode() for part in (salt, stored, server)]
+    return f"SCRAM-SHA-256${iterations}:{parts[0]}${parts[1]}:{parts[2]}"
+
+
+def policy(raw: dict[str, Any]) -> Policy:
+    return read_policy(raw, Secrets())
+
+
+def one(entry: dict[str, Any], **options: Any) -> tuple[Password | None, Any]:
+    """The password and the login of a role called app."""
+    role = policy({"roles": [{"name": "app", **entry}], **options}).roles["app"]
+    return role.password, role.attributes.get("login")
+
+
+def problems(raw: dict[str, Any]) -> list[Problem]:
+    with pytest.raises(ManifestInvalid) as caught:
+        policy(raw)
+    assert HUSH not in str(caught.value) + repr(caught.value.problems)
+    return list(caught.value.problems)
+
+
+def problem(raw: dict[str, Any]) -> Problem:
+    (found,) = problems(raw)
+    return found
+
+
+def test_the_options_password_is_that_of_a_role_that_says_login() -> None:
+    password, login = one({"login": True}, passwords={"app": HUSH})
+    assert password == Password(HUSH, "passwords.app")
+    assert login is True
+
+
+@pytest.mark.parametrize("given", [None, {}, {"app": None}])
+def test_a_password_that_is_not_given_leaves_the_role_as_it_is(given: Any) -> None:
+    assert one({"login": True}, passwords=given) == (None, True)
+
+
+def test_encryption_comes_from_the_entry() -> None:
+    entry = {"login": True, "password_encryption": "server"}
+    assert one(entry, passwords={"app": HUSH})[0] == Password(HUSH, "passwords.app", "server")
+    assert one({"login": True}, passwords={"app": HUSH})[0] == Password(HUSH, "passwords.app", "scram-sha-256")
+
+
+@pytest.mark.parametrize("text", [scram("x"), "md5" + "0" * 32])
+def test_verifier_is_recognized(text: str) -> None:
+    password, _login = one({"login": True}, passwords={"app": text})
+    assert password == Password(text, "passwords.app", verifier=True)
+
+
+def test_empty_password_is_refused() -> None:
+    assert "empty" in problem({"roles": [{"name": "app", "login": True}], "passwords": {"app": ""}}).message
+
+
+def test_a_generated_role_can_get_a_password() -> None:
+    raw = {
+        "profiles": {"ro": {"login": True, "grants": []}},
+        "schemas": [{"name": "s", "profiles": ["ro"]}],
+        "passwords": {"s_ro": HUSH},
+    }
+    role = policy(raw).roles["s_ro"]
+    assert role.password == Password(HUSH, "passwords.s_ro")
+    del raw["profiles"]["ro"]["login"]  # type: ignore[index]
+    assert policy(raw).roles["s_ro"].attributes == {"login": True}
+
+
+def test_a_password_does_not_enable_a_disabled_login() -> None:
+    found = policy({"roles": [{"name": "app", "login": False}], "passwords": {"app": HUSH}})
+    assert (found.roles["app"].attributes, found.roles["app"].password) == ({"login": False}, None)
+    assert found.warnings == ("passwords.app is ignored, because roles[0] disables the login",)
+
+
+def test_no_representation_shows_a_password() -> None:
+    assert HUSH not in repr(policy({"roles": [{"name": "app", "password": HUSH}]}))
+
+
+# ---- what is refused -------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("text", [scram(""), "md5" + hashlib.md5(b"app", usedforsecurity=False).hexdigest()])
+def test_the_verifier_of_an_empty_password_is_refused(text: str) -> None:
+    found = problem({"roles": [{"name": "app", "password": text}]})
+    assert "that of an empty password" in found.message
+    assert (found.path, found.role) == ("passwords.app", "app")
+    assert text not in found.text
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        (f"{HUSH}\0", "NUL"),
+        ("\udc80", "not valid Unicode"),
+        ("md5" + "A" * 32, "looks like a verifier"),
+        ("MD5" + "0" * 32, "looks like a verifier"),
+        ("scram-sha-256$x", "looks like a verifier"),
+        ("SCRAM-SHA-256$", "looks like a verifier"),
+        (" " + scram("x"), "white space around"),
+        (scram("x") + "\n", "white space around"),
+        (scram("x", 0), "between 1 and 10,000,000"),
+        (scram("x").replace("$4096:", "$10000001:"), "between 1 and 10,000,000"),
+    ],
+)
+def test_what_no_server_or_not_every_server_would_take_as_meant_is_refused(text: str, words: str) -> None:
+    found = problem({"roles": [{"name": "app", "login": True}], "passwords": {"app": text}})
+    assert words in found.message
+    assert text.strip() not in found.text
+    assert (found.path, found.role) == ("passwords.app", "app")
+
+
+@pytest.mark.parametrize(
+    ("raw", "words"),
+    [
+        ({"roles": [{"name": "apps", "login": True}]}, "declares no role 'app'; did you mean 'apps'?"),
+        ({"roles": [{"name": "b"}]}, "declares no role 'app'"),
+        ({"roles": [{"name": "app", "external": True}]}, "is external"),
+    ],
+)
+def test_the_option_may_name_only_managed_roles(raw: dict[str, Any], words: str) -> None:
+    found = problem({**raw, "passwords": {"app": HUSH}})
+    assert words in found.message
+    assert (found.path, found.role) == ("passwords.app", "app")
+
+
+def test_where_roles_are_unreadable_the_option_is_not_blamed() -> None:
+    found = problems({"roles": "x", "passwords": {"app": HUSH}})
+    assert [item.path for item in found] == ["roles"]
+
+
+def test_all_problems_of_passwords_are_told_at_once() -> None:
+    roles = [{"name": name, "login": True} for name in "abe"]
+    raw = {"roles": roles, "passwords": {"a": f"{HUSH}\0", "b": HUSH, "d": HUSH, "e": 5}}
+    assert sorted(str(item.path) for item in problems(raw)) == ["passwords.a", "passwords.d", "passwords.e"]
+
+
+# ---- the option ------------------------------------------------------------------------------------------------------
+
+
+def option(raw: Any) -> tuple[dict[str, Password], list[str]]:
+    report = Report()
+    found = read_option(report, raw)
+    texts = [item.text for item in report.problems]
+    assert HUSH not in "".join(texts)
+    return found, texts
+
+
+def test_the_option_may_be_json_text() -> None:
+    assert option('{"app": "hush-hush", "b": null}') == ({"app": Password(HUSH, "passwords.app")}, [])
+
+
+@pytest.mark.parametrize("raw", [HUSH, f"app={HUSH}", f'["{HUSH}"]', [HUSH], 5, True, f'{{"app": "{HUSH}"'])
+def test_an_option_that_is_no_dict_is_refused_without_being_shown(raw: Any) -> None:
+    found, texts = option(raw)
+    assert found == {}
+    assert len(texts) == 1
+    assert "must be a dict of passwords by role" in texts[0]
+
+
+@pytest.mark.parametrize("value", [5, 1.5, True, [HUSH], {"x": HUSH}])
+def test_a_password_that_is_no_text_is_refused_without_being_shown(value: Any) -> None:
+    found, texts = option({"app": value, "b": HUSH})
+    assert list(found) == ["b"]
+    assert len(texts) == 1
+    assert texts[0].startswith("passwords.app: must be text, not a")
+    assert str(value) not in texts[0]
+
+
+@pytest.mark.parametrize("key", ["{{ app_role }}", "{% if x %}app{% endif %}"])
+def test_a_templated_key_is_refused_with_the_form_that_works(key: str) -> None:
+    found, texts = option({key: HUSH})
+    assert not found
+    assert 'passwords: "{{ {app_role: secret} }}"' in texts[0]
+
+
+def test_a_key_that_is_no_text_is_refused() -> None:
+    found, texts = option({5: HUSH})
+    assert not found
+    assert "must be text" in texts[0]

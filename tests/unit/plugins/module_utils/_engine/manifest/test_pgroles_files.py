@@ -1,0 +1,473 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""pgroles manifests as files: each field means what it means there, or is refused."""
+
+from __future__ import annotations
+
+import os
+import textwrap
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+pytest.importorskip("yaml")
+
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
+from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read_files
+
+#: Without a mark a manifest is read as a native one. This key is pgroles' alone and says nothing about access.
+MARK = "auth_providers: []\n"
+MERGED = "has a merge key (<<), which pgroles passes over with all that it stands for: write the keys out"
+
+
+def write(folder: Path, text: str, name: str = "access.yml") -> str:
+    path = folder / name
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(textwrap.dedent(text), encoding="utf-8")
+    return str(path)
+
+
+def read(folder: Path, text: str) -> Declarations:
+    return read_files([write(folder, text)])
+
+
+def marked(folder: Path, text: str) -> Declarations:
+    return read(folder, MARK + textwrap.dedent(text))
+
+
+def found(folder: Path, *texts: str, **options: Any) -> dict[str, str]:
+    """The problems of some files by their paths."""
+    paths = [write(folder, text, f"{name}.yml") for name, text in zip("abc", texts)]
+    with pytest.raises(ManifestInvalid) as caught:
+        read_policy({"manifest": paths, **options})
+    return by_path(caught.value)
+
+
+def by_path(invalid: ManifestInvalid) -> dict[str, str]:
+    together: dict[str, str] = {}
+    for problem in invalid.problems:
+        before = together.get(str(problem.path))
+        together[str(problem.path)] = problem.message if before is None else f"{before}\n{problem.message}"
+    return together
+
+
+def policy(folder: Path, *texts: str, **options: Any) -> Policy:
+    paths = [write(folder, text, f"{name}.yml") for name, text in zip("abc", texts)]
+    return read_policy({"manifest": paths, **options})
+
+
+# ---- which files are pgroles' ----------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    "text",
+    (
+        "auth_providers: [{type: rds_iam, region: eu}]\nroles: [{name: app}]",
+        "roles: [{name: app, preserve_undeclared_grants: false}]",
+        "roles: [{name: b, login: true, password: {from_env: HOME}}, {name: app}]",
+        "roles: [{name: app}]\n"
+        "default_privileges: [{owner: app, scope: {type: schema, schema: s},"
+        " grant: [{role: app, privileges: [SELECT], on_type: table}]}]",
+    ),
+)
+def test_a_mark_makes_a_file_one_of_pgroles(tmp_path: Path, text: str) -> None:
+    # There a role without settings has none, here its settings are its own.
+    assert [role.config for role in read(tmp_path, text).roles.values()] in ([{}], [{}, {}])
+
+
+def test_a_file_without_a_mark_is_a_native_one(tmp_path: Path) -> None:
+    assert read(tmp_path, "roles: [{name: app}]").roles["app"].config is None
+
+
+@pytest.mark.parametrize("text", [MARK, "auth_providers: null\nroles: null"])
+def test_a_file_with_nothing_but_its_mark_declares_nothing(tmp_path: Path, text: str) -> None:
+    assert found(tmp_path, text) == {"a.yml": "declares nothing: of a manifest's sections there is none in it"}
+
+
+def test_a_native_file_stays_as_strict(tmp_path: Path) -> None:
+    assert found(tmp_path, "roles: [{name: app, password: {vault: x}}]") == {
+        "a.yml: roles[0].password": "unknown key 'password'"
+    }
+    [problem] = list(found(tmp_path, "roles: [{name: app}]\n---\nroles: [{name: b}]").values())
+    assert "has several documents, as only a file of Kubernetes resources may: document" in problem
+
+
+# ---- what the same word means ----------------------------------------------------------------------------------------
+
+
+def test_a_schema_without_an_owner_is_the_default_owners(tmp_path: Path) -> None:
+    text = "default_owner: app\nroles: [{name: app}, {name: b}]\nschemas: [{name: s}, {name: t, owner: b}]\n"
+    assert [schema.owner for schema in marked(tmp_path, text).schemas.values()] == ["app", "b"]
+
+
+def test_what_another_file_says_for_the_whole_manifest_changes_nothing(tmp_path: Path) -> None:
+    text = (
+        MARK
+        + """
+roles: [{name: app}]
+profiles: {p: {default_privileges: [{privileges: [SELECT], on_type: table}]}, q: {}}
+schemas: [{name: s, profiles: [p]}, {name: t, profiles: [q]}, {name: u, owner: app, profiles: [p, q]}]
+default_privileges: [{schema: s, grant: [{role: app, privileges: [SELECT], on_type: table}]}]
+"""
+    )
+    other = 'default_owner: b\nrole_pattern: "{profile}_{schema}"\nroles: [{name: b}]'
+    problems = found(tmp_path, text, other)
+    assert list(problems) == ["a.yml: schemas[0].owner", "a.yml: default_privileges[0].owner"]
+    assert set(problems.values()) == {
+        "is required where there is no default_owner: pgroles would take postgres, which is written nowhere"
+    }
+    text = text.replace("default_privileges: [{s", "default_owner: b\ndefault_privileges: [{s")
+    assert set(policy(tmp_path, text, other).roles) == {"app", "b", "s-p", "t-q", "u-p", "u-q"}
+
+
+def test_a_role_has_the_settings_that_it_is_given(tmp_path: Path) -> None:
+    manifest = marked(
+        tmp_path,
+        """
+        roles: [{name: a}, {name: b, config: {work_mem: 8MB}}, {name: c, external: true}]
+        profiles: {p: {}, q: {config: {search_path: "{schema}"}}}
+        """,
+    )
+    assert [role.config and dict(role.config) for role in manifest.roles.values()] == [{}, {"work_mem": ("8MB",)}, None]
+    assert [profile.role.config for profile in manifest.profiles.values()] == [
+        {},
+        {"search_path": ("{schema}",)},
+    ]
+
+
+def test_an_omitted_inherit_of_a_member_is_true(tmp_path: Path) -> None:
+    text = """
+        roles: [{name: g}, {name: a}, {name: b}]
+        memberships: [{role: g, members: [{name: a}, {name: b, inherit: false, admin: true}], exclusive: true}]
+        """
+    found_edges = marked(tmp_path, text)
+    # Before PostgreSQL 16 the member's own attribute decides where the file says nothing.
+    assert [(edge.member, edge.inherit, edge.admin, edge.unsaid) for edge in found_edges.edges.values()] == [
+        ("a", True, False, True),
+        ("b", False, True, False),
+    ]
+    assert found_edges.exclusive == {"g"}
+
+
+def test_what_is_said_of_a_membership_once_is_said(tmp_path: Path) -> None:
+    said = "memberships: [{role: g, members: [{name: a, inherit: true}]}]"
+    unsaid = "memberships: [{role: g, members: [{name: a}]}]"
+    for first, second, whole in ((said, unsaid, False), (unsaid, said, False), (unsaid, unsaid, True)):
+        one, two = (line[len("memberships: [") : -1] for line in (first, second))
+        text = f"{MARK}roles: [{{name: g}}, {{name: a}}]\nmemberships: [{one}, {two}]"
+        assert policy(tmp_path, text).edges["g", "a"].unsaid is whole
+
+
+def test_a_merge_key_stands_for_nothing_there_and_is_refused(tmp_path: Path) -> None:
+    """pgroles passes over it, and a role would have LOGIN here that has none there."""
+    text = "roles: [&base {name: app, login: true}, {<<: *base, name: other}]"
+    assert found(tmp_path, MARK + text) == {"a.yml: roles[1]": MERGED}
+    assert [role.attributes["login"] for role in read(tmp_path, text).roles.values()] == [True, True]
+
+
+def test_additive_role_in_the_spelling_of_the_custom_resource(tmp_path: Path) -> None:
+    text = "roles: [{name: pgloader_pg, external: true, privilegeReconciliation: additive}]"
+    assert policy(tmp_path, MARK + text).roles["pgloader_pg"].additive
+
+
+def test_a_schema_as_scope_of_a_default_privilege(tmp_path: Path) -> None:
+    manifest = marked(
+        tmp_path,
+        """
+        roles: [{name: o}, {name: a}]
+        default_privileges:
+          - {owner: o, scope: {type: schema, schema: s}, grant: [{role: a, privileges: [SELECT], on_type: table}]}
+          - {owner: o, scope: {type: global}, grant: [{role: PUBLIC, privileges: [EXECUTE], on_type: function,
+             ensure: absent}]}
+          - {owner: o, schema: t, grant: [{role: a, privileges: [SELECT], on_type: table}]}
+        """,
+    )
+    assert [rule.schema for rule in manifest.default_rules] == ["s", None, "t"]
+
+
+def test_undeclared_grants_are_preserved_by_the_override(tmp_path: Path) -> None:
+    manifest = marked(
+        tmp_path,
+        """
+        roles:
+          - {name: a, preserve_undeclared_grants: true}
+          - {name: b, preserve_undeclared_grants: false}
+          - {name: c, external: true, privilege_reconciliation: additive}
+        """,
+    )
+    assert [role.additive for role in manifest.roles.values()] == [True, False, True]
+
+
+@pytest.mark.parametrize("on", ("object", "on", "'on'", '"on"'))
+def test_every_spelling_of_the_object(tmp_path: Path, on: str) -> None:
+    target = "{type: table, schema: s, name: '*'}"
+    manifest = marked(
+        tmp_path,
+        f"""
+        roles: [{{name: a}}]
+        grants: [{{role: a, privileges: [SELECT], {on}: {target}}}]
+        profiles: {{p: {{grants: [{{privileges: [USAGE], {on}: {{type: schema}}}}]}}}}
+        """,
+    )
+    assert manifest.rules[0].name == "*"
+    assert manifest.profiles["p"].rules[0].kind == "schema"
+
+
+def test_every_field_of_a_role(tmp_path: Path) -> None:
+    role = marked(
+        tmp_path,
+        """
+        roles:
+          - name: a
+            login: true
+            superuser: true
+            createdb: true
+            createrole: true
+            inherit: false
+            replication: true
+            bypassrls: true
+            connection_limit: 0
+            comment: text
+            password_valid_until: "2027-01-31T00:00:00+01:00"
+        """,
+    ).roles["a"]
+    flags = dict.fromkeys(("login", "superuser", "createdb", "createrole", "replication", "bypassrls"), True)
+    valid_until = 1801350000 * 10**6
+    assert role.attributes == {**flags, "inherit": False, "connection_limit": 0, "valid_until": valid_until}
+    assert role.comment == "text"
+
+
+def test_retirement_carries_over(tmp_path: Path) -> None:
+    entry = marked(
+        tmp_path,
+        """
+        roles: [{name: b}]
+        retirements: [{role: a, reassign_owned_to: b, drop_owned: true, terminate_sessions: true}]
+        """,
+    ).retirements["a"]
+    assert (entry.heir, entry.drop_owned, entry.terminate_sessions) == ("b", True, True)
+
+
+# ---- passwords -------------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("role", "path", "words"),
+    (
+        ("password: {from_env: HOME}", "password", "is only for a role with login: true"),
+        ("password: {from_env: HOME}, login: false", "password", "is only for a role with login: true"),
+        ("password: {from_env: HOME, secretRef: {name: s}}, login: true", "password", "must have exactly one of"),
+        ("password: {from_env: HOME, frm: x}, login: true", "password.frm", "unknown key 'frm'"),
+    ),
+)
+def test_a_password_that_cannot_be_used(tmp_path: Path, role: str, path: str, words: str) -> None:
+    problems = found(tmp_path, f"roles: [{{name: app, {role}}}]")
+    assert list(problems) == [f"a.yml: roles[0].{path}"]
+    assert words in problems[f"a.yml: roles[0].{path}"]
+
+
+@pytest.mark.parametrize("source", ["from_env: APP_PW", "secretRef: {name: s}", "generate: {length: 20}"])
+def test_password_comes_from_the_option(tmp_path: Path, source: str) -> None:
+    text = f"{MARK}roles: [{{name: app, login: true, password: {{{source}}}}}]"
+    assert policy(tmp_path, text, passwords={"app": "un-guess-able"}).roles["app"].password is not None
+    role = policy(tmp_path, text).roles["app"]
+    assert (role.password, role.named_password) == (None, True)
+
+
+def test_public_is_no_role_that_has_a_problem(tmp_path: Path) -> None:
+    text = """
+        roles: [{name: app}]
+        default_privileges:
+          - {owner: app, schema: s, grant: [{role: PUBLIC, ensure: absent, privileges: [EXECUTE], on_type: function}]}
+        """
+    with pytest.raises(ManifestInvalid) as caught:
+        policy(tmp_path, MARK + textwrap.dedent(text))
+    (problem,) = caught.value.problems
+    assert (problem.path, problem.role) == ("a.yml: default_privileges[0].grant[0].ensure", None)
+    assert "cannot be taken in one schema" in problem.message
+
+
+def test_a_password_in_the_wrong_place_is_a_secret_and_in_no_message(tmp_path: Path) -> None:
+    hush = "Hush-hush-7"
+    text = f"""
+        auth_providers: []
+        roles:
+          - {{name: a, login: true, password: {hush}1}}
+          - {{name: b, login: true, password: {{from_env: HOME, value: {hush}2}}}}
+          - {{name: c, passwd: {hush}3}}
+          - {hush}4
+        """
+    secrets = Secrets()
+    with pytest.raises(ManifestInvalid) as caught:
+        read_policy({"manifest": [write(tmp_path, text)]}, secrets)
+    assert hush not in " ".join(problem.text for problem in caught.value.problems)
+    assert len(caught.value.problems) == 4
+    assert {f"{hush}1", f"{hush}2", f"{hush}3"} == set(secrets.texts()) - {os.environ["HOME"]}
+
+
+# ---- what does not carry over ----------------------------------------------------------------------------------------
+
+#: Each: what a marked manifest has beside its roles a and o, where the message points, what it says.
+REFUSED: list[tuple[str, str, str]] = [
+    ("suspend: true", "suspend", "unknown key 'suspend'; known here: role_pattern, default_owner"),
+    ("scope: {roles: [a]}", "scope", "unknown key 'scope'"),
+    ("grant: []", "grant", "unknown key 'grant'; did you mean 'grants'?"),
+    (
+        "memberships: [{role: a, members: [{name: o, set: false}]}]",
+        "memberships[0].members[0].set",
+        "unknown key 'set'",
+    ),
+    (
+        "grants: [{role: a, privileges: [SELECT], with_grant_option: true, on: {type: table, schema: s, name: t}}]",
+        "grants[0].with_grant_option",
+        "unknown key 'with_grant_option'",
+    ),
+    (
+        "grants: [{role: a, privileges: [SELECT], on: {type: table, schema: s, name: t, columns: [c]}}]",
+        "grants[0].on.columns",
+        "unknown key 'columns'",
+    ),
+    ("grants: [{role: a, privileges: [SELECT], on: {type: table, schema: s}}]", "grants[0].on.name", "is required"),
+    (
+        "grants: [{role: a, privileges: [SELCT], on: {type: table, schema: s, name: t}}]",
+        "grants[0].privileges[0]",
+        "'SELCT' is not a privilege of the type table",
+    ),
+    (
+        "grants: [{role: public, privileges: [SELECT], on: {type: table, schema: s, name: t}}]",
+        "grants[0].role",
+        "'public' is no role's name: the pseudo-role is written PUBLIC",
+    ),
+    ("retirements: [{role: x, all_databases: true}]", "retirements[0].all_databases", "unknown key 'all_databases'"),
+    (
+        "default_privileges: [{owner: o, grant: [{role: a, privileges: [SELECT], on_type: table}]}]",
+        "default_privileges[0]",
+        "must have schema, or scope: {type: global}",
+    ),
+    (
+        "default_privileges: [{schema: s, grant: [{role: a, privileges: [SELECT], on_type: table}]}]",
+        "default_privileges[0].owner",
+        "default_owner",
+    ),
+    (
+        "default_privileges: [{owner: o, schema: s, scope: {type: schema, schema: s},"
+        " grant: [{role: a, privileges: [SELECT], on_type: table}]}]",
+        "default_privileges[0].scope",
+        "excludes schema",
+    ),
+    (
+        "default_privileges: [{owner: o, scope: {type: global, schema: s},"
+        " grant: [{role: a, privileges: [SELECT], on_type: table}]}]",
+        "default_privileges[0].scope.schema",
+        "unknown key 'schema'",
+    ),
+    (
+        "default_privileges: [{owner: o, scope: {type: schema},"
+        " grant: [{role: a, privileges: [SELECT], on_type: table}]}]",
+        "default_privileges[0].scope.schema",
+        "is required",
+    ),
+    (
+        "default_privileges: [{owner: o, schema: s, grant: [{role: a, privileges: [SELECT], on_type: view}]}]",
+        "default_privileges[0].grant[0].on_type",
+        "default privileges on table cover all of them",
+    ),
+    (
+        "profiles: {p: {default_privileges: [{role: a, privileges: [SELECT], on_type: table}]}}",
+        "profiles.p.default_privileges[0].role",
+        "a profile names no role",
+    ),
+    (
+        "profiles: {p: {grants: [{privileges: [SELECT], on: {type: table, schema: s, name: t}}]}}",
+        "profiles.p.grants[0].on.schema",
+        "a profile's objects are in the schema",
+    ),
+    ("profiles: {p: {logn: true}}", "profiles.p.logn", "unknown key 'logn'; did you mean 'login'?"),
+    ("schemas: [{name: s, profiles: [p]}]", "schemas[0].profiles[0]", "'p'"),
+    ("schemas: {name: s}", "schemas", "must be a list"),
+]
+
+
+@pytest.mark.parametrize(("text", "path", "words"), REFUSED, ids=[text for text, _path, _words in REFUSED])
+def test_what_does_not_carry_over_is_refused_by_name(tmp_path: Path, text: str, path: str, words: str) -> None:
+    problems = found(tmp_path, f"{MARK}roles: [{{name: a}}, {{name: o}}]\n{text}\n")
+    assert list(problems) == [f"a.yml: {path}"]
+    assert words in problems[f"a.yml: {path}"]
+
+
+def test_all_problems_at_once(tmp_path: Path) -> None:
+    text = """
+        auth_providers: []
+        roles: [{name: a, logn: true, connection_limit: many}, {name: a}]
+        grants: [{role: b, privileges: [EXECUTE], on: {type: table, schema: s, name: t}}]
+        """
+    assert list(found(tmp_path, text)) == [
+        "a.yml: roles[0].logn",
+        "a.yml: roles[0].connection_limit",
+        "a.yml: roles[1]",
+        "a.yml: grants[0].privileges[0]",
+    ]
+
+
+def test_files_of_different_tools_compose(tmp_path: Path) -> None:
+    theirs = f"{MARK}roles: [{{name: a}}]\nmemberships: [{{role: g, members: [{{name: a}}]}}]"
+    ours = "roles: [{name: g}]"
+    assert set(policy(tmp_path, theirs, ours).roles) == {"a", "g"}
+    edge = "memberships: [{role: g, members: [{name: a, inherit: true}]}]"
+    problems = found(tmp_path, theirs, f"roles: [{{name: g}}, {{name: a}}]\n{edge}")
+    assert problems == {
+        "b.yml: roles[1]": "the role 'a' is declared twice: in a.yml: roles[0] and in b.yml: roles[1]",
+        "b.yml: memberships[0].members[0]": "the membership of 'a' in 'g' is declared in two files: in a.yml:"
+        " memberships[0].members[0] and in b.yml: memberships[0].members[0]",
+    }
+
+
+# ---- the database ----------------------------------------------------------------------------------------------------
+
+ON_A_DATABASE = "grants: [{{role: app, privileges: [CONNECT], {key}: {{type: database, name: {name}}}}}]"
+
+
+def test_a_file_with_a_grant_on_a_database_is_for_that_database(tmp_path: Path) -> None:
+    roles = "roles: [{name: app}]\n"
+    whole = policy(tmp_path, MARK + roles + ON_A_DATABASE.format(key="on", name="shop"))
+    (entry,) = whole.databases
+    assert (entry.name, entry.source, entry.connected) == ("shop", "a.yml: grants[0].on.name", True)
+    assert policy(tmp_path, roles + ON_A_DATABASE.format(key="object", name="shop")).databases == ()
+    two = found(
+        tmp_path,
+        MARK + roles + ON_A_DATABASE.format(key="object", name="shop"),
+        MARK + ON_A_DATABASE.format(key="object", name="other"),
+    )
+    [problem] = list(two.items())
+    assert problem[0] == "b.yml: grants[0].object.name" and "'other' is not 'shop'" in problem[1]
+
+
+# ---- unsupported formats ---------------------------------------------------------------------------------------------
+
+POLICY = """
+apiVersion: pgroles.io/v1alpha1
+kind: PostgresPolicy
+spec:
+  roles: [{name: somebody}]
+"""
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("shared: {default_owner: a}\nsources: [{file: part.yml}]", {"a.yml": "pgroles bundles are not supported"}),
+        ("policy: {name: app}\nroles: [{name: somebody}]", {"a.yml": "pgroles bundles are not supported"}),
+        (POLICY, {"a.yml: kind": "PostgresPolicy resources are not supported"}),
+    ],
+)
+def test_unsupported_format_is_the_only_error(tmp_path: Path, text: str, expected: dict[str, str]) -> None:
+    """The file may declare the roles that other files name, so those are not reported as unknown."""
+    other = "grants: [{role: somebody, privileges: [CONNECT], object: {type: database}}]"
+    assert found(tmp_path, text, other) == expected

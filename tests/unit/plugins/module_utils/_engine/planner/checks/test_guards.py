@@ -1,0 +1,173 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Which losses of access stop an apply, and which only cause a warning."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import RevokeDefault
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.limits import (
+    check_max_revokes,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.verify import only_known
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import (
+    Plan,
+    World,
+    declared,
+    rule,
+)
+
+READ = [rule("app", "SELECT", "table", "s", "*")]
+CLOSED = [
+    rule("app", "CONNECT", "database"),
+    rule("public", "CONNECT TEMPORARY", "database", state="absent"),
+]
+
+
+def build(*readers: str) -> World:
+    """Make a table in a schema that everybody can use. ``readers`` can read the table."""
+    world = World()
+    for name in ("app", "old", "etl", "idle"):
+        world.role(name, login=True)
+    public = [("PUBLIC", name, "postgres") for name in ("CONNECT", "TEMPORARY")]
+    world.database("app", "postgres", *public)
+    world.schema("s", "postgres", ("PUBLIC", "USAGE", "postgres"))
+    world.table("s", "t", "postgres", *((name, "SELECT", "postgres") for name in ("app", *readers)))
+    return world
+
+
+def manifest(grants: list[Any], *names: str) -> dict[str, Any]:
+    usage = rule("PUBLIC", "USAGE", "schema", name="s")
+    return {"roles": declared("app", *names, login=True), "grants": [*grants, usage]}
+
+
+def guards(world: World, raw: dict[str, Any], *connected: str, **more: Any) -> list[str]:
+    problems = world.losses(raw, *connected, **more).find_guards()
+    assert {problem.code for problem in problems} <= {"guard"} and all(problem.hint for problem in problems)
+    return [problem.message for problem in problems]
+
+
+def test_an_undeclared_login_is_guarded_whether_connected_or_not() -> None:
+    message = "old (undeclared) will lose SELECT on s.t"
+    assert guards(build("old"), manifest(READ)) == [message]
+    assert guards(build("old"), manifest(READ), "old") == [message.replace("undeclared", "undeclared, connected")]
+
+
+def test_a_declared_login_is_guarded_while_it_is_connected() -> None:
+    raw = manifest(READ, "old")
+    assert guards(build("old"), raw) == []
+    assert guards(build("old"), raw, elsewhere=["old"]) == []
+    assert guards(build("old"), raw, "old") == ["old (connected) will lose SELECT on s.t"]
+
+
+def test_what_the_manifest_revokes_by_name_is_meant() -> None:
+    raw = manifest([*READ, rule("old", "SELECT", "table", "s", "t", state="absent")], "old")
+    assert guards(build("old"), raw, "old") == []
+
+
+def test_only_what_is_revoked_by_name_is_meant() -> None:
+    other = build("old")
+    other.table("s", "u", "postgres", ("old", "SELECT", "postgres"), ("old", "INSERT", "postgres"))
+    for name, told in (("t", ["s.u"]), ("u", ["s.t", "s.u"])):
+        raw = manifest([*READ, rule("old", "SELECT", "table", "s", name, state="absent")], "old")
+        assert [message.split()[-1] for message in guards(other, raw, "old")] == told
+    # Without the schema, its objects are out of reach.
+    world = World()
+    world.role("old", login=True)
+    world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
+    world.schema("s", "postgres", ("old", "USAGE", "postgres"))
+    world.table("s", "t", "postgres", ("old", "SELECT", "postgres"))
+    usage = rule("old", "USAGE", "schema", name="s", state="absent")
+    assert guards(world, manifest([usage], "old"), "old") == []
+    assert guards(world, manifest([], "old"), "old") == ["old (connected) will lose SELECT on s.t"]
+
+
+def test_access_by_a_group_is_access() -> None:
+    world = build("readers")
+    world.member("old", "readers")
+    raw = manifest(READ)
+    switches = "old can SET ROLE to readers"
+    assert guards(world, raw) == [f"old (undeclared), readers (undeclared) will lose SELECT on s.t; {switches}"]
+    # The login keeps its access, but not while it acts as the group.
+    world = build("readers", "old")
+    world.member("old", "readers")
+    raw = manifest([*READ, rule("old", "SELECT", "table", "s", "*")], "old")
+    assert guards(world, raw, "old") == [f"readers (undeclared) will lose SELECT on s.t; {switches}"]
+    world = build("readers", "old")
+    world.member("old", "readers", set=False)
+    assert guards(world, raw, "old") == []
+
+
+def test_logins_that_only_could_connect_do_not_stop_a_run() -> None:
+    raw = manifest([*READ, *CLOSED])
+    world = build()
+    assert guards(world, raw) == []
+    assert guards(world, raw, "idle") == ["idle (undeclared, connected) will lose CONNECT, TEMPORARY on database app"]
+    # PostgreSQL's own groups give access that no ACL shows.
+    world.member("etl", "pg_monitor")
+    assert guards(world, raw) == ["etl (undeclared) will lose CONNECT, TEMPORARY on database app"]
+
+
+def test_a_declared_login_that_keeps_privileges_has_to_connect() -> None:
+    raw = manifest([*READ, *CLOSED, rule("etl", "SELECT", "table", "s", "*")], "etl", "idle", "old")
+    assert guards(build("etl"), raw) == [
+        "etl will lose CONNECT, TEMPORARY on database app, while other privileges remain"
+    ]
+
+
+def test_an_omitted_login_is_left_to_its_own_guard() -> None:
+    """tests/server/checks/test_guards.py covers that guard."""
+    raw = manifest([*READ, rule("etl", "SELECT", "table", "s", "*")])
+    raw["roles"] += [{"name": "etl"}, {"name": "idle", "login": True, "connection_limit": 0}]
+    assert guards(build("etl"), raw, "etl", "idle") == []
+
+
+def test_owners_of_definer_functions_count_without_a_login() -> None:
+    world = build("api")
+    assert guards(world, manifest(READ)) == []
+    (message,) = guards(world, manifest(READ), code={"api": "s.f()"})
+    assert message.startswith("api (undeclared) will lose SELECT on s.t;") and "s.f()" in message
+
+
+def test_declared_owners_of_definer_functions_count_too() -> None:
+    (message,) = guards(build("old"), manifest(READ, "old"), code={"old": "s.f()"})
+    assert message == "old will lose SELECT on s.t; s.f() runs with the privileges of old"
+
+
+def test_who_needs_access_is_part_of_the_plan() -> None:
+    raw = manifest([*READ, *CLOSED])
+    world = build()
+    assert world.losses(raw, "idle").get_marks().in_use == world.losses(raw).get_marks().in_use
+    before = world.losses(raw).get_marks().in_use
+    world.member("idle", "pg_monitor")
+    assert world.losses(raw).get_marks().in_use != before
+
+
+def test_a_plan_beyond_its_limit_stops_the_apply() -> None:
+    world = build()
+    own, member = world.ref("postgres"), world.ref("app")
+    target = world.target("table", "s", [world.table("s", "u", "postgres")], "postgres")
+    changes = (
+        world.revoke(target, "app", "SELECT", "INSERT"),
+        RevokeDefault(own, "s", "table", member, frozenset({"SELECT"})),
+    )
+    assert check_max_revokes(Plan(changes), 3) == []
+    (problem,) = check_max_revokes(Plan(changes), 2)
+    assert problem.message == "the plan revokes 3 privileges, and max_revokes is 2"
+
+
+def test_a_second_look_leaves_out_what_appeared_since() -> None:
+    world = build()
+    first, later = (world.table("s", name, "postgres") for name in ("first", "later"))
+    target = world.target("table", "s", [first, later], "postgres")
+    only = target._replace(objects=(later,))
+    changes = [
+        world.grant(target, "app", "SELECT"),
+        world.revoke(only, "app", "SELECT"),
+        world.revoke(target._replace(objects=(first,)), "stranger", "SELECT"),
+    ]
+    known: Any = only_known(changes, {first.oid}, {world.oid("app")})
+    assert [change.target.objects for change in known] == [(first,)]

@@ -1,0 +1,310 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Passwords and their records on their way to a server that is made up: what it would be sent, and what is told."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import Any
+
+import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import queries
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
+    CommentRole,
+    Plan,
+    SetPassword,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+    PasswordFacts,
+    RoleRef,
+    State,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import SetFingerprint
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.passwords import (
+    compute_fingerprint,
+    declared,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile import (
+    send_passwords as password_sending,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.execute import _warn_about_passwords
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.send_passwords import hide_passwords
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, writes
+from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
+from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils._engine.db.test_sealed import opened
+from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils._engine.manifest.test_password_policy import (
+    scram,
+)
+
+psycopg = pytest.importorskip("psycopg")
+
+HUSH = "hush-hush"
+KEY = b"k" * 16
+SEAL = "ab" * 32
+
+
+class Cursor:
+    """Remembers what it was told to execute, or refuses it."""
+
+    def __init__(self, connection: Connection) -> None:
+        self.statusmessage: str | None = None
+        self._connection = connection
+
+    def execute(self, statement: bytes, _parameters: Any = None) -> None:
+        text = statement.decode()
+        self._connection.sent.append(text)
+        refused = self._connection.refused
+        if refused is not None and refused in text:
+            raise psycopg.errors.lookup("42501")("not this")
+        self.statusmessage = "DONE"
+
+
+class Connection:
+    """What this part of the module asks of a connection."""
+
+    def __init__(self, refused: str | None = None) -> None:
+        self.closed = False
+        self.refused = refused
+        self.sent: list[str] = []
+        self.keys = 0
+        self.has_plpgsql = True
+        self.encrypted: list[tuple[bytes, bytes, bytes]] = []
+        self.pgconn = self
+
+    def cursor(self) -> Cursor:
+        return Cursor(self)
+
+    def add_notice_handler(self, _handler: Any) -> None:
+        """The server says nothing."""
+
+    def remove_notice_handler(self, _handler: Any) -> None:
+        """The server says nothing."""
+
+    def encrypt_password(self, password: bytes, role: bytes, algorithm: bytes) -> bytes:
+        self.encrypted.append((password, role, algorithm))
+        return b"SCRAM-of-" + password
+
+    def fetch(self, queries: Sequence[tuple[str, Any]]) -> list[list[tuple[Any, ...]]]:
+        return [self._answer(query) for query, _parameters in queries]
+
+    def _answer(self, query: str) -> list[tuple[Any, ...]]:
+        if "gen_random_uuid" in query:
+            self.keys += 1
+            return [(SEAL, None)]
+        if "pg_language" in query:
+            return [()] if self.has_plpgsql else []
+        self.sent.append(query)
+        return []
+
+
+@pytest.fixture(autouse=True)
+def _without_pipeline(monkeypatch: pytest.MonkeyPatch) -> None:
+    @contextmanager
+    def alone(_connection: Any) -> Iterator[None]:
+        yield
+
+    monkeypatch.setattr(queries, "pipelined", alone)
+    monkeypatch.setattr(password_sending, "fetch", Connection.fetch)
+    monkeypatch.setattr(store, "fetch", Connection.fetch)
+    monkeypatch.setattr(psycopg.Pipeline, "is_supported", lambda: False)
+
+
+class Case:
+    """A server with some roles, of which the manifest says something."""
+
+    def __init__(self, *entries: Mapping[str, Any], admin_login: str = "postgres", **facts: Any) -> None:
+        self.world = World(admin_login=admin_login)
+        for entry in entries:
+            self.world.ref(entry["name"])
+        self.policy: Policy = read_policy({"roles": list(entries)}, Secrets())
+        self.facts = PasswordFacts(**facts)
+        self.connection = Connection()
+
+    @property
+    def state(self) -> State:
+        return replace(self.world.state, passwords=self.facts)
+
+    def set(self, *names: str, **flags: Any) -> Plan:
+        """A plan that sets these passwords, and does something else as well."""
+        others = (CommentRole(self.world.ref("other"), "x", None, ""),)
+        return Plan((*others, *(SetPassword(self.world.ref(name), "", **flags) for name in names)))
+
+    def hidden(self, plan: Plan) -> dict[str, str]:
+        return dict(hide_passwords(self.connection, plan, self.policy, self.state))  # type: ignore[arg-type]
+
+    def remember(self, *names: str) -> None:
+        oids = {name: self.world.oid(name) for name in names}
+        fingerprints = {name: self.print_of(name) for name in names}
+        write = writes.PendingWrite([SetFingerprint(name) for name in names], 42, oids, {}, fingerprints)
+        store._store_fingerprints(self.connection, write)
+
+    def print_of(self, name: str) -> bytes:
+        ref = self.world.ref(name)
+        return compute_fingerprint(declared(self.policy)[name], ref, self.state, KEY)
+
+
+def entry(name: str = "app", password: str = HUSH, **more: Any) -> dict[str, Any]:
+    return {"name": name, "password": password, **more}
+
+
+def shown(name: str) -> str:
+    return f"ALTER ROLE \"{name}\" PASSWORD '********'"
+
+
+def unsealed(block: str) -> str:
+    return opened(block, SEAL).decode()
+
+
+# ---- what is sent ----------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("given", "sent", "encrypted"),
+    [
+        (entry(), f"SCRAM-of-{HUSH}", True),
+        (entry(password_encryption="server"), HUSH, False),
+        (entry(password=scram("x")), scram("x"), False),
+        (entry(password=scram("x"), password_encryption="server"), scram("x"), False),
+        (entry(password="md5" + "0" * 32), "md5" + "0" * 32, False),
+    ],
+)
+def test_clear_text_is_sent_only_where_the_server_is_to_hash(given: dict[str, Any], sent: str, encrypted: bool) -> None:
+    case = Case(given)
+    found = case.hidden(case.set("app"))
+    assert list(found) == [shown("app")]
+    assert unsealed(found[shown("app")]) == f"ALTER ROLE \"app\" PASSWORD '{sent}'"
+    text = given["password"].encode()
+    assert case.connection.encrypted == ([(text, b"app", b"scram-sha-256")] if encrypted else [])
+    assert HUSH not in found[shown("app")]
+    assert sent not in found[shown("app")]
+
+
+def test_a_password_is_quoted_for_sql_inside_the_seal() -> None:
+    case = Case(entry(password="it's \\", password_encryption="server"))
+    block = next(iter(case.hidden(case.set("app")).values()))
+    assert unsealed(block) == "ALTER ROLE \"app\" PASSWORD  E'it''s \\\\'"
+
+
+@pytest.mark.parametrize("plan", [Plan(), Plan((SetPassword(RoleRef(5, "app"), "", clear=True),))])
+def test_where_no_password_is_sent_nothing_is_asked(plan: Plan) -> None:
+    case = Case(entry())
+    assert case.hidden(plan) == {}
+    assert case.connection.keys == 0
+
+
+def test_many_passwords_share_a_key_and_no_pad() -> None:
+    names = ["a", "b", "c"]
+    case = Case(*(entry(name) for name in names))
+    found = case.hidden(case.set(*names))
+    assert list(found) == [shown(name) for name in names]
+    assert case.connection.keys == 1
+    assert [unsealed(block) for block in found.values()] == [
+        f"ALTER ROLE \"{name}\" PASSWORD 'SCRAM-of-{HUSH}'" for name in names
+    ]
+    assert len({str(re.findall(r"int4send\((\d+)\)", block)) for block in found.values()}) == 3
+
+
+@pytest.mark.parametrize("name", ["app", 'a"b', "x PASSWORD 'y", "$sealed$"])
+def test_the_locks_are_taken_by_the_same_statement_without_a_word(name: str) -> None:
+    case = Case(entry(name))
+    block = next(iter(case.hidden(case.set(name)).values()))
+    quoted = name.replace('"', '""')
+    assert re.search(r"BEGIN\n\s*(.*?);\n\s*FOR", block).group(1) == f'ALTER ROLE "{quoted}"'  # type: ignore[union-attr]
+
+
+def test_the_executors_own_password_is_locked_by_all_that_15_lets_it_do() -> None:
+    case = Case(entry(), admin_login="app")
+    block = next(iter(case.hidden(case.set("app")).values()))
+    assert 'BEGIN\n    ALTER ROLE "app" PASSWORD NULL;' in block
+
+
+def test_where_nothing_can_be_sealed_the_statement_goes_as_it_is_with_a_verifier() -> None:
+    case = Case(entry(), sealing=False)
+    assert case.hidden(case.set("app")) == {shown("app"): f"ALTER ROLE \"app\" PASSWORD 'SCRAM-of-{HUSH}'"}
+
+
+# ---- what is remembered ----------------------------------------------------------------------------------------------
+
+
+def rows_of(block: str) -> list[tuple[int, str]]:
+    return [(int(oid), digits) for oid, digits in re.findall(r"\((\d+), '([0-9a-f]{64})'\)", block)]
+
+
+def test_records_are_written_under_a_lock_and_sealed() -> None:
+    case = Case(entry())
+    case.remember("app")
+    lock, block = case.connection.sent
+    assert lock == "SELECT FROM role_reconcile.password_fingerprint WHERE transaction_id = 42 FOR UPDATE"
+    assert rows_of(unsealed(block)) == [(case.world.oid("app"), case.print_of("app").hex())]
+    assert case.print_of("app").hex() not in block
+    assert "BEGIN\n    NULL;" in block
+
+
+def test_rows_go_in_batches_that_share_a_key_and_no_pad() -> None:
+    names = [f"r{number:02}" for number in range(2 * writes._FINGERPRINT_BATCH + 1)]
+    case = Case(*(entry(name) for name in names))
+    case.remember(*names)
+    lock, *blocks = case.connection.sent
+    assert lock.endswith("FOR UPDATE")
+    assert case.connection.keys == 1
+    rows = [rows_of(unsealed(block)) for block in blocks]
+    assert [len(batch) for batch in rows] == [writes._FINGERPRINT_BATCH, writes._FINGERPRINT_BATCH, 1]
+    assert sorted(row for batch in rows for row in batch) == sorted(
+        (case.world.oid(name), case.print_of(name).hex()) for name in names
+    )
+    assert len({str(re.findall(r"int4send\((\d+)\)", block)) for block in blocks}) == 3
+
+
+@pytest.mark.parametrize("sealing", [True, False])
+def test_a_refusal_shows_no_fingerprint(sealing: bool) -> None:
+    case = Case(entry())
+    case.connection.has_plpgsql = sealing
+    case.connection.refused = "DO $" if sealing else "UPDATE"
+    with pytest.raises(Failure) as caught:
+        case.remember("app")
+    result = str(caught.value.as_result())
+    assert case.print_of("app").hex() not in result
+    assert "sealed" not in result
+    assert str(caught.value.statement).startswith("UPDATE role_reconcile.password_fingerprint")
+    assert caught.value.sqlstate == "42501"
+
+
+def test_no_md5_of_anything_is_needed(monkeypatch: pytest.MonkeyPatch) -> None:
+    def refused(*_arguments: Any, **_options: Any) -> None:
+        raise ValueError("disabled for FIPS")
+
+    monkeypatch.setattr(hashlib, "md5", refused)
+    case = Case(entry())
+    assert len(case.hidden(case.set("app"))) == 1
+    case.remember("app")
+
+
+# ---- warnings --------------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("facts", "names", "words"),
+    [
+        ({"sealing": False}, ("app",), "server's log can show verifiers"),
+        ({"sealing": False}, (), None),
+    ],
+)
+def test_warning_about_a_log_that_shows_verifiers(
+    facts: dict[str, Any], names: tuple[str, ...], words: str | None
+) -> None:
+    case = Case(entry(), entry("b"), **facts)
+    found = _warn_about_passwords(case.set(*names), case.state, RunOptions())
+    assert len(found) == (words is not None)
+    assert all(str(words) in text for text in found)
+    assert _warn_about_passwords(case.set(*names, clear=True), case.state, RunOptions()) == []

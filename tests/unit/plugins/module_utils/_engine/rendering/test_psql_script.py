@@ -1,0 +1,215 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Scripts for psql: comments that nothing ends, the rules behind a statement, what is left out and what is refused."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+import pytest
+import yaml
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem, visible
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
+    AddMember,
+    CommentRole,
+    Grant,
+    LendUsage,
+    RemoveMember,
+    Revoke,
+    SetPassword,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.statement import Statement
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering import psql_script as script
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.psql_script import (
+    Frame,
+    list_reasons,
+    write_plan_script,
+)
+from ansible_collections.pg_access.reconcile.tests.support.paths import CHECKOUT
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
+
+sql = pytest.importorskip("psycopg").sql
+
+
+def frame(world: World, **changed: Any) -> Frame:
+    return Frame(world.state, PolicyOptions(), "sha256:0", **changed)
+
+
+def of_plan(world: World, manifest: dict[str, Any], refused: Sequence[Problem] = (), **changed: Any) -> str:
+    composed = compose_statements(world.plan(manifest).changes, {}, world.version)
+    return write_plan_script(frame(world, **changed), composed, refused)
+
+
+def body(text: str) -> list[str]:
+    """What follows the beginning that every script has."""
+    return text.partition("SET LOCAL lock_timeout = 3000;\nSET LOCAL statement_timeout = 0;\n")[2].splitlines()
+
+
+def test_the_version_is_that_of_the_collection() -> None:
+    assert yaml.safe_load((CHECKOUT / "galaxy.yml").read_text())["version"] == script.VERSION
+
+
+@pytest.mark.parametrize(
+    "text, shown",
+    [
+        ("a b", "a b"),
+        ("zoë 日本", "zoë 日本"),
+        ("a\n\\! b", "a\\n\\! b"),
+        ("a\rb\x0bc\x85d\u2028e", "a\\rb\\u000bc\\u0085d\\u2028e"),
+        ("\u202egnp", "\\u202egnp"),
+        ("report\u034fing", "report\\u034fing"),
+        ("\udcff", "\\udcff"),
+        ("a\u00a0b", "a\\u00a0b"),
+    ],
+)
+def test_a_comment_stays_on_its_line(text: str, shown: str) -> None:
+    assert visible(text) == shown
+    assert len(visible(text).splitlines()) == 1
+
+
+def test_a_statement_has_its_rules_in_front_of_it_once() -> None:
+    world = World()
+    world.table("s", "t", "o", ("old", "SELECT", "o"))
+    manifest = {
+        "roles": declared("a", "b"),
+        "grants": [rule("b", "SELECT", "table", "s", "t"), rule("a", "SELECT", "table", "s", "t")],
+    }
+    assert body(of_plan(world, manifest)) == [
+        "",
+        "-- roles[0]",
+        'CREATE ROLE "a";',
+        "",
+        "-- roles[1]",
+        'CREATE ROLE "b";',
+        "",
+        "-- grants[0], grants[1]",
+        'GRANT USAGE ON SCHEMA "s" TO "a", "b";',
+        'GRANT SELECT ON TABLE "s"."t" TO "a", "b";',
+        "",
+        "-- not declared, and managed by schemas[0]",
+        'REVOKE SELECT ON TABLE "s"."t" FROM "old";',
+        "",
+        "COMMIT;",
+    ]
+
+
+def test_many_rules_are_a_few_and_a_count() -> None:
+    world = World()
+    grant = world.grant(world.target("table", "s", [world.table("s", "t", "o")], "o"), "a", "SELECT")
+    many = [replace(grant, sources=(f"grants[{number}]",)) for number in range(11, 0, -1)]
+    assert list_reasons(many) == ("grants[1], grants[2], grants[3] and 8 more",)
+
+
+@pytest.mark.parametrize(
+    "flags, reason",
+    [
+        ({"lent": True}, "only until the revoke that needs it has run"),
+        ({"again": True, "late": True}, "keeps what another statement revokes too"),
+        ({"sources": ("grants[1]",)}, "grants[1]"),
+    ],
+)
+def test_a_grant_that_no_rule_asks_for_says_why(flags: dict[str, Any], reason: str) -> None:
+    world = World()
+    target = world.target("table", "s", [world.table("s", "t", "o")], "o")
+    assert list_reasons([Grant(target, world.ref("a"), frozenset({"SELECT"}), **flags)]) == (reason,)
+
+
+@pytest.mark.parametrize(
+    "flags, reason",
+    [
+        ({"again": True}, "so that another statement can run"),
+        ({"explicit": True, "sources": ("grants[1]",)}, "grants[1]"),
+        ({"sources": ("schemas[0]", "grants[0]", "grants[1]", "and 4 more")},
+         "not declared, and managed by schemas[0], grants[0], grants[1] and 4 more"),
+        ({}, "not declared"),
+    ],
+)  # fmt: skip
+def test_a_revoke_says_what_it_is_for(flags: dict[str, Any], reason: str) -> None:
+    world = World()
+    target = world.target("table", "s", [world.table("s", "t", "o")], "o")
+    assert list_reasons([Revoke(target, world.ref("a"), frozenset({"SELECT"}), world.ref("o"), **flags)]) == (reason,)
+
+
+def test_memberships_and_the_rest_say_what_they_are_for() -> None:
+    world = World()
+    a, b = world.ref("a"), world.ref("b")
+    assert list_reasons([AddMember(a, b, {}, "roles[0].members[0]")]) == ("roles[0].members[0]",)
+    assert list_reasons([AddMember(a, b, {}, "", exists=True)]) == ("replaces a membership that is revoked",)
+    assert list_reasons([RemoveMember(a, b, None, source="roles[0]")]) == ("not declared: roles[0]",)
+    assert list_reasons([RemoveMember(a, b, None)]) == ("not declared",)
+    assert list_reasons([RemoveMember(a, b, None, replaced=True)]) == (
+        "replaced by the same membership of another grantor",
+    )
+    assert list_reasons([LendUsage(a, "s")]) == ("only for the statements that need it",)
+    assert list_reasons([]) == ()
+
+
+def test_a_password_is_a_comment_that_asks() -> None:
+    world = World()
+    role = world.ref('we"ird\nname')
+    composed = compose_statements([SetPassword(role, "roles[0].password")], {}, 17)
+    text = write_plan_script(frame(world), composed)
+    assert '-- \\password U&"we""ird\\000Aname"' in text.splitlines()
+    assert "********" not in text
+
+
+def test_a_statement_with_a_secret_is_left_out_and_so_is_a_comment() -> None:
+    world = World()
+    composed = [
+        Statement("COMMENT ON ROLE a IS 'hidden'", (CommentRole(world.ref("a"), "hidden", None, "hidden"),)),
+        Statement("SELECT 1"),
+    ]
+    text = write_plan_script(frame(world, leaks=lambda text: "hidden" in text), composed)
+    assert "hidden" not in text
+    assert "-- A statement is left out here: it would show a secret." in text
+    assert "-- (left out: it would show a secret)" in text
+    assert "\nSELECT 1;\n" in text
+
+
+def test_a_plan_that_something_else_than_rights_stops_is_all_comments() -> None:
+    world = World()
+    problems = [
+        Problem(message="no", code="insufficient_privilege"),
+        Problem(message="not there\nat all", code="object_missing"),
+    ]
+    manifest = {"roles": declared("a", comment="two\nlines")}
+    whole = of_plan(world, manifest, problems[:1])
+    assert "-- An apply would fail (insufficient_privilege): no" in whole
+    assert body(whole)
+    part = of_plan(world, manifest, problems)
+    assert all(line.startswith(("--", "\\set", "\\encoding")) or not line for line in part.splitlines())
+    assert "-- An apply would fail (object_missing): not there\\nat all" in part
+    assert "-- COMMENT ON ROLE \"a\" IS E'two\\nlines';" in part
+
+
+def test_the_first_of_many_problems_are_shown() -> None:
+    problems = [Problem(message=f"problem {number}", code="guard") for number in range(25)]
+    text = write_plan_script(frame(World()), [], problems)
+    assert text.count("-- An apply would fail") == 20
+    assert "-- and 5 more" in text
+    assert "There are no statements." in text
+
+
+def test_a_server_that_may_not_be_asked_for_its_identifier_is_not() -> None:
+    world = World()
+    state = replace(world.state, server=replace(world.state.server, system_identifier=""))
+    composed = compose_statements(world.plan({"roles": declared("a")}).changes, {}, 17)
+    text = write_plan_script(Frame(state, PolicyOptions(), "sha256:0"), composed)
+    assert "pg_control_system" not in text
+    assert "-- cluster: unknown" in text
+
+
+@pytest.mark.parametrize("version, pinned", [(16, False), (17, True)])
+def test_what_a_version_does_not_know_is_not_pinned(version: int, pinned: bool) -> None:
+    text = of_plan(World(version), {"roles": declared("a")})
+    assert ("SET LOCAL transaction_timeout" in text) is pinned
+    assert "\\encoding UTF8" in text
+    assert "SET LOCAL client_encoding = 'SQL_ASCII';" in of_plan(
+        World(version), {"roles": declared("a")}, encoding="SQL_ASCII"
+    )

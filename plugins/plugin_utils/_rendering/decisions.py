@@ -37,7 +37,7 @@ from ...module_utils._engine.explain.model import (
     SUPPRESSED,
     UNDECLARED,
 )
-from ...module_utils._engine.result.lines import TYPES, Lines, in_order
+from ...module_utils._engine.result.grant_entries import MANIFEST_TYPES, GrantEntries, order_privileges
 from ...module_utils._engine.result.report.review import LATER, Item, can_be_granted, get_cells, say_where
 from ...module_utils._engine.usage.report import format_usage
 
@@ -292,7 +292,7 @@ class _Answers:
         self._additive = additive
         self._shaken = shaken
         #: By reason and end.
-        self._grants: dict[tuple[str, str | None], Lines] = defaultdict(Lines)
+        self._grants: dict[tuple[str, str | None], GrantEntries] = defaultdict(GrantEntries)
         #: By owner and schema, the privileges of each role on a type of later objects.
         self._later: dict[tuple[str, str | None], dict[tuple[str, str], set[str]]] = defaultdict(
             lambda: defaultdict(set)
@@ -419,7 +419,12 @@ class _Answers:
         later = []
         for (owner, schema), parts in self._later.items():
             grant = [
-                {"role": role, "privileges": list(in_order(names, TYPES[kind])), "on_type": kind, "state": "absent"}
+                {
+                    "role": role,
+                    "privileges": list(order_privileges(names, MANIFEST_TYPES[kind])),
+                    "on_type": kind,
+                    "state": "absent",
+                }
                 for (role, kind), names in parts.items()
             ]
             later.append(Entry(owner=owner, **({"schema": schema} if schema else {}), grant=grant))

@@ -141,8 +141,8 @@ def test_incorrect_manifest_is_not_returned(db: Database, tmp_path: Path) -> Non
     db.sql(SETUP)
     file = tmp_path / "access.yml"
     for patch, word in (
-        ("engine('result.lines').Lines.join = lambda self, counts, schemas: []", "REVOKE SELECT"),
-        ("engine('result.lines').in_order = lambda names, kind: ('NONSENSE',)", "NONSENSE"),
+        ("engine('result.grant_entries').GrantEntries.join = lambda self, counts, schemas: []", "REVOKE SELECT"),
+        ("engine('result.grant_entries').order_privileges = lambda names, kind: ('NONSENSE',)", "NONSENSE"),
     ):
         result = db.run_export(patch=patch, dest=str(file))
         assert (result.failed, result.error_code) == (True, "not_converged")

@@ -23,7 +23,7 @@ from ..model.policy import Policy
 from ..model.records import Records
 from ..model.state import DefaultAcl, State
 from ..planner.diff.privileges.future_objects import Creators
-from ..result.lines import TYPES
+from ..result.grant_entries import MANIFEST_TYPES
 from .defaults import SchemaDefaults, default_entries
 from .grants import Grants, Said
 from .model import ExportedManifest, Skipped
@@ -206,7 +206,7 @@ class _Export:
         for oid in schemas:
             for group in self._grants.groups(oid):
                 if group.column is None and not group.extension:
-                    counts[self._state.schemas[oid].name, TYPES[group.kind]] += group.members.count
+                    counts[self._state.schemas[oid].name, MANIFEST_TYPES[group.kind]] += group.members.count
         return counts
 
 

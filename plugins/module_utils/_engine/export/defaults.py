@@ -15,7 +15,7 @@ from typing import Any
 from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID
 from ..model.acl import default_acl
 from ..model.state import DefaultAcl, State
-from ..result.lines import in_order
+from ..result.grant_entries import order_privileges
 from .model import Skipped
 from .names import Roles, role_name
 
@@ -152,13 +152,13 @@ def _of_row(
             skipped.append(Skipped("default_privilege", role_name(state, grantee), about, what, "unknown_privilege"))
         elif roles.speakable(grantee):
             if lost and grantee == row.owner:
-                what = f"{', '.join(in_order(lost, row.kind))} by default that the owner has taken from itself"
+                what = f"{', '.join(order_privileges(lost, row.kind))} by default that the owner has taken from itself"
                 skipped.append(Skipped("default_privilege", role_name(state, grantee), about, what, "owner_privileges"))
                 lost = set()
             for option, names in sorted(gained.items()):
-                found.append((roles.name(grantee), row.kind, True, option, in_order(names, row.kind)))
+                found.append((roles.name(grantee), row.kind, True, option, order_privileges(names, row.kind)))
             if lost:
-                found.append((roles.name(grantee), row.kind, False, False, in_order(lost, row.kind)))
+                found.append((roles.name(grantee), row.kind, False, False, order_privileges(lost, row.kind)))
     return found, skipped
 
 

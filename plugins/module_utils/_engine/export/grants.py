@@ -23,7 +23,7 @@ from ..model.acl import Acl, default_acl
 from ..model.acl_lookup import shared_groups
 from ..model.state import Group, Object, State
 from ..planner.diff.privileges.objects import find_usual
-from ..result.lines import TYPES, Lines, in_order
+from ..result.grant_entries import MANIFEST_TYPES, GrantEntries, order_privileges
 from .defaults import SchemaDefaults
 from .model import Skipped
 from .names import Roles, role_name
@@ -91,7 +91,7 @@ def _by_initdb(group: Group, schema: str | None, item: Object) -> dict[int, dict
 class Said(NamedTuple):
     """What was made of some objects. ``unspeakable``: what a rule is needed for and cannot be written about."""
 
-    lines: Lines
+    lines: GrantEntries
     skipped: list[Skipped]
     unspeakable: list[str]
 
@@ -103,7 +103,7 @@ class Said(NamedTuple):
     @classmethod
     def nothing(cls) -> Said:
         """Nothing yet."""
-        return cls(Lines(), [], [])
+        return cls(GrantEntries(), [], [])
 
 
 class Grants:
@@ -169,7 +169,7 @@ class Grants:
             elif group.column is not None:
                 self._columns(group, said)
             else:
-                families[TYPES[group.kind]].append(group)
+                families[MANIFEST_TYPES[group.kind]].append(group)
                 self._owners_losses(group, said)
         for type_, groups in families.items():
             for grantee in sorted(
@@ -438,7 +438,7 @@ class Grants:
         own = group.acl.of(group.owner)
         if own:
             # A rule for it would count as kept through what an owner has on the table.
-            what = f"{', '.join(in_order(own, group.kind))} on a column that the owner has given to itself"
+            what = f"{', '.join(order_privileges(own, group.kind))} on a column that the owner has given to itself"
             owner = role_name(self._state, group.owner)
             said.skipped.extend(self._skipped(group, schema, group.members.objects(), owner, what, "owner_privileges"))
         for grantee, held in sorted(held_by(group.acl, group.owner).items()):
@@ -462,7 +462,7 @@ class Grants:
             return
         objects = items() if callable(items) else items
         if self._roles.dangling(grantee):
-            what = f"{', '.join(in_order(held, group.kind))} of a role that no longer exists"
+            what = f"{', '.join(order_privileges(held, group.kind))} of a role that no longer exists"
             said.skipped.extend(self._skipped(group, schema, objects, str(grantee), what, "dangling_grantee"))
             return
         if not self._roles.speakable(grantee):
@@ -522,7 +522,7 @@ class Grants:
         if not lost:
             return
         schema = None if group.schema is None else self._state.schemas[group.schema].name
-        what = f"{', '.join(in_order(lost, group.kind))} that the owner has taken from itself"
+        what = f"{', '.join(order_privileges(lost, group.kind))} that the owner has taken from itself"
         owner = role_name(self._state, group.owner)
         said.skipped.extend(self._skipped(group, schema, group.members.objects(), owner, what, "owner_privileges"))
 

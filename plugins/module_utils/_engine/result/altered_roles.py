@@ -57,7 +57,7 @@ def list_altered_roles(changes: Iterable[Change]) -> list[dict[str, Any]]:
     return [found[name] for name in sorted(found)]
 
 
-def find_temporary(changes: Iterable[Change], ends: Mapping[str, int]) -> dict[str, int]:
+def find_expiring_roles(changes: Iterable[Change], ends: Mapping[str, int]) -> dict[str, int]:
     """Return the roles that get access for a time, with its first end. ``ends``: those of the manifest's lines."""
     found: dict[str, int] = {}
     for change in changes if ends else ():

@@ -25,7 +25,7 @@ from ..model.changes import Revoke, RevokeDefault
 from ..model.state import State
 from ..model.statement import SHOWN
 from ..usage.report import UsageReport, format_usage
-from .lines import TYPES, Lines, in_order
+from .grant_entries import MANIFEST_TYPES, GrantEntries, order_privileges
 
 #: What was not used comes first.
 _ORDER = ("not_seen", "unknown", "used")
@@ -42,7 +42,7 @@ def list_backlog(
 
     ``brief``: name three objects in each line and count the others.
     """
-    lines: dict[tuple[str, str], Lines] = defaultdict(Lines)
+    lines: dict[tuple[str, str], GrantEntries] = defaultdict(GrantEntries)
     #: By role, owner, kind, grant option and privileges, the schemas. None: all of them.
     later: dict[tuple[str, str, str, bool, frozenset[str]], set[str | None]] = defaultdict(set)
     acls = AclLookup(state)
@@ -81,7 +81,11 @@ def _list_default_entries(
 ) -> Iterator[tuple[str, Entry]]:
     """Yield each ``default_privileges`` entry of the backlog, with its grantee."""
     for (role, owner, kind, option, privileges), schemas in later.items():
-        grant: dict[str, Any] = {"role": role, "privileges": list(in_order(privileges, TYPES[kind])), "on_type": kind}
+        grant: dict[str, Any] = {
+            "role": role,
+            "privileges": list(order_privileges(privileges, MANIFEST_TYPES[kind])),
+            "on_type": kind,
+        }
         if option:
             grant["with_grant_option"] = True
         if None in schemas:
@@ -92,7 +96,9 @@ def _list_default_entries(
             yield role, Entry(owner=owner, schema=schema, grant=[grant])
 
 
-def write_rules(kept: Iterable[Mapping[str, Any]], can_use: Callable[[str, str | None], bool]) -> dict[str, Any]:
+def build_backlog_manifest(
+    kept: Iterable[Mapping[str, Any]], can_use: Callable[[str, str | None], bool]
+) -> dict[str, Any]:
     """Return the lines of ``list_backlog`` as a manifest that takes what was not used, and declares the rest.
 
     It leaves out names that a manifest cannot hold, and what would open a schema. ``can_use``: whether a role can use a

@@ -31,11 +31,11 @@ from ..summary.events import list_other_losses
 from ..summary.lines import PlanLine
 from ..summary.output import make_item, rank_importance, shorten_item
 from ..summary.wording import describe
-from .altered_roles import find_temporary, list_altered_roles
+from .altered_roles import find_expiring_roles, list_altered_roles
 from .backlog import list_backlog
 from .difftext import write_diff
-from .items import find_grouped_reasons, list_withheld
 from .run_result import RunResult
+from .skipped_changes import find_grouped_reasons, list_skipped_changes
 from .state_changes import list_state_changes
 
 #: The most characters that Ansible and the address add to a warning.
@@ -183,7 +183,7 @@ def _list_changes(runs: Sequence[RunResult], lines: Sequence[PlanLine], applied:
     """Return the parts of the result that describe the changes of a database's transactions."""
     changes = [change for run in runs for change in run.plan.changes]
     other_losses = [line for run in runs for line in list_other_losses(run.plan.changes, run.state)]
-    expiring = find_temporary(runs[-1].plan.changes, runs[-1].ends)
+    expiring = find_expiring_roles(runs[-1].plan.changes, runs[-1].ends)
     return {
         "access_changes": [make_item(line, applied=applied) for line in lines],
         "state_changes": list_all_state_changes(runs),
@@ -285,7 +285,7 @@ def _lists(run: RunResult, sql: Iterable[str], *, brief: bool, largest: float = 
     if plan.suppressed:
         lists["suppressed_revokes"] = list_backlog(plan.suppressed, run.after or run.state, run.usage, brief=brief)
     if plan.withheld:
-        items = list_withheld(plan.withheld, brief=brief)
+        items = list_skipped_changes(plan.withheld, brief=brief)
         number = len(items)
         while number > 1 and 2 * SHORTEST["left_alone"] * number > largest:
             number //= 2

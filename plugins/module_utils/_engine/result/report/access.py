@@ -21,10 +21,10 @@ from ...model.policy import Policy
 from ...model.state import Role
 from ...summary.output import Row
 from ..backlog import list_backlog
-from ..items import list_withheld
 from ..reasons import list_reasons
 from ..result import count_suppressed, list_warnings, summary
 from ..run_result import RunResult
+from ..skipped_changes import list_skipped_changes
 
 #: What the filter on the controller has to know. Counts up when older data can no longer be read.
 FORMAT = 4
@@ -59,7 +59,7 @@ def collect_report(
         raise ValueError("the run has no survey")
     held, number = _held(survey.privileges)
     kept = list_backlog(plan.suppressed, run.after or run.state, run.usage, brief=True)
-    withheld = list_withheld(plan.withheld, brief=True)
+    withheld = list_skipped_changes(plan.withheld, brief=True)
     lists: dict[str, list[Any]] = {
         "held": held,
         "ways": [list(way) for way in _ways(survey.chains)],

@@ -16,7 +16,7 @@ from ...model.options import PolicyOptions
 from ...model.policy import Policy
 from ...planner.diff.filters import is_ignored
 from ...summary.output import Row
-from ..backlog import list_backlog, write_rules
+from ..backlog import build_backlog_manifest, list_backlog
 from ..run_result import RunResult
 from .access import collect_report, without_leaks
 from .review import find_reach, list_review
@@ -64,7 +64,7 @@ def build_report(
             "additive_roles": [name for name, role in policy.roles.items() if role.additive],
             "ignored_roles": [role.name for role in state.roles.values() if is_ignored(role.name, policy)],
         },
-        "backlog": write_rules(backlog, find_reach(state)) if backlog else None,
+        "backlog": build_backlog_manifest(backlog, find_reach(state)) if backlog else None,
         "temporary_access": history,
     }
     masked: dict[str, Any] = without_leaks(report, leaks)

@@ -45,7 +45,7 @@ from ...model.changes import Change, RevokeDefault
 from ...model.state import State
 from ...planner.checks.permissions.authority import Authority
 from ...usage.report import UsageReport, format_usage
-from ..lines import TYPES, in_order
+from ..grant_entries import MANIFEST_TYPES, order_privileges
 
 #: Counts up when older files can no longer be read.
 FORMAT = 1
@@ -158,12 +158,12 @@ def find_reach(state: State) -> Reach:
 
 
 def _describe(key: _Key, names: list[str], privileges: Iterable[str], whole: int | None, reach: Reach) -> Item:
-    type_ = TYPES.get(key.kind, key.kind)
+    type_ = MANIFEST_TYPES.get(key.kind, key.kind)
     known = key.kind in KINDS and set(privileges) <= set(KINDS[key.kind].privileges)
     place: Item = {"type": type_, **({"schema": key.schema} if key.schema is not None else {}), "name": names}
     return {
         "role": key.role,
-        "privileges": list(in_order(privileges, type_)) if known else sorted(privileges),
+        "privileges": list(order_privileges(privileges, type_)) if known else sorted(privileges),
         "object": place,
         **({"columns": list(key.columns)} if key.columns else {}),
         **({"with_grant_option": True} if key.option else {}),
@@ -208,7 +208,7 @@ def _list_later(state: State, changes: Iterable[Change]) -> Iterator[Item]:
             schema = {} if name is None else {"schema": name}
             place = {"type": f"{LATER}{row.kind}", **schema, "name": [state.ref(row.owner).name]}
             because = UNDECLARED if (row.owner, name, row.kind, grantee) in taken else "default_privilege"
-            held = list(in_order(privileges, TYPES[row.kind]))
+            held = list(order_privileges(privileges, MANIFEST_TYPES[row.kind]))
             item = _make_item(state.ref(grantee).name, held, place, "default privilege", because)
             yield {**item, "with_grant_option": True} if option else item
 

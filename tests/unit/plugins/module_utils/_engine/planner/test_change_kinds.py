@@ -21,8 +21,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.undo.compose import compose_undo
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import write_diff
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.items import list_withheld
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.reasons import list_reasons
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
+    list_skipped_changes,
+)
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, kinds_of_changes
 
 pytest.importorskip("psycopg")
@@ -197,6 +199,6 @@ def test_a_kind_defines_what_others_need(example: Example) -> None:
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: type(example.change).__name__)
 def test_a_kind_that_can_be_withheld_says_what_it_is_about(example: Example) -> None:
     if example.change.result_name:
-        (item,) = list_withheld([Withheld(example.change, "mode")], brief=False).first()
+        (item,) = list_skipped_changes([Withheld(example.change, "mode")], brief=False).first()
         assert item["change"] == example.change.result_name
         assert item["role"] and item["object"]["type"] and item["sql"] == example.sql

@@ -37,7 +37,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import CreateStore
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import result as reports
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import to_yaml, write_diff
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.items import list_withheld
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.result import (
     count_suppressed,
     digest,
@@ -46,6 +45,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result
     summary,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
+    list_skipped_changes,
+)
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 pytest.importorskip("psycopg")
@@ -301,7 +303,7 @@ def test_passwords_are_counted_but_the_state_store_is_not() -> None:
 
 def test_brief_items_name_three_objects_and_count_exactly() -> None:
     change = Revoke(table("a", "b", "c", "d", "e"), A, SELECT, O)
-    (item,) = list_withheld([Withheld(change, "mode")], brief=True).first()
+    (item,) = list_skipped_changes([Withheld(change, "mode")], brief=True).first()
     assert item["object"]["name"] == "a, b, c and 2 more"
     assert item["sql"] == 'REVOKE SELECT ON TABLE "s"."a", "s"."b", "s"."c" /* and 2 more */ FROM "a"'
     assert count_suppressed([change]) == {"a": 5}
@@ -323,14 +325,14 @@ def test_brief_items_name_three_objects_and_count_exactly() -> None:
 def test_what_is_withheld_says_what_whose_where_and_why(
     change: Change, name: str, role: str, place: str | None
 ) -> None:
-    (item,) = list_withheld([Withheld(change, "mode")], brief=False).first()
+    (item,) = list_skipped_changes([Withheld(change, "mode")], brief=False).first()
     assert (item["change"], item["role"], item["object"]["name"], item["reason"]) == (name, role, place, "mode")
     assert item["sql"]
 
 
 def test_a_withheld_password_shows_what_would_have_been_done_with_it() -> None:
     held = [Withheld(SetPassword(A, ""), "mode"), Withheld(SetPassword(B, "", clear=True), "password_not_ours")]
-    assert [(item["sql"], item["reason"]) for item in list_withheld(held, brief=False).first()] == [
+    assert [(item["sql"], item["reason"]) for item in list_skipped_changes(held, brief=False).first()] == [
         ("ALTER ROLE \"a\" PASSWORD '********'", "mode"),
         ('ALTER ROLE "b" PASSWORD NULL', "password_not_ours"),
     ]
@@ -338,7 +340,7 @@ def test_a_withheld_password_shows_what_would_have_been_done_with_it() -> None:
 
 def test_items_stand_in_the_same_order_whatever_the_catalogs() -> None:
     held = [Withheld(Revoke(table(name), role, SELECT, O), "mode") for name in ("b", "a") for role in (B, A)]
-    assert list_withheld(held, brief=False).first() == list_withheld(held[::-1], brief=False).first()
+    assert list_skipped_changes(held, brief=False).first() == list_skipped_changes(held[::-1], brief=False).first()
 
 
 # ---- the whole result ------------------------------------------------------------------------------------------------

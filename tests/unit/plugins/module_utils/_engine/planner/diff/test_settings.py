@@ -17,8 +17,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan, SetConfig
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import write_diff
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.items import list_withheld
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.result import summary
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
+    list_skipped_changes,
+)
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
@@ -220,7 +222,7 @@ def test_additive_sets_only_new_roles() -> None:
     assert len(world(stored).sql(raw, mode="adopt")) == 4
     plan = world(stored).plan(raw, mode="additive")
     assert world(stored).written(plan) == ['CREATE ROLE "new"', """ALTER ROLE "new" SET "work_mem" = '9MB'"""]
-    items = list_withheld(plan.withheld, brief=False).first()
+    items = list_skipped_changes(plan.withheld, brief=False).first()
     assert [(item["change"], item["role"], item["reason"]) for item in items] == [("alter_role", "r", "mode")] * 2
 
 

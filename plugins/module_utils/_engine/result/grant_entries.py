@@ -17,7 +17,9 @@ from ..common.privileges import COVERS, KINDS, PUBLIC
 from ..common.yaml_text import Entry
 
 #: The type that a manifest uses for each kind. A table's name is enough, whatever kind of table it is.
-TYPES: Mapping[str, str] = {kind: next(name for name, kinds in COVERS.items() if kind in kinds) for kind in KINDS}
+MANIFEST_TYPES: Mapping[str, str] = {
+    kind: next(name for name, kinds in COVERS.items() if kind in kinds) for kind in KINDS
+}
 
 #: From so many schemas on, a pattern is looked for.
 _MANY = 4
@@ -76,7 +78,7 @@ def _one_or_list(values: Sequence[Any]) -> Any:
 _Key = tuple[str, str, Optional[str], tuple[str, ...], bool, bool]
 
 
-class Lines:
+class GrantEntries:
     """Collects privileges object by object, and lines with ``*``."""
 
     def __init__(self) -> None:
@@ -104,9 +106,9 @@ class Lines:
         database.
         """
         if column is None:
-            self._named[role, TYPES[kind], schema, (), option, present][name or ""].update(privileges)
+            self._named[role, MANIFEST_TYPES[kind], schema, (), option, present][name or ""].update(privileges)
             return
-        by_privilege = self._columns[role, TYPES[kind], schema, name, option, present]
+        by_privilege = self._columns[role, MANIFEST_TYPES[kind], schema, name, option, present]
         for privilege in privileges:
             by_privilege[privilege].add(column)
 
@@ -123,11 +125,11 @@ class Lines:
     ) -> None:
         """Add privileges on all objects of a type, with the exceptions."""
         left_out = tuple(sorted(excepted))
-        names = in_order(privileges, type_)
+        names = order_privileges(privileges, type_)
         future = True if left_out else None
         self._whole.append(Line((role,), names, type_, (schema,), ("*",), (), option, present, left_out, future))
 
-    def update(self, other: Lines) -> None:
+    def update(self, other: GrantEntries) -> None:
         """Take over another collection."""
         for key, by_name in other._named.items():
             for name, privileges in by_name.items():
@@ -152,7 +154,7 @@ class Lines:
         for (role, type_, schema, columns, option, present), by_name in self._list_named().items():
             alike: dict[tuple[str, ...], list[str]] = defaultdict(list)
             for name, found in by_name.items():
-                alike[in_order(found, type_)].append(name)
+                alike[order_privileges(found, type_)].append(name)
             for privileges, names in alike.items():
                 place = (
                     type_,
@@ -235,7 +237,7 @@ def _comment(line: Line, counts: Mapping[tuple[str, str], int]) -> str | None:
     return f'all {many} {line.type}s: write "*" if later ones are meant, too'
 
 
-def in_order(privileges: Iterable[str], type_: str) -> tuple[str, ...]:
+def order_privileges(privileges: Iterable[str], type_: str) -> tuple[str, ...]:
     """Return privileges in the order of PostgreSQL's documentation."""
     known = list(KINDS[COVERS[type_][0]].privileges)
     return tuple(sorted(privileges, key=known.index))

@@ -109,7 +109,7 @@ def find_grouped_reasons(withheld: Iterable[Withheld]) -> set[str]:
     return {"extension", UNMANAGED_PRIVILEGE} if count > _MOST_UNMANAGED else {"extension"}
 
 
-def list_withheld(withheld: Sequence[Withheld], *, brief: bool) -> Items:
+def list_skipped_changes(withheld: Sequence[Withheld], *, brief: bool) -> Items:
     """List the changes that a run does not make for other reasons."""
     grouped = find_grouped_reasons(withheld)
 

@@ -29,7 +29,9 @@ WIDTH = 118
 # Without Ansible's loader, the collection's code is a normal namespace package below plugins/.
 sys.path.insert(0, str(ROOT / "plugins"))
 spec = importlib.import_module("module_utils._engine.manifest.spec")
-export = importlib.import_module("module_utils._engine.export.options")
+reconcile = importlib.import_module("module_utils._engine.tasks.specs.reconcile")
+export = importlib.import_module("module_utils._engine.tasks.specs.export")
+shared = importlib.import_module("module_utils._engine.tasks.specs.shared")
 privileges = importlib.import_module("module_utils._engine.common.privileges")
 error_codes = importlib.import_module("module_utils._engine.common.error_codes")
 
@@ -96,7 +98,7 @@ def _name_variable(option: str) -> str:
 
 def write_role_task() -> str:
     """Return the only task of the role. Options that are not set can come from `module_defaults`."""
-    names = (*spec.MANIFEST_OPTIONS, *spec.RUN_OPTIONS, *spec.CONNECTION_OPTIONS)
+    names = (*reconcile.MANIFEST_OPTIONS, *reconcile.RUN_OPTIONS, *shared.CONNECTION_OPTIONS)
     options = "".join(f'    {name}: "{{{{ {_name_variable(name)} | default(omit) }}}}"\n' for name in names)
     return _TASK.format(options=options)
 
@@ -105,7 +107,7 @@ def write_role_spec() -> str:
     """Return the argument spec of the role. Types are raw, because Ansible's messages could show a secret."""
     options = {
         _name_variable(name): {"type": "raw", "description": [f"The option C({name}) of the task."]}
-        for name in (*spec.MANIFEST_OPTIONS, *spec.RUN_OPTIONS, *spec.CONNECTION_OPTIONS)
+        for name in (*reconcile.MANIFEST_OPTIONS, *reconcile.RUN_OPTIONS, *shared.CONNECTION_OPTIONS)
     }
     main = {
         "short_description": "Manage access to PostgreSQL",
@@ -261,8 +263,8 @@ def generate_files() -> dict[Path, str]:
     reference = ROOT / "docs/manifest.md"
     files: dict[Path, str] = {}
     modules = {
-        "pg_role_reconcile": ("manifest/spec.py", {**spec.MANIFEST_OPTIONS, **spec.RUN_OPTIONS}),
-        "pg_role_export": ("export/options.py", export.EXPORT_OPTIONS),
+        "pg_role_reconcile": ("tasks/specs/reconcile.py", {**reconcile.MANIFEST_OPTIONS, **reconcile.RUN_OPTIONS}),
+        "pg_role_export": ("tasks/specs/export.py", export.EXPORT_OPTIONS),
     }
     for name, (source, options) in modules.items():
         module = ROOT / f"plugins/modules/{name}.py"

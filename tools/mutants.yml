@@ -43,16 +43,18 @@ common/text_checks.py:
     replace: '|\A#jinja2:'
     with: ''
 
-manifest/secrets.py:
+common/secrets.py:
   - fault: The output shows a password with a quote in it as the server repeats it
     in: _spellings
     replace: doubled = secret.replace("'", "''")
     with: doubled = secret
     tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_messages_of_the_server_are_masked
+
+tasks/argument_secrets.py:
   - fault: The output shows a password that stands under a misspelt key of a role
-    in: of_roles
-    replace: if key not in _ROLE_KEYS and
-    with: if key in _ROLE_KEYS and
+    in: find_role_secrets
+    replace: if key not in ROLE_KEYS and
+    with: if key in ROLE_KEYS and
     tests: tests/unit/plugins/module_utils/_engine/manifest/test_masking.py::test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at
 
 model/settings.py:
@@ -62,7 +64,7 @@ model/settings.py:
     with: plain.rstrip()
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_what_the_catalog_holds_is_compared
 
-manifest/foreign/pgroles.py:
+plugin_utils/_loading/foreign/pgroles.py:
   - fault: A pgroles file that keeps undeclared grants loses them
     in: PgrolesBuilder.add_role
     replace: fields.values.setdefault("privilege_reconciliation", "additive")

@@ -20,10 +20,12 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as ModuleAction
 from ansible.utils.display import Display
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import distinctive
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.argument_secrets import (
+    find_maskable_secrets,
+)
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils import plans
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_reader import load_manifest_files
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.loans import add_persons
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils.manifest_files import load_manifest_files
 
 try:
     from ansible.module_utils.secrets import register_secrets
@@ -175,7 +177,7 @@ class ActionModule(ModuleAction):  # type: ignore[misc]
 
     def _find_secrets(self, result: dict[str, Any]) -> list[str]:
         """Return the secrets in a module's arguments. Its result has none, because ``async`` keeps that in a file."""
-        return list(distinctive(self._task.args, result))
+        return list(find_maskable_secrets(self._task.args, result))
 
     def _finish(self, result: dict[str, Any], plan: Any, host: str) -> None:
         """Print the summary, and save the plan of a check run."""

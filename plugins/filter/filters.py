@@ -12,11 +12,9 @@ from typing import Any, Callable
 from ansible.errors import AnsibleFilterError
 from ansible.utils.display import Display
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.offline_assertions import (
-    judge_manifest,
-)
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.awx import find_problems
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.ldap import BadAnswer, make_manifest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import judge_manifest
 
 
 def broken_guarantees(manifests: Mapping[str, str]) -> list[str]:

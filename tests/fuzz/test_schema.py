@@ -18,11 +18,8 @@ import pytest
 import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import privileges
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.foreign.recognize import (
-    NATIVE,
-    format_of,
-)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import ON_TYPES, SECTIONS
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.foreign.formats import NATIVE, format_of
 from hypothesis import assume, given
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator

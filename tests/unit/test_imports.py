@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import ast
+import re
 from graphlib import TopologicalSorter
 from pathlib import Path
 
@@ -15,6 +16,7 @@ ENGINE = Path(__file__).parents[2] / "plugins" / "module_utils" / "_engine"
 #: Each package may import only those before it. docs/contributing/architecture.md describes them.
 FOLDERS = (
     "common",
+    "validation",
     "model",
     "db",
     "catalog",
@@ -48,7 +50,8 @@ def test_no_import_from_later_folders() -> None:
     assert upward == []
 
 
-def test_files_do_not_import_each_other_in_a_cycle() -> None:
+def read_imports() -> dict[Path, set[Path]]:
+    """Return the files that each file of the engine imports."""
     imports: dict[Path, set[Path]] = {}
     for path in ENGINE.rglob("*.py"):
         imports[path] = set()
@@ -57,5 +60,26 @@ def test_files_do_not_import_each_other_in_a_cycle() -> None:
                 base = path.parents[node.level - 1].joinpath(*(node.module or "").split("."))
                 targets = [base / alias.name for alias in node.names] if base.is_dir() else [base]
                 imports[path].update(target.with_suffix(".py") for target in targets)
+    return imports
+
+
+def test_files_do_not_import_each_other_in_a_cycle() -> None:
     # This raises CycleError, which names the files.
-    TopologicalSorter(imports).prepare()
+    TopologicalSorter(read_imports()).prepare()
+
+
+def test_the_reconcile_module_does_not_ship_the_manifest_compiler() -> None:
+    imports = read_imports()
+    shipped: set[Path] = set()
+    pending = [ENGINE / "tasks" / "reconcile.py", ENGINE / "tasks" / "module.py"]
+    while pending:
+        path = pending.pop()
+        if path not in shipped:
+            shipped.add(path)
+            pending += imports[path]
+    assert [path for path in shipped if path.is_relative_to(ENGINE / "manifest")] == []
+
+
+def test_the_engine_does_not_import_pyyaml() -> None:
+    for path in ENGINE.rglob("*.py"):
+        assert not re.search(r"^\s*(import|from) yaml\b", path.read_text(encoding="utf-8"), re.MULTILINE), path

@@ -18,9 +18,9 @@ import signal
 import sys
 import threading
 
-from .manifest.secrets import distinctive
 from .tasks import export
 from .tasks import reconcile as entry
+from .tasks.argument_secrets import find_maskable_secrets
 from .tasks.task import Task
 
 
@@ -39,7 +39,7 @@ def main() -> None:
     gc.enable()
     task = Task(request["arguments"], options, check_mode=request["check_mode"], diff=request["diff"])
     result = task.run(work)
-    print(json.dumps({"result": result, "secrets": sorted(distinctive(task.raw, result))}), flush=True)
+    print(json.dumps({"result": result, "secrets": sorted(find_maskable_secrets(task.raw, result))}), flush=True)
 
 
 def _watch_caller() -> None:

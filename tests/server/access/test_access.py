@@ -326,7 +326,7 @@ def check_prediction(manifest: dict[str, Any], connection: psycopg.Connection[An
     """Check that a plan changes who can do what as predicted. Return which case this was."""
     access, run = engine("access.effective"), engine("model.options").RunOptions()
     try:
-        policy = engine("manifest.expand").manifest_to_policy({"manifest": manifest})
+        policy = engine("manifest.sections").build_policy(manifest)
     except engine("common.problems").ManifestInvalid:
         return "not valid"
 

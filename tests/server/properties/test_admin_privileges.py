@@ -224,7 +224,7 @@ def plan_example(
     manifest: dict[str, Any], connection: psycopg.Connection[Any], session_role: str | None
 ) -> tuple[Any, list[str], list[Any]]:
     """Run the pipeline. Return its decision, its statements, and its problems as a run reports them."""
-    policy = engine("manifest.expand").manifest_to_policy({"manifest": manifest})
+    policy = engine("manifest.sections").build_policy(manifest)
     run = engine("model.options").RunOptions()
     state, scope, policy, lookups = engine("reconcile.inspect").inspect(connection, policy, run)
     options = engine("model.options").PolicyOptions()
@@ -244,7 +244,7 @@ def plan_example(
 def compare_with_server(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
     """Check that the server refuses what the plan says. Return which case this was."""
     try:
-        engine("manifest.expand").manifest_to_policy({"manifest": scene["manifest"]})
+        engine("manifest.sections").build_policy(scene["manifest"])
     except engine("common.problems").ManifestInvalid as invalid:
         return f"not valid: {invalid.problems[0].message[:30]}"
     session_role = begin_example(scene, connection, database)
@@ -283,7 +283,7 @@ def follow_hints(scene: dict[str, Any], connection: psycopg.Connection[Any], dat
     summary = engine("common.summary")
     manifest = copy.deepcopy(scene["manifest"])
     try:
-        engine("manifest.expand").manifest_to_policy({"manifest": manifest})
+        engine("manifest.sections").build_policy(manifest)
     except engine("common.problems").ManifestInvalid:
         return "not valid"
     session_role = begin_example(scene, connection, database)

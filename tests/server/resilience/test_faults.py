@@ -18,6 +18,7 @@ import time
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
 
 from tests.server.resilience.test_unattended import APP, TURN, holder, through_proxy
 from tests.support import faults
@@ -157,7 +158,7 @@ def test_plan_contains_every_change(db: Database) -> None:
     manifest = {**plan.options}
     for name in ("login_user", "fingerprint_key", "approve"):
         del manifest[name]
-    policy = engine("manifest.expand").manifest_to_policy(as_arguments(manifest), engine("manifest.secrets").Secrets())
+    policy = compile_policy(as_arguments(manifest))
     passwords = options.PasswordOptions(update="on_change", key=KEY.encode())
     policy_options = options.PolicyOptions()
     run_options = options.RunOptions(passwords=passwords, policy_options=policy_options)

@@ -26,15 +26,15 @@ from ansible.module_utils import basic
 from ansible.module_utils.common import warnings as ansible_warnings
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import MASK
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import join
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import (
-    MANIFEST_OPTIONS,
-    RUN_OPTIONS,
-    SECTIONS,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.module import run_module
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import (
     OPTIONS,
     reconcile_access,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.reconcile import (
+    MANIFEST_OPTIONS,
+    RUN_OPTIONS,
 )
 
 from tests.support.fuzz.generators import MARKER, Call

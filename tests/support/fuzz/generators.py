@@ -17,11 +17,9 @@ from dataclasses import dataclass
 from typing import Any
 
 import yaml
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import (
-    CONNECTION_OPTIONS,
-    RUN_OPTIONS,
-    SECTIONS,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.reconcile import RUN_OPTIONS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.shared import CONNECTION_OPTIONS
 from hypothesis import settings
 from hypothesis import strategies as st
 

@@ -10,11 +10,11 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.expand import manifest_to_policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import MODULE_OPTIONS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils.manifest_files import read_manifest_files
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.reconcile import MODULE_OPTIONS
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_reader import read_manifest_files
 
 
 def as_arguments(given: Mapping[str, Any]) -> dict[str, Any]:
@@ -50,4 +50,4 @@ def _move_passwords(given: Mapping[str, Any]) -> Mapping[str, Any]:
 
 def read_policy(given: Mapping[str, Any], secrets: Secrets | None = None) -> Policy:
     """Return the policy that the module makes of these arguments, or raise ManifestInvalid."""
-    return manifest_to_policy(as_arguments(given), secrets)
+    return compile_policy(as_arguments(given), secrets)

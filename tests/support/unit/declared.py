@@ -10,9 +10,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.loader import read_manifest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_manifest
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import as_arguments
 
 

@@ -16,10 +16,10 @@ from ..catalog.cluster import read_cluster, read_settings
 from ..catalog.objects import read_objects, read_schemaless_objects_with_acl
 from ..common.driver import Connection
 from ..common.failure import Failure
+from ..common.nested import iter_leaves
 from ..common.problems import ManifestInvalid, Problem
 from ..common.text_checks import is_evaluated
-from ..manifest.expand import manifest_to_policy
-from ..manifest.secrets import leaves
+from ..manifest.sections import build_policy
 from ..model.options import PolicyOptions, RunOptions
 from ..model.settings import fold
 from ..model.state import State
@@ -50,10 +50,10 @@ def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
     """
     message = "The exported manifest does not describe the database exactly, so it is not returned"
     hint = "This is a fault of the collection: please report it. Exporting fewer schemas or roles may help meanwhile."
-    if any(map(is_evaluated, leaves(manifest, keys=True))):
+    if any(map(is_evaluated, iter_leaves(manifest, keys=True))):
         raise Failure("not_converged", "Ansible would evaluate a text in the exported manifest", hint=hint)
     try:
-        policy = manifest_to_policy({"manifest": manifest})
+        policy = build_policy(manifest)
     except ManifestInvalid as invalid:
         raise Failure("not_converged", message, problems=invalid.problems, hint=hint) from None
     state, scope, policy, lookups = inspect(connection, policy, RunOptions())

@@ -16,9 +16,9 @@ from typing import Any, Callable
 
 from ..common.names import fits
 from ..common.privileges import is_predefined
+from ..common.secrets import find_conninfo_passwords
 from ..common.text_checks import Refused
 from ..common.timestamps import INFINITY, Instant
-from ..manifest.secrets import passwords_in_address
 from ..model.policy import ATTRIBUTE_DEFAULTS
 from ..model.records import Records
 from ..model.settings import declared, elements, fold, holds, is_custom, parameter_name, shown
@@ -153,7 +153,7 @@ class Attributes:
 
 def _holds_secret(text: str) -> bool:
     """Whether a text looks as if a password, a verifier or a private key was in it."""
-    return bool(_SECRET_TEXT.search(text)) or any(passwords_in_address(text))
+    return bool(_SECRET_TEXT.search(text)) or any(find_conninfo_passwords(text))
 
 
 def written(instant: Instant) -> str | None:

@@ -35,10 +35,10 @@ from ..model.policy import (
     Rule,
 )
 from ..model.settings import parameter_name
+from ..validation.fields import Fields, Item
 from .declarations import Binding, Declarations, Profile
 from .policy_checks import explain_future
 from .spec import EXTERNAL_ROLE_OPTIONS, ROLE_OPTIONS
-from .validator import Fields, Item
 
 #: The largest OID: PostgreSQL keeps them as unsigned 32-bit numbers, and 0 means none.
 _OID_MAX = 4294967295

@@ -23,7 +23,7 @@ from ..model.policy import (
     People,
     Rule,
 )
-from .validator import Report
+from ..validation.report import Report
 
 
 @dataclass(frozen=True)

@@ -15,29 +15,13 @@ from typing import Any
 
 from ..common import privileges
 from ..common.patterns import is_pattern
-from ..common.problems import ManifestInvalid
 from ..common.suggestions import Suggester
 from ..common.text_checks import Refused, check_declared_role, fill_pattern, show
 from ..model.policy import DefaultRule, DesiredSchema, Policy, Rule, fill_settings
 from .declarations import Binding, Declarations
-from .loader import read_manifest
 from .passwords import add_passwords
 from .policy_checks import check_future, check_memberships, check_retirements, check_schema_patterns, find_idle_rules
-from .secrets import Secrets
 from .spec import DEFAULT_ROLE_PATTERN
-
-
-def manifest_to_policy(raw: Mapping[str, Any], secrets: Secrets | None = None) -> Policy:
-    """Return the policy that the module's raw arguments describe, or raise ManifestInvalid with all that is wrong.
-
-    Secrets that are found on the way go into ``secrets``.
-    """
-    known = Secrets() if secrets is None else secrets
-    declared = read_manifest(raw, known)
-    policy = expand(declared, raw.get("passwords"))
-    if declared.report.problems:
-        raise ManifestInvalid(declared.report.problems)
-    return policy
 
 
 def expand(declared: Declarations, passwords: Any = None) -> Policy:

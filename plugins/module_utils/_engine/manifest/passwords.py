@@ -13,13 +13,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from ..common.secrets import could_be_coincidence
 from ..common.suggestions import Suggester
 from ..common.text_checks import describe, join, no_text, show
 from ..common.verifiers import problem_of, verifier_kind
 from ..model.policy import DesiredRole, Password
+from ..validation.report import Report
 from .declarations import Declarations
-from .secrets import by_chance
-from .validator import Report
 
 #: How a role whose name is in a variable is written as a key.
 _TEMPLATED_KEY = 'passwords: "{{ {app_role: secret} }}"'
@@ -45,7 +45,7 @@ def add_passwords(declared: Declarations, option: Any) -> list[str]:
             declared.roles[name] = replace(role, password=password, attributes={**role.attributes, "login": True})
         if problem is None or (role is None and declared.unreadable & {"roles", "schemas", "profiles"}):
             continue
-        if role is not None or known.nearest(name) or by_chance(name):
+        if role is not None or known.nearest(name) or could_be_coincidence(name):
             declared.report.add(password.source, problem, role=name)
         else:
             # The key may be the password. Whether its value is a role's name is not asked: that would confirm a guess.

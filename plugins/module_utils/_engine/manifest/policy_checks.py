@@ -15,8 +15,8 @@ from ..common import privileges
 from ..common.patterns import is_pattern, matches
 from ..common.text_checks import show
 from ..model.policy import Rule
+from ..validation.report import Report
 from .declarations import Declarations
-from .validator import Report
 
 
 def check_memberships(declared: Declarations) -> None:

@@ -27,13 +27,15 @@ from ..export.dest import read_existing_file
 from ..export.model import ExportedManifest
 from ..export.names import matches
 from ..export.omissions import list_warnings, summarize_omissions
-from ..export.options import EXPORT_OPTIONS, Selection
+from ..export.options import Selection
 from ..export.roles import count_entries
-from ..manifest.spec import CONNECTION_OPTIONS, Options
 from ..model.options import RunOptions
 from ..model.state import State
 from ..result.result import get_server_facts, names_of
 from ..store.store import Store
+from ..validation.options import Options
+from .specs.export import EXPORT_OPTIONS
+from .specs.shared import CONNECTION_OPTIONS
 from .task import Task
 
 #: The options of the module.

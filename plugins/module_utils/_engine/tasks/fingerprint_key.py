@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from ..common.problems import Problem
-from ..manifest.secrets import KEY_VARIABLE
+from ..common.secrets import KEY_VARIABLE
 
 #: The least bytes of a key. A shorter one could be guessed.
 SHORTEST_KEY = 16

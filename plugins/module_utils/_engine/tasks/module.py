@@ -16,7 +16,7 @@ from typing import Any, Callable
 from ansible.module_utils.basic import AnsibleModule
 
 from ..db.signals import Signals
-from ..manifest.spec import Options, ansible_options
+from ..validation.options import Options, ansible_options
 from .task import Task
 
 

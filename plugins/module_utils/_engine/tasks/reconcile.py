@@ -17,15 +17,13 @@ from ..catalog.cluster import read_cluster, read_identity
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.grouping import select
+from ..common.nested import iter_leaves as leaves
 from ..common.problems import ManifestInvalid, Problem, add_lines, join_names
 from ..db.connection import connect, describe_server, is_private, require_psycopg, same_server, split_address
 from ..db.signals import Signals
 from ..db.transaction import read_only
 from ..expiry.due import DueRecord, assume_closed, find_due
 from ..explain.summary_lines import format_explanations
-from ..manifest.databases import read_policies
-from ..manifest.secrets import leaves
-from ..manifest.spec import CONNECTION_OPTIONS, MANIFEST_OPTIONS, RUN_OPTIONS, Options
 from ..model.options import AssumedChanges, LoanRequest, RunOptions
 from ..model.policy import Policy
 from ..model.records import Expiry
@@ -45,7 +43,10 @@ from ..result.summary import collect_lines, list_rows, list_temporary_access, wr
 from ..store.store import Store
 from ..summary.impact import Impact
 from ..summary.output import Row, render
+from ..validation.options import Options
 from .options import find_approved, name_files, read_options
+from .specs.reconcile import MANIFEST_OPTIONS, RUN_OPTIONS
+from .specs.shared import CONNECTION_OPTIONS
 from .task import Task
 
 OPTIONS: Options = {**MANIFEST_OPTIONS, **RUN_OPTIONS, **CONNECTION_OPTIONS}
@@ -56,6 +57,10 @@ _NOTHING = "the manifest is empty, so this run manages nothing"
 
 def reconcile_access(task: Task, signals: Signals) -> dict[str, Any]:
     """Do what a task asks for, and return its result. Raises Failure and ManifestInvalid."""
+    from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import (  # noqa: PLC0415
+        compile_policies as read_policies,
+    )
+
     options, problems = read_options(task)
     try:
         policies = read_policies(task.raw, task.secrets)

@@ -16,12 +16,20 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Callable
 
 from ..common.failure import Failure, as_failure, internal_failure
+from ..common.nested import iter_leaves as leaves
 from ..common.problems import LONGEST_TEXT, ManifestInvalid, Problem, shortened, visible
+from ..common.secrets import Secrets
+from ..common.secrets import could_be_coincidence as by_chance
 from ..db.signals import Interrupted, Signals
-from ..manifest.loader import report_unknown_options
-from ..manifest.secrets import Secrets, by_chance, leaves, of_arguments, of_login, open_names
-from ..manifest.spec import CONNECTION_NAMES, MANIFEST_OPTIONS, Options
-from ..manifest.validator import Report, Validator
+from ..validation.options import Options
+from ..validation.report import Report
+from ..validation.unknown_options import report_unknown_options
+from ..validation.validator import Validator
+from .argument_secrets import find_login_secrets as of_login
+from .argument_secrets import find_names as open_names
+from .argument_secrets import find_secrets as of_arguments
+from .specs.reconcile import MANIFEST_OPTIONS
+from .specs.shared import CONNECTION_NAMES
 
 #: Options that are validated elsewhere.
 _READ_LATER = frozenset({*MANIFEST_OPTIONS, "passwords", "plan"})

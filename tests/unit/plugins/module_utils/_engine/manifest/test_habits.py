@@ -12,12 +12,15 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest import spec
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.loader import (
-    read_manifest,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.reconcile import (
+    MODULE_OPTIONS,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.unknown_options import (
     report_unknown_options,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_manifest
 from ansible_collections.pg_access.reconcile.tests.support.paths import CHECKOUT
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
 
@@ -46,7 +49,7 @@ def hints(raw: dict[str, Any]) -> list[str]:
     options = {name: raw[name] for name in raw if name not in spec.SECTIONS}
     sections = {"roles": [{"name": "app"}], **{name: raw[name] for name in raw if name not in options}}
     report = read_manifest({"manifest": sections}, Secrets()).report
-    report_unknown_options(report, options, spec.MODULE_OPTIONS)
+    report_unknown_options(report, options, MODULE_OPTIONS)
     return [f"{problem.message} {problem.hint or ''}" for problem in report.problems if "unknown" in problem.message]
 
 

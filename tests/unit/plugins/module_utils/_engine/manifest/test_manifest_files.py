@@ -19,8 +19,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     ManifestInvalid,
     Problem,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest import yaml_documents
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading import yaml_documents
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read_files
 

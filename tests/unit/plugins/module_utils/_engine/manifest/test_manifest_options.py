@@ -15,15 +15,21 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     ManifestInvalid,
     Problem,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest import spec
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.loader import read_manifest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import (
     DefaultRule,
     DesiredEdge,
     DesiredRole,
     Rule,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.reconcile import (
+    MANIFEST_OPTIONS,
+    RUN_OPTIONS,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation import manifest_keys
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.options import ansible_options
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_manifest
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import as_arguments
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
 
@@ -837,11 +843,11 @@ def walk(options: dict[str, Any], path: str = "") -> list[tuple[str, dict[str, A
 
 
 def test_no_option_of_the_manifest_has_a_default() -> None:
-    assert [path for path, option in walk(spec.MANIFEST_OPTIONS) if "default" in option] == []
+    assert [path for path, option in walk(MANIFEST_OPTIONS) if "default" in option] == []
 
 
 def test_every_option_is_described_and_says_what_omitting_it_means() -> None:
-    for path, option in walk({**spec.MANIFEST_OPTIONS, **spec.RUN_OPTIONS}):
+    for path, option in walk({**MANIFEST_OPTIONS, **RUN_OPTIONS}):
         assert option["description"], path
         if path.startswith("roles.") and not option.get("required") and path != "roles.password_from_env":
             assert "in_effect" in option, path
@@ -849,8 +855,8 @@ def test_every_option_is_described_and_says_what_omitting_it_means() -> None:
 
 def test_the_argument_spec_has_only_what_ansible_knows() -> None:
     known = {"type", "elements", "required", "choices", "aliases", "default", "options", "no_log"}
-    found = spec.ansible_options({**spec.MANIFEST_OPTIONS, **spec.RUN_OPTIONS})
-    assert set(found) == {*spec.MANIFEST_OPTIONS, *spec.RUN_OPTIONS}
+    found = ansible_options({**MANIFEST_OPTIONS, **RUN_OPTIONS})
+    assert set(found) == {*MANIFEST_OPTIONS, *RUN_OPTIONS}
     for path, option in walk(found):
         assert set(option) <= known, path
     assert found["passwords"]["no_log"] is found["fingerprint_key"]["no_log"] is True
@@ -883,3 +889,9 @@ def test_text_in_the_place_of_a_section_is_not_shown(name: str) -> None:
     problem = only({name: "roles: [{name: a, password: hunter22-secret}]"})
     assert problem.path == name
     assert "hunter22" not in problem.message
+
+
+def test_the_keys_that_a_host_knows_match_the_spec() -> None:
+    aliases = {alias for option in spec.ROLE_OPTIONS.values() for alias in option.get("aliases", ())}
+    assert tuple(spec.SECTIONS) == manifest_keys.SECTION_NAMES
+    assert {*spec.ROLE_OPTIONS, *aliases} == manifest_keys.ROLE_KEYS

@@ -10,21 +10,25 @@ import json
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import MASK
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.nested import (
+    iter_leaves,
+    parse_collection,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import (
     KEY_VARIABLE,
+    MASK,
     Secrets,
-    distinctive,
-    leaves,
-    of_arguments,
-    of_roles,
-    structure,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.argument_secrets import (
+    find_maskable_secrets,
+    find_role_secrets,
+    find_secrets,
 )
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import as_arguments
 
 
 def found(raw: dict[str, Any], environment: dict[str, str] | None = None) -> set[str]:
-    return set(of_arguments(as_arguments(raw), environment or {}))
+    return set(find_secrets(as_arguments(raw), environment or {}))
 
 
 def holder(*texts: Any) -> Secrets:
@@ -90,16 +94,16 @@ def test_something_nested_is_masked_and_keeps_its_other_values() -> None:
 
 def test_leaves_are_found_at_any_depth_and_keys_only_when_asked_for() -> None:
     nested = {"key": ["a", ("b", {"c": 1.5}), {"d"}], "more": {"x": None, "y": 7}}
-    assert sorted(leaves({"x": {"y": 1}}, keys=True)) == ["1", "x", "y"]
-    assert sorted(leaves(nested)) == ["1.5", "7", "None", "a", "b", "d"]
-    assert sorted(leaves([True, False])) == ["False", "True"]
+    assert sorted(iter_leaves({"x": {"y": 1}}, keys=True)) == ["1", "x", "y"]
+    assert sorted(iter_leaves(nested)) == ["1.5", "7", "None", "a", "b", "d"]
+    assert sorted(iter_leaves([True, False])) == ["False", "True"]
 
 
 def test_very_deep_nesting_is_no_obstacle() -> None:
     value: Any = "hush"
     for _level in range(5000):
         value = [value]
-    assert list(leaves(value)) == ["hush"]
+    assert list(iter_leaves(value)) == ["hush"]
 
 
 @pytest.mark.parametrize(
@@ -119,7 +123,7 @@ def test_very_deep_nesting_is_no_obstacle() -> None:
     ],
 )
 def test_a_text_with_a_list_or_dict_in_it_means_that(text: Any, meant: Any) -> None:
-    assert structure(text) == meant
+    assert parse_collection(text) == meant
 
 
 # ---- the secrets of the raw arguments --------------------------------------------------------------------------------
@@ -199,7 +203,7 @@ def test_a_flag_under_a_misspelt_key_is_no_secret() -> None:
 
 @pytest.mark.parametrize("roles", [None, 5, "x", ["x", None, 5, ["y"]], {}, [{}]])
 def test_roles_of_any_shape_are_no_obstacle(roles: Any) -> None:
-    assert list(of_roles(roles)) == []
+    assert list(find_role_secrets(roles)) == []
 
 
 @pytest.mark.parametrize(
@@ -225,7 +229,7 @@ def test_ansible_learns_of_no_password_that_would_make_its_output_unreadable() -
     roles = [*({"name": name, "password": text} for name, text in passwords.items()), {"name": "f", "logn": "x" * 30}]
     arguments = {"roles": roles, "login_password": "also-long-and-random", "grants": [{"role": "shop-reader-2"}]}
     arguments = as_arguments(arguments)
-    assert distinctive(arguments, {}) == {"long-and-random", "also-long-and-random", "1234567890123"}
+    assert find_maskable_secrets(arguments, {}) == {"long-and-random", "also-long-and-random", "1234567890123"}
     # What a result of the module says is a name in the database, and an approver has to read it.
     result = {"sql": ['GRANT SELECT ON TABLE "s"."long-and-random" TO "a"']}
-    assert distinctive(arguments, result) == {"also-long-and-random", "1234567890123"}
+    assert find_maskable_secrets(arguments, result) == {"also-long-and-random", "1234567890123"}

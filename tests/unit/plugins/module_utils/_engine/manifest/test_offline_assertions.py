@@ -8,9 +8,7 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.offline_assertions import (
-    judge_manifest,
-)
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import judge_manifest
 
 MANIFEST = """
 schemas: [{name: "tenant_*", owner: t_owner}, {name: billing, owner: app_owner}]

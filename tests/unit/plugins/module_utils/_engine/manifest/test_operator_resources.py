@@ -22,10 +22,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     ManifestInvalid,
     Problem,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.foreign import operator_spec
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import DesiredRole, Policy
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.foreign import operator_spec
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read_files
 

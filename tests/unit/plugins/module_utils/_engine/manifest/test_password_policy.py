@@ -16,12 +16,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     ManifestInvalid,
     Problem,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.passwords import (
     read_option,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.validator import Report
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Password, Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.report import Report
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 
 HUSH = "hush-hush"

@@ -16,8 +16,8 @@ import pytest
 pytest.importorskip("yaml")
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read_files

@@ -15,8 +15,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import queries
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     CommentRole,
     Plan,

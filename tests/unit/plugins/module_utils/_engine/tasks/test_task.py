@@ -16,8 +16,7 @@ from typing import Any, Callable
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import MASK
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import KEY_VARIABLE
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import KEY_VARIABLE, MASK
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import verifiers as hashing
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AlterRole,
     Change,

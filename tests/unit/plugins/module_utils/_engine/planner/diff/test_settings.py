@@ -12,7 +12,9 @@ from typing import Any
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import Refused, Unplain
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.validator import Report, Validator
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.manifest_validator import (
+    ManifestValidator,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import settings
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan, SetConfig
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
@@ -21,6 +23,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
     list_skipped_changes,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.report import Report
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
@@ -131,7 +134,7 @@ def test_an_exported_empty_list_can_be_declared_again(name: str) -> None:
 def test_numbers_and_booleans_become_text(raw: Any, text: str) -> None:
     report = Report()
     option = {"type": "dict", "settings": True}
-    assert Validator(report).read_value({"Work_Mem": raw}, option, "c") == {"work_mem": (text,)}
+    assert ManifestValidator(report).read_value({"Work_Mem": raw}, option, "c") == {"work_mem": (text,)}
     assert report.problems == []
 
 

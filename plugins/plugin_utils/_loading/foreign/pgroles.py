@@ -15,24 +15,16 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from ...common.privileges import KINDS, PUBLIC
-from ...common.text_checks import TEXTS, Refused, show
-from ...model.policy import DesiredEdge, ExpectedDatabase
-from ..builder import Builder
-from ..declarations import Declarations
+from ....module_utils._engine.common.privileges import KINDS, PUBLIC
+from ....module_utils._engine.common.text_checks import TEXTS, Refused, show
+from ....module_utils._engine.manifest.builder import Builder
+from ....module_utils._engine.manifest.declarations import Declarations
+from ....module_utils._engine.manifest.spec import CONFIG, OBJECT_NAME, ON_TYPE, ON_TYPES, ROLE_OPTIONS, STATE
+from ....module_utils._engine.model.policy import DesiredEdge, ExpectedDatabase
+from ....module_utils._engine.validation.fields import Fields
+from ....module_utils._engine.validation.options import IGNORED, Option, Options
+from ....module_utils._engine.validation.report import Report
 from ..document import Document
-from ..spec import (
-    CONFIG,
-    IGNORED,
-    OBJECT_NAME,
-    ON_TYPE,
-    ON_TYPES,
-    ROLE_OPTIONS,
-    STATE,
-    Option,
-    Options,
-)
-from ..validator import Fields, Report
 from .secrets import find_misplaced
 
 #: What pgroles calls the roles that it makes from profiles.
@@ -280,7 +272,7 @@ def refuse_merged(report: Report, document: Document) -> None:
         report.add(path, text)
 
 
-def find_secrets(content: Mapping[Any, Any]) -> Iterator[str]:
+def find_pgroles_secrets(content: Mapping[Any, Any]) -> Iterator[str]:
     """Return what no output may show: passwords in a wrong place, and what stands under keys that roles do not have."""
     roles = content.get("roles")
     for role in roles if isinstance(roles, list) else [roles]:

@@ -16,16 +16,24 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from ...common import privileges
-from ...common.suggestions import Suggester
-from ...common.text_checks import TEXTS, Refused, describe, show
-from ...model.policy import DefaultRule, DesiredEdge, DesiredRole, DesiredSchema, ExpectedDatabase, Rule
-from ..builder import Builder
-from ..declarations import Cluster, Declarations
+from ....module_utils._engine.common import privileges
+from ....module_utils._engine.common.suggestions import Suggester
+from ....module_utils._engine.common.text_checks import TEXTS, Refused, describe, show
+from ....module_utils._engine.manifest.builder import Builder
+from ....module_utils._engine.manifest.declarations import Cluster, Declarations
+from ....module_utils._engine.model.policy import (
+    DefaultRule,
+    DesiredEdge,
+    DesiredRole,
+    DesiredSchema,
+    ExpectedDatabase,
+    Rule,
+)
+from ....module_utils._engine.validation.fields import Fields
+from ....module_utils._engine.validation.options import IGNORED
+from ....module_utils._engine.validation.validator import Validator
 from ..document import Document
 from ..file_set import Files
-from ..spec import IGNORED
-from ..validator import Fields, Validator
 from .operator_spec import API_VERSION, CONNECTION, FLAGS, KINDS
 from .secrets import find_misplaced
 

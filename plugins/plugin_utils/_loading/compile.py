@@ -15,25 +15,25 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from ..common.problems import ManifestInvalid, Problem
-from ..common.text_checks import describe, join, show
-from ..model.policy import Policy
-from .declarations import Declarations
-from .expand import expand, manifest_to_policy
-from .loader import read_manifest
-from .passwords import add_passwords
-from .policy_checks import check_memberships, check_retirements
-from .secrets import Secrets
+from ...module_utils._engine.common.problems import ManifestInvalid, Problem
+from ...module_utils._engine.common.secrets import Secrets
+from ...module_utils._engine.common.text_checks import describe, join, show
+from ...module_utils._engine.manifest.declarations import Declarations
+from ...module_utils._engine.manifest.expand import expand
+from ...module_utils._engine.manifest.passwords import add_passwords
+from ...module_utils._engine.manifest.policy_checks import check_memberships, check_retirements
+from ...module_utils._engine.model.policy import Policy
+from .sources import read_manifest
 
 
-def read_policies(raw: Mapping[str, Any], secrets: Secrets) -> dict[str, Policy]:
+def compile_policies(raw: Mapping[str, Any], secrets: Secrets) -> dict[str, Policy]:
     """Return the policy of each database by name. Without the option ``databases``, the only name is empty.
 
     Raises ManifestInvalid with all that is wrong.
     """
     databases = raw.get("databases")
     if databases is None:
-        return {"": manifest_to_policy(raw, secrets)}
+        return {"": compile_policy(raw, secrets)}
     if not isinstance(databases, Mapping) or not databases:
         message = (
             "is empty"
@@ -59,6 +59,19 @@ def read_policies(raw: Mapping[str, Any], secrets: Secrets) -> dict[str, Policy]
     first = next(iter(policies))
     policies[first] = replace(policies[first], warnings=(*policies[first].warnings, *warnings))
     return {name: _share_roles(policy, shared, with_passwords=name == first) for name, policy in policies.items()}
+
+
+def compile_policy(raw: Mapping[str, Any], secrets: Secrets | None = None) -> Policy:
+    """Return the policy that the module's raw arguments describe, or raise ManifestInvalid with all that is wrong.
+
+    Secrets that are found on the way go into ``secrets``.
+    """
+    known = Secrets() if secrets is None else secrets
+    declared = read_manifest(raw, known)
+    policy = expand(declared, raw.get("passwords"))
+    if declared.report.problems:
+        raise ManifestInvalid(declared.report.problems)
+    return policy
 
 
 def _raise_problems(*declared: Declarations) -> None:

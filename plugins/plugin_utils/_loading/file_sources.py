@@ -13,19 +13,21 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..common.problems import MISSING_LIBRARY
-from ..common.text_checks import show
+from ...module_utils._engine.common.problems import MISSING_LIBRARY
+from ...module_utils._engine.common.secrets import Secrets
+from ...module_utils._engine.common.text_checks import show
+from ...module_utils._engine.manifest.builder import Builder
+from ...module_utils._engine.manifest.declarations import Declarations
+from ...module_utils._engine.manifest.manifest_validator import ManifestValidator
+from ...module_utils._engine.manifest.spec import SECTIONS
+from ...module_utils._engine.tasks.argument_secrets import find_role_secrets
+from ...module_utils._engine.tasks.specs.reconcile import MODULE_OPTIONS
 from . import yaml_documents
-from .builder import Builder
-from .declarations import Declarations
 from .document import Document
 from .file_set import Files
-from .foreign.recognize import NATIVE, format_of
-from .foreign.source import add_foreign
-from .foreign.whereabouts import check_whereabouts
-from .secrets import Secrets, of_roles
-from .spec import MODULE_OPTIONS, SECTIONS
-from .validator import Validator
+from .foreign.formats import NATIVE, format_of
+from .foreign.sources import add_foreign
+from .foreign.targets import check_whereabouts
 
 #: A native manifest. Everything else that the module takes is no part of it.
 _MANIFEST = {
@@ -75,7 +77,9 @@ def add_files(
 
 
 def _add_native(files: Files, document: Document) -> None:
-    files.secrets.add_all(of_roles(document.content.get("roles")))
-    fields = Validator(files.declared.report, native=True).read_fields(document.content, _MANIFEST, document.path)
+    files.secrets.add_all(find_role_secrets(document.content.get("roles")))
+    fields = ManifestValidator(files.declared.report, native=True).read_fields(
+        document.content, _MANIFEST, document.path
+    )
     if fields is not None:
         Builder(files.declared).add_sections(fields)

@@ -13,7 +13,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ..spec import ROLE_OPTIONS, Option, Options
+from ....module_utils._engine.manifest.spec import ROLE_OPTIONS
+from ....module_utils._engine.validation.options import Option, Options
 
 GROUP = "postgresql.aboutbits.it"
 API_VERSION = f"{GROUP}/v1"

@@ -15,8 +15,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ..secrets import leaves
-from ..spec import Options
+from ....module_utils._engine.common.nested import iter_leaves
+from ....module_utils._engine.validation.options import Options
 
 #: What kubectl leaves of a resource's own text in its annotations.
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
@@ -24,7 +24,7 @@ _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 def find_texts(value: Any) -> Iterator[str]:
     """Return the texts and numbers in something nested: each may be a secret."""
-    return (text for text in leaves(value) if text not in ("None", "True", "False"))
+    return (text for text in iter_leaves(value) if text not in ("None", "True", "False"))
 
 
 def find_misplaced(raw: Any, options: Options) -> Iterator[str]:

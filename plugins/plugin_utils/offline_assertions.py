@@ -13,24 +13,50 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ..assertions.evaluate import find_violations
-from ..assertions.links import ObjectLinks
-from ..common.privileges import BOOTSTRAP_OID, KINDS, is_predefined, is_system_schema
-from ..common.problems import ManifestInvalid, add_lines
-from ..common.signatures import split_signature, type_texts
-from ..common.versions import SUPPORTED_SERVERS
-from ..model.acl import default_acl
-from ..model.options import PolicyOptions
-from ..model.policy import Policy
-from ..model.settings import fold
-from ..model.state import Database, Group, Members, Object, Role, Schema, Server, Setting, State
-from ..planner.diff.privileges.bound_entries import Lookups
-from ..planner.diff.scope import fill_schema_patterns, scope_of
-from ..planner.plan import make_plan
-from ..planner.projection.access import PlannedAccess
-from .expand import expand
-from .loader import read_manifest
-from .secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.assertions.evaluate import find_violations
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.assertions.links import ObjectLinks
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import (
+    BOOTSTRAP_OID,
+    KINDS,
+    is_predefined,
+    is_system_schema,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
+    ManifestInvalid,
+    add_lines,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.signatures import (
+    split_signature,
+    type_texts,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.versions import SUPPORTED_SERVERS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.expand import expand
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import default_acl
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.settings import fold
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+    Database,
+    Group,
+    Members,
+    Object,
+    Role,
+    Schema,
+    Server,
+    Setting,
+    State,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import (
+    fill_schema_patterns,
+    scope_of,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_manifest
 
 _DATABASE = "the database"
 

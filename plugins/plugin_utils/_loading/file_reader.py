@@ -18,7 +18,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Callable
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.read_file import is_inside
+from ...module_utils._engine.common.read_file import is_inside
 
 _SUFFIXES = (".yml", ".yaml")
 

@@ -10,14 +10,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from ...common.text_checks import show
+from ....module_utils._engine.common.text_checks import show
+from ....module_utils._engine.manifest.manifest_validator import ManifestValidator
 from ..document import Document
 from ..file_set import Files
-from ..validator import Validator
+from .formats import BESIDE, BUNDLE, RESOURCES, is_resource, title_of
 from .operator import add_operator_resources
 from .operator_spec import GROUP
-from .pgroles import MANIFEST, PgrolesBuilder, find_secrets, refuse_merged
-from .recognize import BESIDE, BUNDLE, RESOURCES, is_resource, title_of
+from .pgroles import MANIFEST, PgrolesBuilder, find_pgroles_secrets, refuse_merged
 from .secrets import find_in_resource
 
 _POLICY = ("pgroles.io", "PostgresPolicy")
@@ -30,13 +30,13 @@ def add_foreign(files: Files, file: str, documents: list[Document], kind: str) -
         items = [item for document in documents for item in _list_items(files, document)]
         _add_resources(files, files.paths[file], items)
     elif kind == BUNDLE:
-        files.secrets.add_all(find_secrets(root.content))
+        files.secrets.add_all(find_pgroles_secrets(root.content))
         report.add(root.path, "pgroles bundles are not supported", hint="Merge the bundle into one pgroles manifest.")
         files.declared.mark_incomplete()
     else:
         refuse_merged(report, root)
-        files.secrets.add_all(find_secrets(root.content))
-        fields = Validator(report, native=True).read_fields(root.content, {"options": MANIFEST}, root.path)
+        files.secrets.add_all(find_pgroles_secrets(root.content))
+        fields = ManifestValidator(report, native=True).read_fields(root.content, {"options": MANIFEST}, root.path)
         if fields is not None:
             PgrolesBuilder(files.declared, fields).add_sections(fields)
             if not fields.broken and set(fields.values) <= {"auth_providers"}:

@@ -18,12 +18,14 @@ except ImportError:
 else:
     HAS_YAML = True
 
-from ..common.suggestions import Suggester
-from ..common.text_checks import TEMPLATE, Unplain, join, show
+from ...module_utils._engine.common.suggestions import Suggester
+from ...module_utils._engine.common.text_checks import TEMPLATE, Unplain, join, show
+from ...module_utils._engine.manifest.spec import SECTIONS
+from ...module_utils._engine.tasks.specs.reconcile import MODULE_OPTIONS
+from ...module_utils._engine.validation.fields import BROKEN
+from ...module_utils._engine.validation.report import Report
 from .document import Document
-from .foreign.recognize import BESIDE, MARKS, title_of
-from .spec import MODULE_OPTIONS, SECTIONS
-from .validator import BROKEN, Report
+from .foreign.formats import BESIDE, MARKS, title_of
 
 _TAG = "tag:yaml.org,2002:"
 #: How many values aliases may add. A few lines of them can stand for more than any memory holds.

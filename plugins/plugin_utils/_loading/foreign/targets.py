@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
-from ...common.text_checks import show
-from ..declarations import Cluster, Declarations
+from ....module_utils._engine.common.text_checks import show
+from ....module_utils._engine.manifest.declarations import Cluster, Declarations
 
 
 def check_whereabouts(declared: Declarations) -> None:

@@ -9,116 +9,22 @@
 from __future__ import annotations
 
 import datetime
-import math
 import re
 from collections.abc import Iterable, Mapping
-from typing import Any, NamedTuple
+from typing import Any
 
-from ..common import privileges
-from ..common.problems import MANIFEST_INVALID, Problem, find_line
+from ..common.nested import parse_collection
+from ..common.secrets import could_be_coincidence
 from ..common.suggestions import Suggester
-from ..common.text_checks import TEXTS, Refused, Unplain, check_name, describe, join, no_text, show
-from ..model import settings
-from .habits import habit
-from .secrets import by_chance, structure
-from .spec import Option, Options
-
-#: How many problems a manifest can have. More are never read.
-_MOST_PROBLEMS = 10000
-
-
-class _Broken:
-    """What a value becomes that was given and cannot be used: its problem is reported, so nothing else should be."""
-
-    def __repr__(self) -> str:
-        return "BROKEN"
-
-
-BROKEN = _Broken()
-
-
-class Item(NamedTuple):
-    """One usable element of a list, with the path it had before unusable ones were left out."""
-
-    path: str
-    value: Any
-
-
-class Fields:
-    """The usable values of one dict by the options' own names, and in ``broken`` the names of the unusable ones."""
-
-    def __init__(self, path: str, values: dict[str, Any] | None = None) -> None:
-        self.path = path
-        self._prefix = path if not path or path.endswith(": ") else f"{path}."
-        self.values: dict[str, Any] = {} if values is None else values
-        self.broken: set[str] = set()
-        #: The paths of keys that stand elsewhere, or under another name.
-        self.paths: dict[str, str] = {}
-
-    def __getitem__(self, name: str) -> Any:
-        """The value; None when it was omitted or unusable."""
-        return self.values.get(name)
-
-    def items(self, name: str) -> tuple[Item, ...]:
-        """Return the usable elements of a list, or a single value as the only one."""
-        value = self.values.get(name)
-        if value is None or isinstance(value, tuple):
-            return value or ()
-        return (Item(self.path_of(name), value),)
-
-    def texts(self, name: str) -> tuple[Any, ...]:
-        """Return the usable elements of a list, without their paths."""
-        return tuple(item.value for item in self.items(name))
-
-    def omitted(self, name: str) -> bool:
-        """Return whether nothing was given, not even something unusable."""
-        return name not in self.values and name not in self.broken
-
-    def path_of(self, name: str) -> str:
-        """Return the path of one of the keys, as it was written."""
-        return self.paths.get(name) or self._prefix + name
-
-    def put(self, name: str, value: Any, path: str) -> None:
-        """Add a value that the file gives elsewhere."""
-        self.values[name] = value
-        self.paths[name] = path
+from ..common.text_checks import TEXTS, Refused, check_name, describe, join, no_text, show
+from .fields import BROKEN, Fields, Item
+from .key_hints import habit
+from .options import Option, Options
+from .report import Report
 
 
 def _no_dict(raw: Any, secret: bool) -> str:
     return f"must be a dict, not {describe(raw, secret=secret)}"
-
-
-class Report:
-    """Collects what is wrong with a manifest. ``files``: the whole name of each file, by what its paths begin with."""
-
-    def __init__(self) -> None:
-        self.problems: list[Problem] = []
-        self.files: dict[str, str] = {}
-        #: The lines of what files hold, by path.
-        self.lines: dict[str, int] = {}
-
-    def add(
-        self,
-        path: str,
-        message: str,
-        *,
-        role: str | None = None,
-        hint: str | None = None,
-        code: str = MANIFEST_INVALID,
-    ) -> None:
-        """Add a problem."""
-        if len(self.problems) > _MOST_PROBLEMS:
-            return
-        if len(self.problems) == _MOST_PROBLEMS:
-            message = f"there are more problems than these {_MOST_PROBLEMS}: correct them first"
-        who = None if role == privileges.PUBLIC else role
-        shown = path[:-2] if path.endswith(": ") else path
-        line = find_line(path, self.lines)
-        self.problems.append(Problem(shown, self.file_of(path), who, None, message, hint, code, line=line))
-
-    def file_of(self, path: str) -> str | None:
-        """Return the whole name of the file that a path lies in, None for an option."""
-        return next((file for prefix, file in self.files.items() if path.startswith(prefix)), None)
 
 
 class Validator:
@@ -160,7 +66,7 @@ class Validator:
         """Return a dict whose keys are ``holder['options']``, or None if it is unusable as a whole."""
         options: Options = holder["options"]
         if not isinstance(raw, Mapping):
-            secret = self._secret or (isinstance(raw, str) and not by_chance(raw))
+            secret = self._secret or (isinstance(raw, str) and not could_be_coincidence(raw))
             first = next(iter(self._required(options)), None)
             hint = f"Write {{{first}: ...}}." if first and isinstance(raw, str) else None
             self._refuse(path, _no_dict(raw, secret), hint)
@@ -241,14 +147,12 @@ class Validator:
         kind = option["type"]
         if raw is BROKEN or kind == "any":
             return raw
-        if kind == "dict" and not ({"values", "settings", "options"} & option.keys()):
-            found = structure(raw)
+        if kind == "dict" and not ({"values", "options"} & option.keys()):
+            found = parse_collection(raw)
             secret = self._secret or isinstance(raw, str)
             return found if isinstance(found, Mapping) else self._refuse(path, _no_dict(raw, secret))
         if kind == "dict" and "values" in option:
             return self._read_named(raw, option, path)
-        if kind == "dict" and option.get("settings"):
-            return self._read_settings(raw, path)
         if kind == "dict" or (kind == "raw" and isinstance(raw, Mapping)):
             fields = self.read_fields(raw, option if kind == "dict" else {"options": option["of_dict"]}, path)
             return BROKEN if fields is None else fields
@@ -264,7 +168,7 @@ class Validator:
 
     def _describe(self, raw: Any) -> str:
         """A value as a message shows it. Where passwords stand, a longer text may be one in the wrong place."""
-        return describe(raw, secret=self._secret and isinstance(raw, str) and not by_chance(raw))
+        return describe(raw, secret=self._secret and isinstance(raw, str) and not could_be_coincidence(raw))
 
     def _read_bool(self, raw: Any, _option: Option, path: str) -> Any:
         # ansible-core before native types renders a templated boolean as text.
@@ -297,7 +201,7 @@ class Validator:
             listed = ", ".join(choices)
             must = f"must be one of {listed}" if len(choices) > 1 else f"must be {listed} where it is given"
             note = option.get("choice_notes", {}).get(text)
-            shown = show(text) if not self._secret or by_chance(text) else "this text"
+            shown = show(text) if not self._secret or could_be_coincidence(text) else "this text"
             advice = f": {note}" if note else self.suggester(choices).hint(text)
             return self._refuse(path, f"{must}, not {shown}{advice}")
         if check is None:
@@ -305,7 +209,7 @@ class Validator:
         try:
             return (TEXTS[check] if isinstance(check, str) else check)(text)
         except Refused as exc:
-            dated = by_chance(text) or re.fullmatch(r"[\d:.,+TZtz /-]{1,40}", text) is not None
+            dated = could_be_coincidence(text) or re.fullmatch(r"[\d:.,+TZtz /-]{1,40}", text) is not None
             hidden = check == "instant" and self._secret and not dated
             return self._refuse(path, "is not a point in time" if hidden else str(exc))
 
@@ -363,38 +267,3 @@ class Validator:
                 fields.broken.update(holder["options"])
             entries[key] = fields
         return entries
-
-    def _read_settings(self, raw: Any, path: str) -> Any:
-        """Settings of a role by their folded names."""
-        if not isinstance(raw, Mapping):
-            return self._refuse(path, f"must be a dict, not {describe(raw, secret=self._secret)}")
-        values: dict[str, tuple[str, ...]] = {}
-        written: dict[str, str] = {}
-        for key, item in raw.items():
-            if not isinstance(key, str):
-                self._refuse(join(path, key), f"the name must be text, not {describe(key)}: quote it")
-                continue
-            if item is None or item is BROKEN:
-                continue
-            try:
-                name = settings.parameter_name(key)
-                if name in written:
-                    raise Refused(f"is the setting {show(written[name])}, which is given too: leave one out")
-                written[name] = key
-                values[name] = settings.declared(name, self._write_setting(item))
-            except Refused as exc:
-                self._refuse(join(path, key), str(exc))
-        return values
-
-    def _write_setting(self, raw: Any) -> str:
-        """A setting's value as text: a boolean as PostgreSQL writes it, a number as it was written."""
-        if isinstance(raw, bool):
-            return "on" if raw else "off"
-        if isinstance(raw, Unplain):
-            return raw.text
-        if isinstance(raw, int) or (isinstance(raw, float) and math.isfinite(raw)):
-            return str(raw)
-        if isinstance(raw, str):
-            return raw
-        listed = ": write a list as one text, with commas" if isinstance(raw, (list, tuple)) else ""
-        raise Refused(f"must be text, a number or a boolean, not {describe(raw, secret=self._secret)}{listed}")

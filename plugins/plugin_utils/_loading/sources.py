@@ -8,19 +8,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
-from ..common.suggestions import Suggester
-from ..common.text_checks import describe, join, show
-from .builder import Builder
-from .declarations import Declarations
-from .files import add_files
-from .habits import habit
+from ...module_utils._engine.common.secrets import Secrets
+from ...module_utils._engine.common.text_checks import describe, join
+from ...module_utils._engine.manifest.declarations import Declarations
+from ...module_utils._engine.manifest.sections import add_sections
+from .file_sources import add_files
 from .parts import is_file, list_parts
-from .secrets import Secrets
-from .spec import SECTIONS
-from .validator import Report, Validator
 
 
 def read_manifest(raw: Mapping[str, Any], secrets: Secrets, database: str | None = None) -> Declarations:
@@ -38,12 +34,9 @@ def read_manifest(raw: Mapping[str, Any], secrets: Secrets, database: str | None
     for path, part in parts or [("manifest", None)]:
         if isinstance(part, Mapping) and not is_file(part):
             # An entry of the only dict in ``manifest`` has a path without a beginning.
-            fields = Validator(report).read_fields(part, {"options": SECTIONS}, "" if path == "manifest" else path)
-            if fields is not None:
-                declared.unreadable |= fields.broken
-                Builder(declared).add_sections(fields)
-                continue
-        elif not is_file(part):
+            add_sections(declared, part, "" if path == "manifest" else path)
+            continue
+        if not is_file(part):
             message = "is required" if part is None else f"must be a path or a dict with sections, not {describe(part)}"
             report.add(path, message)
         else:
@@ -59,16 +52,3 @@ def _name_parts(option: str, manifest: Any) -> list[tuple[str, Any]]:
     parts = list_parts(manifest)
     several = len([part for part in parts if not is_file(part)]) > 1
     return [(f"{option}[{number}]: " if several else option, part) for number, part in enumerate(parts)]
-
-
-def report_unknown_options(report: Report, given: Iterable[Any], known: Sequence[str]) -> None:
-    """Report options that a module does not have."""
-    unknown = [name for name in map(str, given) if name not in known and not name.startswith("_ansible_")]
-    if unknown:
-        suggester = Suggester(known)
-        for name in unknown:
-            _meant, hint = habit(name, [*known, *SECTIONS])
-            if name in SECTIONS:
-                hint = f"Write it under manifest: manifest: {{{name}: ...}}."
-            near = "" if hint else suggester.hint(name)
-            report.add(join("", name), f"unknown option {show(name)}{near}", hint=hint)

@@ -13,11 +13,11 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ...module_utils._engine.common.secrets import Secrets
+from ...module_utils._engine.manifest.declarations import Declarations
 from . import yaml_documents
-from .declarations import Declarations
 from .document import Document
 from .parts import is_file, list_parts
-from .secrets import Secrets
 
 
 class Files:

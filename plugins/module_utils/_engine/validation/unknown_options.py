@@ -1,0 +1,31 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Report unknown module options."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+from ..common.suggestions import Suggester
+from ..common.text_checks import join, show
+from .key_hints import habit
+from .manifest_keys import SECTION_NAMES
+from .report import Report
+
+
+def report_unknown_options(report: Report, given: Iterable[Any], known: Sequence[str]) -> None:
+    """Report options that a module does not have."""
+    unknown = [name for name in map(str, given) if name not in known and not name.startswith("_ansible_")]
+    if unknown:
+        suggester = Suggester(known)
+        for name in unknown:
+            _meant, hint = habit(name, [*known, *SECTION_NAMES])
+            if name in SECTION_NAMES:
+                hint = f"Write it under manifest: manifest: {{{name}: ...}}."
+            near = "" if hint else suggester.hint(name)
+            report.add(join("", name), f"unknown option {show(name)}{near}", hint=hint)

@@ -60,7 +60,7 @@ tasks/argument_secrets.py:
 model/settings.py:
   - fault: Each run sets the same search_path again
     in: _elements
-    replace: fold(plain.rstrip()) if folded else plain.rstrip()
+    replace: fold_name(plain.rstrip()) if folded else plain.rstrip()
     with: plain.rstrip()
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_what_the_catalog_holds_is_compared
 
@@ -338,13 +338,13 @@ planner/checks/guards/access_loss.py:
 planner/checks/new_owners.py:
   - fault: A superuser lends its rights to everybody who may call a function of a retired role
     in: check_new_owners
-    replace: if group.opens
-    with: if not group.opens
+    replace: if group.elevates
+    with: if not group.elevates
     tests: tests/server/checks/test_owner_code.py::test_code_that_others_can_run_is_not_transferred_to_a_superuser
   - fault: A superuser inherits tables for which PostgreSQL calls functions by itself
     in: add_code
-    replace: change.stronger and code.rows
-    with: code.rows and not change.stronger
+    replace: change.escalation and code.rows
+    with: code.rows and not change.escalation
     tests: tests/server/checks/test_owner_code.py::test_superuser_does_not_inherit_tables_that_run_code_automatically
 
 planner/checks/guards/limits.py:
@@ -379,7 +379,7 @@ planner/checks/permissions/grantors.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_a_chain_of_grants_is_revoked_from_its_end
   - fault: A declared privilege goes with the role that granted it
     in: _Settlement.changes
-    replace: '*make_grants(self._target, regranted, self._state, again=True),'
+    replace: '*make_grants(self._target, regranted, self._state, compensating=True),'
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_the_owner_grants_what_stays_before_its_grantor_loses_it
 
@@ -400,8 +400,8 @@ planner/checks/permissions/roles.py:
 planner/checks/drop_blockers.py:
   - fault: A retired role is dropped under its open session
     in: _DropBlockers.find
-    replace: if sessions and not drop.terminate
-    with: if sessions > 1 and not drop.terminate
+    replace: if sessions and not drop.terminate_sessions
+    with: if sessions > 1 and not drop.terminate_sessions
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_open_session_blocks_a_drop_unless_it_is_terminated
 
 planner/checks/permissions/retirements.py:
@@ -414,7 +414,7 @@ planner/checks/permissions/retirements.py:
 planner/checks/other_databases.py:
   - fault: A role cannot be retired where a database allows no connections
     in: find_databases_to_clean
-    replace: ' - state.belongings.closed_databases'
+    replace: ' - state.role_dependencies.closed_databases'
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/reconcile/test_other_databases.py::test_a_database_that_allows_no_connections_is_left_out
 
@@ -428,7 +428,7 @@ planner/checks/passwords.py:
 planner/sql/order.py:
   - fault: Statements run in the name of the role before them
     in: switch_roles
-    replace: yield Statement(set_role(session_role))
+    replace: yield Statement(compose_set_role(session_role))
     with: pass
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_a_role_is_set_for_its_own_schemas_only
   - fault: What a retired role owns is destroyed before its heir gets it
@@ -494,7 +494,7 @@ planner/sql/digest.py:
 
 model/session_settings.py:
   - fault: A function in the login's search_path runs with the rights of the admin
-    in: PIN
+    in: PIN_SEARCH_PATH
     replace: search_path = pg_catalog, pg_temp
     with: application_name = 'pinned'
     tests: tests/server/resilience/test_hostile_database.py::test_plan_and_apply_avoid_the_traps
@@ -575,19 +575,19 @@ rendering/files.py:
 result/result.py:
   - fault: The result counts what is only taken for a moment as revoked
     in: summary
-    replace: for change in changes[kind] if not change.again
+    replace: for change in changes[kind] if not change.compensating
     with: for change in changes[kind]
     tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
   - fault: The backlog counts a thousand tables as one
     in: count_suppressed
-    replace: + weight(change)
+    replace: + count_privileges(change)
     with: + 1
     tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
 
 explain/inheritance.py:
   - fault: An explanation forgets what PUBLIC can do
     in: Ways.of
-    replace: "return {**ways, PUBLIC_OID: Way((PUBLIC_OID,))}"
+    replace: "return {**ways, PUBLIC_OID: MembershipChain((PUBLIC_OID,))}"
     with: "return ways"
     tests: tests/unit/plugins/module_utils/_engine/explain/test_explain.py::test_what_is_both_direct_and_public_is_there_twice
 
@@ -795,8 +795,8 @@ model/terminations.py:
     tests: tests/unit/plugins/module_utils/_engine/model/test_terminations.py::test_a_blocker_is_terminated_only_for_its_own_temporary_access
   - fault: An open transaction prolongs temporary access
     in: _revokes_temporary_membership
-    replace: change.lent or change.expired
-    with: change.expired
+    replace: change.temporary or change.record_expired
+    with: change.record_expired
     tests: tests/unit/plugins/module_utils/_engine/model/test_terminations.py::test_a_blocker_is_terminated_only_for_its_own_temporary_access
 
 model/state_changes.py:

@@ -35,17 +35,17 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manife
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import default_acl
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.settings import fold
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.settings import fold_name
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
     Database,
-    Group,
-    Members,
     Object,
+    ObjectGroup,
+    ObjectList,
     Role,
     Schema,
     Server,
     Setting,
-    State,
+    Snapshot,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
@@ -81,14 +81,14 @@ def judge_manifest(files: Mapping[str, str]) -> list[str]:
         raise ManifestInvalid(decision.problems)
     violations = find_violations(policy, PlannedAccess(state, decision).after, ObjectLinks())
     return [
-        f"{add_lines(violation.guarantee.source, policy.lines)}: {violation.message}"
+        f"{add_lines(violation.guarantee.source, policy.line_numbers)}: {violation.message}"
         for violation in violations
         # Only a server knows whether a table has row security.
         if violation.roles
     ]
 
 
-def _imagine(policy: Policy) -> tuple[State, Lookups]:
+def _imagine(policy: Policy) -> tuple[Snapshot, Lookups]:
     """Return a server with everything that the manifest names, and no privileges. A pattern stands for an
     object of its own.
     """
@@ -111,19 +111,19 @@ def _imagine(policy: Policy) -> tuple[State, Lookups]:
 
     for desired_schema in policy.schemas.values():
         add_schema(desired_schema.name, desired_schema.owner)
-    for rule in policy.rules:
+    for rule in policy.grants:
         add_schema(rule.name if rule.kind == "schema" else rule.schema)
-    for default in policy.default_rules:
+    for default in policy.default_privileges:
         add_schema(default.schema)
-    for guarantee in policy.guarantees:
-        for place in guarantee.places:
+    for guarantee in policy.assertions:
+        for place in guarantee.objects:
             add_schema(place.schema)
-    databases = {rule.name for rule in policy.rules if rule.kind == "database" and rule.name is not None}
+    databases = {rule.name for rule in policy.grants if rule.kind == "database" and rule.name is not None}
     groups, lookups = _imagine_objects(policy, schemas, version, numbers)
     server = Server(version, str(version), _DATABASE, 1, "", False, BOOTSTRAP_OID, BOOTSTRAP_OID)
     acl = default_acl("database", BOOTSTRAP_OID, version)
     found = {number: Database(number, name, BOOTSTRAP_OID, acl) for number, name in enumerate(sorted(databases), 2)}
-    state = State(
+    state = Snapshot(
         server=server,
         roles=roles,
         memberships=(),
@@ -131,17 +131,19 @@ def _imagine(policy: Policy) -> tuple[State, Lookups]:
         databases={1: Database(1, _DATABASE, BOOTSTRAP_OID, acl), **found},
         groups=tuple(group for group in groups if group.schema is not None),
         named=tuple(group for group in groups if group.schema is None),
-        settings={fold(name): Setting(name, "user") for role in policy.roles.values() for name in role.config or ()},
+        settings={
+            fold_name(name): Setting(name, "user") for role in policy.roles.values() for name in role.config or ()
+        },
     )
     return state, lookups
 
 
 def _imagine_objects(
     policy: Policy, schemas: Mapping[str, Schema], version: int, numbers: Iterator[int]
-) -> tuple[list[Group], Lookups]:
+) -> tuple[list[ObjectGroup], Lookups]:
     """Return what the rules name, with the columns and argument types that they mention."""
     found, columns = _collect_names(policy)
-    groups: list[Group] = []
+    groups: list[ObjectGroup] = []
     oids: dict[str, int] = {}
     arguments: dict[int, tuple[int, ...]] = {}
     types: dict[str, int | None] = {}
@@ -162,7 +164,7 @@ def _imagine_objects(
             else:
                 items.append(Object(oid, name, "" if kind == "function" else None))
         acl = default_acl(kind if kind in KINDS else "table", owner, version)
-        groups.append(Group(kind, None if parent is None else parent.oid, owner, acl, Members.of(items)))
+        groups.append(ObjectGroup(kind, None if parent is None else parent.oid, owner, acl, ObjectList.of(items)))
     having = {column: frozenset(oids[name] for name in tables if name in oids) for column, tables in columns.items()}
     return groups, Lookups(arguments, types, having)
 
@@ -171,13 +173,13 @@ def _collect_names(policy: Policy) -> tuple[dict[tuple[str, str | None], set[str
     """Return the object names in the policy by type and schema, and the qualified table names by column."""
     found: dict[tuple[str, str | None], set[str]] = defaultdict(set)
     columns: dict[str, set[str]] = defaultdict(set)
-    for rule in policy.rules:
+    for rule in policy.grants:
         if rule.kind not in ("schema", "database") and rule.name is not None:
             found[rule.kind, rule.schema].add(rule.name)
         for column in rule.columns:
             columns[column].add(f"{rule.schema}.{rule.name}")
-    for guarantee in policy.guarantees:
-        for place in guarantee.places:
+    for guarantee in policy.assertions:
+        for place in guarantee.objects:
             if place.schema is not None:
                 found["table", place.schema].add(place.name or "*")
     return found, columns

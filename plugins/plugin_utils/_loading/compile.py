@@ -99,7 +99,7 @@ def _add_roles(shared: Declarations, declared: Declarations) -> None:
         shared.declare_once("retirement of", retirement.name, retirement.source, retirement.name)
     shared.exclusive |= declared.exclusive
     for group, people in declared.people.items():
-        shared.people[group] = people.join(shared.people.get(group))
+        shared.people[group] = people.merge(shared.people.get(group))
     shared.named_roles += declared.named_roles
 
 
@@ -126,16 +126,16 @@ def _share_roles(policy: Policy, shared: Declarations, *, with_passwords: bool) 
     return replace(
         policy,
         roles={**roles, **external},
-        edges=shared.edges,
-        stanzas=shared.stanzas,
-        exclusive=frozenset(shared.exclusive),
+        memberships=shared.edges,
+        member_lists=shared.stanzas,
+        exclusive_groups=frozenset(shared.exclusive),
         member_of=shared.member_of,
-        people=shared.people,
+        directory_groups=shared.people,
         retirements=shared.retirements,
         named_roles={
             **{edge.member: edge.source for edge in shared.edges.values()},
             **{role.name: role.source for role in roles.values()},
             **policy.named_roles,
         },
-        lines={**shared.report.lines, **policy.lines},
+        line_numbers={**shared.report.lines, **policy.line_numbers},
     )

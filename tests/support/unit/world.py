@@ -26,20 +26,20 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
     PUBLIC_REF,
     Database,
     DefaultAcl,
-    Group,
-    Members,
     Membership,
     Object,
+    ObjectGroup,
+    ObjectList,
     Role,
     RoleRef,
     Schema,
     Server,
     Setting,
-    State,
+    Snapshot,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.access_loss import (
     AccessLossGuard,
@@ -75,8 +75,8 @@ class World:
         self._memberships: list[Membership] = []
         self._schemas: dict[str, Schema] = {}
         self._databases: dict[str, Database] = {}
-        self._groups: list[Group] = []
-        self._named: list[Group] = []
+        self._groups: list[ObjectGroup] = []
+        self._named: list[ObjectGroup] = []
         self._defaults: list[DefaultAcl] = []
         self.database("app", owner)
         self._executor, self._login = admin_login, login or admin_login
@@ -151,8 +151,8 @@ class World:
             self.schema(schema, owner)
         found = tuple(Object(next(self._numbers), name, arguments) for name in names)
         place = None if schema is None else self._schemas[schema].oid
-        group = Group(
-            kind, place, self.oid(owner), self.acl(kind, owner, *held), Members.of(found), extension=extension
+        group = ObjectGroup(
+            kind, place, self.oid(owner), self.acl(kind, owner, *held), ObjectList.of(found), extension=extension
         )
         (self._named if schema is None else self._groups).append(group)
         return found
@@ -164,7 +164,7 @@ class World:
     def column(self, schema: str, table: Object, column: str, owner: str, *held: Held) -> None:
         """Give a table's column an ACL."""
         place, who = self._schemas[schema].oid, self.oid(owner)
-        self._groups.append(Group("table", place, who, self.bare(*held), Members.of([table]), column=column))
+        self._groups.append(ObjectGroup("table", place, who, self.bare(*held), ObjectList.of([table]), column=column))
 
     def setting(self, name: str, context: str = "user", granted: bool = False) -> None:
         """Make a parameter that the server knows."""
@@ -177,7 +177,7 @@ class World:
         self._defaults.append(DefaultAcl(self.oid(owner), place, kind, acl))
 
     @property
-    def state(self) -> State:
+    def state(self) -> Snapshot:
         login, admin_login = self.oid(self._login), self.oid(self._executor)
         server = Server(
             self.version,
@@ -190,7 +190,7 @@ class World:
             admin_login,
             self.clock,
         )
-        return State(
+        return Snapshot(
             server,
             {role.oid: role for role in self._roles.values()},
             tuple(self._memberships),

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from ..common.privileges import KINDS
-from ..model.state import Object
+from ..model.snapshot import Object
 from .changes import ROW_VISIBILITY, WITHOUT_SET_ROLE, Able, AccessChange, Found, find_ignored
 from .compare_defaults import compare_defaults
 from .compare_roles import compare_roles

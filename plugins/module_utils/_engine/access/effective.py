@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ..common.grouping import group_by
-from ..model.state import Members, State
+from ..model.snapshot import ObjectList, Snapshot
 from .grants import TABLE_KINDS, UNCONDITIONAL, AccessGroup, Conditions, Grants, GroupKey
 from .obstacles import NO_POLICY, Obstacle, unite
 from .prerequisites import Prerequisites
@@ -34,7 +34,7 @@ _WITH_PREREQUISITES = {
 class EffectiveAccess(Grants):
     """Effective access in a state: the privileges that roles hold, and the conditions under which they can use them."""
 
-    def __init__(self, state: State, names: list[str] | None = None) -> None:
+    def __init__(self, state: Snapshot, names: list[str] | None = None) -> None:
         super().__init__(state, names)
         self._prerequisites = Prerequisites(self)
         if any(state.code_use):
@@ -61,7 +61,7 @@ class EffectiveAccess(Grants):
         if len(by_conditions) == 1:
             return [alike._replace(conditions=next(iter(by_conditions)))]
         return [
-            alike._replace(members=Members.of(items), conditions=conditions)
+            alike._replace(members=ObjectList.of(items), conditions=conditions)
             for conditions, items in by_conditions.items()
         ]
 

@@ -14,8 +14,8 @@ from typing import NamedTuple, Optional
 
 from ..common.privileges import KINDS
 from ..model.acl import Acl
-from ..model.acl_lookup import shared_groups
-from ..model.state import Members, State
+from ..model.acl_lookup import list_shared_groups
+from ..model.snapshot import ObjectList, Snapshot
 from .role_sets import AFTER_SELF_GRANT, IMMEDIATE, RoleGraph, RoleSet
 
 #: What an owner can do beside its privileges: alter and drop the object, and grant privileges on it.
@@ -80,7 +80,7 @@ class AccessGroup(NamedTuple):
 
     owner: RoleSet
     holders: Mapping[str, RoleSet]
-    members: Members
+    members: ObjectList
     conditions: Conditions = UNCONDITIONAL
     grant_options: Mapping[str, RoleSet] = {}
 
@@ -93,7 +93,7 @@ class Grants:
         names: See ``Roles``.
     """
 
-    def __init__(self, state: State, names: list[str] | None = None) -> None:
+    def __init__(self, state: Snapshot, names: list[str] | None = None) -> None:
         self.state = state
         self.roles = RoleGraph(state, names)
         self._version = state.server.version
@@ -105,7 +105,7 @@ class Grants:
         self.schemas: dict[str, AccessGroup] = {}
         self._indexes: dict[GroupKey, Mapping[int, AccessGroup]] = {}
         self._columns: dict[tuple[str, str | None], dict[int, tuple[AccessGroup, ...]]] | None = None
-        for group in (*shared_groups(state), *state.groups):
+        for group in (*list_shared_groups(state), *state.groups):
             schema = None if group.schema is None else state.schemas[group.schema].name
             holders, options = self._find_holders(group.kind, group.column, group.acl)
             alike = AccessGroup(self.roles.bits.get(group.owner, 0), holders, group.members, grant_options=options)
@@ -113,7 +113,7 @@ class Grants:
             if group.kind == "schema":
                 self.schemas[group.members.objects()[0].name] = alike
 
-    def _find_everywhere(self, state: State, kind: str) -> dict[str, RoleSet]:
+    def _find_everywhere(self, state: Snapshot, kind: str) -> dict[str, RoleSet]:
         found: dict[str, RoleSet] = defaultdict(int)
         if self._version >= REACHED_SINCE.get(kind, 0):
             for name, rights in PREDEFINED_PRIVILEGES.items():

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from ..model.state import Object
+from ..model.snapshot import Object
 from .grants import AccessGroup, Grants, GroupKey
 from .role_sets import RoleSet
 

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from ..model.state import Clause, RowPolicy, RowSecurity
+from ..model.snapshot import Clause, RowPolicy, RowSecurity
 from .grants import Grants
 from .obstacles import NO_POLICY, Located, ObjectLookup, Obstacle
 from .role_sets import IMMEDIATE, RoleSet

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 
 from ..common.privileges import PUBLIC_OID, is_predefined
 from ..model.memberships import Memberships
-from ..model.state import State
+from ..model.snapshot import Snapshot
 
 #: A set of roles: the bit with the role's number in ``Roles.names`` is set.
 RoleSet = int
@@ -47,7 +47,7 @@ class RoleGraph:
     Roles with the same memberships are followed once: 500 logins take 10 ms, and 10,500 in ten groups each 0.4 s.
     """
 
-    def __init__(self, state: State, names: list[str] | None = None) -> None:
+    def __init__(self, state: Snapshot, names: list[str] | None = None) -> None:
         self.names = [] if names is None else names
         self._state = state
         self._memberships = Memberships(state)
@@ -104,7 +104,7 @@ class RoleGraph:
         inherited, after = memberships.find_reached(role)
         reached = [(IMMEDIATE if group in inherited else AFTER_SET_ROLE, group) for group in after if group != role]
         become = [(AFTER_SET_ROLE, group) for group in memberships.find_settable(role) if group != role]
-        for taken in memberships.find_takeable(role):
+        for taken in memberships.find_self_grantable(role):
             reached += [(AFTER_SELF_GRANT, group) for group in memberships.find_reached(taken)[1]]
             become += [(AFTER_SELF_GRANT, group) for group in memberships.find_settable(taken)]
         for level, group in reached:

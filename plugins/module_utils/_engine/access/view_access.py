@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Protocol
 
-from ..model.state import ViewUse
+from ..model.snapshot import ViewUse
 from .grants import Grants
 from .obstacles import Located, ObjectLookup, Obstacle, unite
 from .role_sets import IMMEDIATE, RoleSet
@@ -68,7 +68,7 @@ class ViewAccess:
         source = self._lookup.find_relation(oid)
         if source is None:
             return
-        owner = None if use.by_user else view.alike.owner
+        owner = None if use.security_invoker else view.alike.owner
         able = self._lookup.find_users(level if owner is None else IMMEDIATE, source, privilege, use.sources[oid])
         failing = self._lookup.find_failing(able, owner)
         if failing and owner is None:

@@ -19,8 +19,8 @@ from ..access.role_sets import AFTER_SELF_GRANT, IMMEDIATE, PUBLIC_BIT, RoleSet,
 from ..common.patterns import matches, matches_any
 from ..common.privileges import ALL, COVERS, PUBLIC
 from ..common.problems import add_lines
-from ..model.memberships import Memberships, Way
-from ..model.policy import Guarantee, Policy, Rule
+from ..model.memberships import MembershipChain, Memberships
+from ..model.policy import Assertion, GrantEntry, Policy
 from .links import ObjectLinks
 from .objects import EVERY_ROLE, Located, covers_kind, covers_name
 from .steps import Step, StepFinder
@@ -42,7 +42,7 @@ class Violation:
         new: Whether the plan introduces it.
     """
 
-    guarantee: Guarantee
+    guarantee: Assertion
     roles: tuple[str, ...]
     predicate: str
     objects: tuple[str, ...] = ()
@@ -83,13 +83,13 @@ def find_violations(
     ``access`` and ``before`` must have the objects of all schemas.
     """
     evaluator = _Evaluator(policy, access, ways, before)
-    return [violation for guarantee in policy.guarantees for violation in evaluator.evaluate(guarantee)]
+    return [violation for guarantee in policy.assertions for violation in evaluator.evaluate(guarantee)]
 
 
 def find_unknown(policy: Policy, access: EffectiveAccess) -> Iterator[str]:
     """Yield a warning for each assertion that names a missing object, which may be misspelled."""
-    for guarantee in policy.guarantees:
-        for place in guarantee.places:
+    for guarantee in policy.assertions:
+        for place in guarantee.objects:
             kinds = COVERS[place.type] if place.type is not None else ()
             groups = [
                 alike
@@ -120,13 +120,13 @@ class _Evaluator:
         self._finder = StepFinder(access, ways)
         self._earlier_finder: StepFinder | None = None
         self._memberships = Memberships(access.state)
-        self._chains: dict[str, dict[int, Way]] = {}
-        self._rules: dict[tuple[str, str | None], list[Rule]] = defaultdict(list)
-        for rule in policy.rules:
+        self._chains: dict[str, dict[int, MembershipChain]] = {}
+        self._rules: dict[tuple[str, str | None], list[GrantEntry]] = defaultdict(list)
+        for rule in policy.grants:
             for role in rule.roles if rule.present else ():
                 self._rules[role, rule.schema].append(rule)
 
-    def evaluate(self, guarantee: Guarantee) -> Iterator[Violation]:
+    def evaluate(self, guarantee: Assertion) -> Iterator[Violation]:
         """Yield the violations of one assertion."""
         if guarantee.verb == "row_security":
             yield from self._find_unsecured(guarantee)
@@ -150,12 +150,12 @@ class _Evaluator:
             for predicate in _merge_privileges(list(texts)) if label else texts:
                 objects[route, predicate] += [label] if label else []
         for (route, predicate), labels in objects.items():
-            entry = f", see {add_lines(route.entry, self._policy.lines)}" if route.entry else ""
+            entry = f", see {add_lines(route.entry, self._policy.line_numbers)}" if route.entry else ""
             names = tuple(sorted(labels))
             for chain, members in self._group_by_chain(route.roles, route.holder).items():
                 yield Violation(guarantee, tuple(members), predicate, names, chain + route.reason + entry, route.new)
 
-    def _find_allowed(self, guarantee: Guarantee) -> RoleSet:
+    def _find_allowed(self, guarantee: Assertion) -> RoleSet:
         """Return the roles that the assertion exempts."""
         superusers = self._roles.superusers[IMMEDIATE]
         about_superusers = guarantee.verb == "superuser"
@@ -168,7 +168,7 @@ class _Evaluator:
                 allowed |= self._roles.find_members(role)
         return allowed
 
-    def _find_existing(self, guarantee: Guarantee, steps: Sequence[Step]) -> list[RoleSet]:
+    def _find_existing(self, guarantee: Assertion, steps: Sequence[Step]) -> list[RoleSet]:
         """Return for each step the roles that already had the same access before the plan."""
         if self._before is None:
             return [0] * len(steps)
@@ -201,12 +201,12 @@ class _Evaluator:
         gaining = _add_delegates(gaining, steps)
         return [0 if step.runs_as & gaining else roles for step, roles in zip(steps, existing)]
 
-    def _find_unsecured(self, guarantee: Guarantee) -> Iterator[Violation]:
+    def _find_unsecured(self, guarantee: Assertion) -> Iterator[Violation]:
         """Yield the covered tables on which row security is disabled or not forced."""
         children = {child for _parent, child in self._ways.inheritance}
         graph = self._finder.graph
         tables: dict[str, list[str]] = defaultdict(list)
-        for table in graph.select(guarantee.places, ["table"]):
+        for table in graph.select(guarantee.objects, ["table"]):
             holders = [roles for found in graph.with_columns(table) for roles in found.group.holders.values()]
             # The parent's policies apply to a partition unless it is queried directly.
             if table.item.oid in children and not any(roles & ~table.group.owner for roles in holders):
@@ -231,7 +231,7 @@ class _Evaluator:
             return " through PUBLIC"
         state = self._access.state
         if member not in self._chains:
-            self._chains[member] = self._memberships.find_ways(state.role_oid(member) or 0)
+            self._chains[member] = self._memberships.find_chains(state.role_oid(member) or 0)
         name = self._roles.names[holder.bit_length() - 1]
         way = self._chains[member].get(state.role_oid(name) or 0)
         if way is None:
@@ -255,7 +255,7 @@ class _Subjects(NamedTuple):
     anywhere: RoleSet
 
     @classmethod
-    def of(cls, guarantee: Guarantee, access: EffectiveAccess) -> _Subjects:
+    def of(cls, guarantee: Assertion, access: EffectiveAccess) -> _Subjects:
         if guarantee.role is not None:
             oid = access.state.role_oid(guarantee.role)
             role = 0 if oid is None else access.roles.bits[oid]
@@ -319,7 +319,7 @@ def _merge_privileges(claims: Sequence[str]) -> list[str]:
     return predicates
 
 
-def _grants(rule: Rule, privilege: str, target: Located) -> bool:
+def _grants(rule: GrantEntry, privilege: str, target: Located) -> bool:
     kind, _schema, column = target.key
     if kind not in rule.kinds or not rule.privileges & {privilege, ALL}:
         return False

@@ -67,7 +67,7 @@ def _list_warnings(violations: Sequence[Violation], policy: Policy) -> list[str]
     warnings: list[str] = []
     room = _WARNING_SIZE
     for part in parts:
-        warning = f"{part.message} ({add_lines(part.guarantee.source, policy.lines)})"
+        warning = f"{part.message} ({add_lines(part.guarantee.source, policy.line_numbers)})"
         room -= len(warning)
         if room < 0:
             warnings.append(f"assertion failed: INCOMPLETE: showing {len(warnings)} of {len(parts)} violations")

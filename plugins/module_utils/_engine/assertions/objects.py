@@ -18,8 +18,8 @@ from ..access.grants import AccessGroup, GroupKey
 from ..access.role_sets import AFTER_SELF_GRANT, RoleSet
 from ..common.patterns import matches, matches_any
 from ..common.privileges import COVERS, is_system_schema
-from ..model.policy import Place
-from ..model.state import Object
+from ..model.policy import ObjectSelector
+from ..model.snapshot import Object
 from .links import ObjectLinks, RuleUse
 
 TABLES = ("table", "view", "materialized_view")
@@ -158,7 +158,7 @@ class ObjectGraph:
         if effect.relation in self.relations and cause.relation in self.relations:
             self._links[effect].append(_Link(cause, check, relationship))
 
-    def select(self, places: Sequence[Place], kinds: Iterable[str]) -> list[Located]:
+    def select(self, places: Sequence[ObjectSelector], kinds: Iterable[str]) -> list[Located]:
         """Return the objects of these kinds that the places cover, without columns and system schemas."""
         selected: list[Located] = []
         database = self._access.state.server.database_oid
@@ -185,7 +185,7 @@ class ObjectGraph:
                     pending.append(child)
                     yield self.relations[child], self.relations[parent]
 
-    def find_causes(self, effects: Iterable[Operation], allow: Sequence[Place] = ()) -> list[Cause]:
+    def find_causes(self, effects: Iterable[Operation], allow: Sequence[ObjectSelector] = ()) -> list[Cause]:
         """Return the other operations that cause one of ``effects``, without passing a relation in ``allow``."""
         # By operation, the roles for which it has the effect, provided that they have the privilege for it.
         works_for = dict.fromkeys(effects, EVERY_ROLE)
@@ -228,13 +228,13 @@ class ObjectGraph:
         return [found, *columns]
 
 
-def covers(places: Iterable[Place], found: Located) -> bool:
+def covers(places: Iterable[ObjectSelector], found: Located) -> bool:
     """Return whether one of the places covers an object."""
     kind, schema, _column = found.key
     return any(covers_kind(place, kind, schema) and covers_name(place, kind, found.item) for place in places)
 
 
-def covers_kind(place: Place, kind: str, schema: str | None) -> bool:
+def covers_kind(place: ObjectSelector, kind: str, schema: str | None) -> bool:
     """Return whether a place can cover objects of a kind in a schema, whatever their names."""
     if place.type is not None and kind not in COVERS[place.type]:
         return False
@@ -245,7 +245,7 @@ def covers_kind(place: Place, kind: str, schema: str | None) -> bool:
     return matches(schema, place.schema)
 
 
-def covers_name(place: Place, kind: str, item: Object) -> bool:
+def covers_name(place: ObjectSelector, kind: str, item: Object) -> bool:
     """Return whether a place covers an object's name. See also ``covers_kind``."""
     if kind == "schema":
         pattern = place.schema if place.schema is not None else place.name

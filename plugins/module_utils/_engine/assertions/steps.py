@@ -23,8 +23,8 @@ from ..access.grants import OWNS
 from ..access.role_sets import AFTER_SELF_GRANT, AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet, list_bits
 from ..common.privileges import DEFAULT_COVERS, is_system_schema
 from ..model.memberships import Memberships
-from ..model.policy import Guarantee, Place
-from ..model.state import DefaultAcl, Role
+from ..model.policy import Assertion, ObjectSelector
+from ..model.snapshot import DefaultAcl, Role
 from .links import DATA_READERS, FILE_WRITERS, ObjectLinks, TriggerCall
 from .objects import RELATIONS, ROW_WRITES, TABLES, Located, ObjectGraph, Operation, covers, covers_kind
 
@@ -135,8 +135,8 @@ class StepFinder:
         self.graph = ObjectGraph(access, ways)
         # Before PostgreSQL 16, only CREATEROLE reaches beyond SET ROLE. It is reported once, not for every object.
         self._level = AFTER_SELF_GRANT if access.state.server.version >= 16 else AFTER_SET_ROLE
-        self._database = self.graph.select([Place()], ["database"])[0]
-        self._schemas = {found.item.name: found for found in self.graph.select([Place()], ["schema"])}
+        self._database = self.graph.select([ObjectSelector()], ["database"])[0]
+        self._schemas = {found.item.name: found for found in self.graph.select([ObjectSelector()], ["schema"])}
 
         self._aggregates: dict[int, list[Located]] = defaultdict(list)
         for aggregate, function in ways.aggregates:
@@ -162,11 +162,11 @@ class StepFinder:
         self._add_materialized_views()
         self._add_password_changes()
 
-    def find_steps(self, guarantee: Guarantee) -> list[Step]:
+    def find_steps(self, guarantee: Assertion) -> list[Step]:
         """Return the paths to the access that an assertion restricts, for allowed and other roles alike."""
         if guarantee.verb == "row_security":
             return list(self._find_row_security_bypasses(guarantee))
-        targets = self.graph.select(guarantee.places, _PRIVILEGES[guarantee.verb])
+        targets = self.graph.select(guarantee.objects, _PRIVILEGES[guarantee.verb])
         steps = [
             *self._find_object_steps(guarantee, targets),
             *self._find_future_steps(guarantee),
@@ -251,15 +251,15 @@ class StepFinder:
             reason = "which can lead to superuser access before PostgreSQL 16"
             yield from self._find_attribute_holders(lambda role: role.createrole, "CREATEROLE", reason)
         yield from self._find_system_grants(FILE_WRITERS, _TO_SUPERUSER)
-        for found in self.graph.select([Place()], ["parameter"]):
+        for found in self.graph.select([ObjectSelector()], ["parameter"]):
             if found.item.name in _SERVER_PARAMETERS:
                 yield from self._find_holders(found, ["ALTER SYSTEM"], _TO_SUPERUSER)
         for oid in sorted(self._ways.event_triggers & self.graph.functions.keys()):
             yield from self._find_holders(self.graph.functions[oid], (), "which an event trigger runs as a superuser")
 
-    def _find_row_security_bypasses(self, guarantee: Guarantee) -> Iterator[Step]:
+    def _find_row_security_bypasses(self, guarantee: Assertion) -> Iterator[Step]:
         """Yield the roles that can act as a role with BYPASSRLS and a privilege on a covered table."""
-        tables = self.graph.select(guarantee.places, ["table"])
+        tables = self.graph.select(guarantee.objects, ["table"])
         steps = [step for table in tables for step in self._find_holders(table, ("SELECT", *ROW_WRITES))]
         for bypass in self._find_attribute_holders(lambda role: role.bypassrls, "BYPASSRLS", ""):
             reason = f'where "{self._name(bypass.holder)}" bypasses row security with BYPASSRLS'
@@ -269,7 +269,7 @@ class StepFinder:
 
     # ---- the covered objects
 
-    def _find_object_steps(self, guarantee: Guarantee, targets: Sequence[Located]) -> Iterator[Step]:
+    def _find_object_steps(self, guarantee: Assertion, targets: Sequence[Located]) -> Iterator[Step]:
         verb = guarantee.verb
         actions = _ACTIONS.get(verb, ())
         protected = [(found, "") for found in targets]
@@ -294,7 +294,7 @@ class StepFinder:
         for oid in dict.fromkeys([*relations, *(cause.operation.relation for cause in causes)]):
             yield from self._find_dependency_owners(self.graph.relations[oid])
 
-    def _find_aggregate_users(self, function: Located, allow: Sequence[Place]) -> Iterator[Step]:
+    def _find_aggregate_users(self, function: Located, allow: Sequence[ObjectSelector]) -> Iterator[Step]:
         for aggregate in self._aggregates.get(function.item.oid, ()):
             if not covers(allow, aggregate):
                 yield from self._find_holders(aggregate, ["EXECUTE"], f"which calls {function.label}")
@@ -313,7 +313,7 @@ class StepFinder:
             if used.group.owner != relation.group.owner:
                 yield from self._find_holders(used, (), f"a {used.key[0]} that {relation.label} uses")
 
-    def _find_future_steps(self, guarantee: Guarantee) -> Iterator[Step]:
+    def _find_future_steps(self, guarantee: Assertion) -> Iterator[Step]:
         """Yield the default privileges that will apply to covered objects."""
         privileges = _PRIVILEGES[guarantee.verb]
         for row in self._state.default_acls:
@@ -322,14 +322,14 @@ class StepFinder:
                 entries = [entry for entry in row.acl.entries if entry.privilege in privileges.get(kind, ())]
                 if not entries:
                     continue
-                for location in self._find_future_locations(row, kind, guarantee.places):
+                for location in self._find_future_locations(row, kind, guarantee.objects):
                     objects = f'future {row.kind.replace("_", " ")}s{location} (created by "{self._name(creator)}")'
                     for entry in entries:
                         holder = self._roles.bits.get(entry.grantee, 0)
                         if holder != creator:
                             yield Step(self._reach(holder), holder, f"has {entry.privilege} on {objects}")
 
-    def _find_future_locations(self, row: DefaultAcl, kind: str, places: Sequence[Place]) -> list[str]:
+    def _find_future_locations(self, row: DefaultAcl, kind: str, places: Sequence[ObjectSelector]) -> list[str]:
         """Return where the row's owner can create covered objects, each as a suffix such as " in sales"."""
         creator = self._roles.bits.get(row.owner, 0)
         places = [place for place in places if _is_open_ended(place.name)]
@@ -350,7 +350,7 @@ class StepFinder:
 
     # ---- acting as another role
 
-    def _follow_delegations(self, guarantee: Guarantee, steps: Iterable[Step]) -> list[Step]:
+    def _follow_delegations(self, guarantee: Assertion, steps: Iterable[Step]) -> list[Step]:
         """Return the paths that act as a role which has one of ``steps``, or in turn one of the returned paths."""
         able: RoleSet = 0
         for step in steps:
@@ -365,7 +365,7 @@ class StepFinder:
                     found.append(step)
         return found
 
-    def _find_delegated(self, role: RoleSet, guarantee: Guarantee) -> Iterator[Step]:
+    def _find_delegated(self, role: RoleSet, guarantee: Assertion) -> Iterator[Step]:
         for delegation in self._delegations.get(role, ()):
             allowed = any(covers(guarantee.allow, found) for found in delegation.objects)
             if allowed or delegation.verb not in (None, guarantee.verb):

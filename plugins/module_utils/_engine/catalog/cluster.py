@@ -17,8 +17,19 @@ from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
 from ..common.timestamps import INFINITY
 from ..db.queries import EXPLODED, NESTED_LOGS, SESSION, SYSTEM_IDENTIFIER, Acls, Query, fetch
-from ..model.settings import fold, is_custom
-from ..model.state import Database, Identity, LockTable, Membership, PasswordFacts, Role, Schema, Server, Setting, State
+from ..model.settings import fold_name, is_custom
+from ..model.snapshot import (
+    Database,
+    Identity,
+    LockTable,
+    Membership,
+    PasswordFacts,
+    Role,
+    Schema,
+    Server,
+    Setting,
+    Snapshot,
+)
 
 _CLOCK = "(extract(epoch FROM now()) * 1000000)::int8"
 
@@ -103,7 +114,7 @@ SELECT n.name FROM unnest(%s::text[]) AS n(name) WHERE has_parameter_privilege(n
 """
 
 
-def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of: Sequence[str] = ()) -> State:
+def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of: Sequence[str] = ()) -> Snapshot:
     """Return a state without objects, in two round trips. Which schemas matter is decided on it.
 
     It has the connected database and the named ones. ``verifiers_of`` are roles whose stored passwords are read if the
@@ -135,7 +146,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     answers = dict(zip(queries, fetch(connection, list(queries.values())))) if queries else {}
     identifier = answers["identifier"][0][0] if may_identify else ""
     acls = Acls()
-    return State(
+    return Snapshot(
         server=Server(
             version=version,
             full_version=full_version,
@@ -199,7 +210,7 @@ def read_settings(connection: Connection, names: Iterable[str]) -> Mapping[str, 
     rows, *grants = fetch(connection, queries)
     contexts = {name: context for name, (context, since) in HIDDEN_SETTINGS.items() if since <= version}
     contexts.update(rows)
-    settings = {fold(name): Setting(name, context) for name, context in contexts.items()}
+    settings = {fold_name(name): Setting(name, context) for name, context in contexts.items()}
     for (name,) in grants[0] if grants else ():
         if name in settings or is_custom(name):
             settings[name] = replace(settings.get(name, Setting(name, "custom")), granted=True)

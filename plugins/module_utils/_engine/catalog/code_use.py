@@ -20,7 +20,7 @@ from typing import Any
 
 from ..common.driver import Connection, psycopg
 from ..db.queries import fetch
-from ..model.state import Clause, CodeUse, ForeignKeyCheck, RowPolicy, RowSecurity, ViewUse
+from ..model.snapshot import Clause, CodeUse, ForeignKeyCheck, RowPolicy, RowSecurity, ViewUse
 
 _Rows = Iterable[tuple[Any, ...]]
 

@@ -22,7 +22,7 @@ from ..common.privileges import DEFAULT_ACL_KINDS
 from ..common.problems import NAMED
 from ..db.queries import EXPLODED, SESSION, Acls, Query, fetch
 from ..model.acl import Acl
-from ..model.dependencies import AclGroup, Belongings, DefaultAclKey, Dependency, ServerSubscription, Wrapper
+from ..model.dependencies import AclGroup, DefaultAclKey, Dependency, RoleDependencies, ServerSubscription, Wrapper
 from .owner_code import code_of, code_query
 
 #: ACL, owner and catalog of the objects that pg_shdepend knows by these catalogs.
@@ -228,7 +228,9 @@ GROUP BY role
 """
 
 
-def read_role_dependencies(connection: Connection, roles: Iterable[int], destroyed: Iterable[int] = ()) -> Belongings:
+def read_role_dependencies(
+    connection: Connection, roles: Iterable[int], destroyed: Iterable[int] = ()
+) -> RoleDependencies:
     """Read what depends on some roles, in one round trip.
 
     ``destroyed``: those whose objects DROP OWNED is to destroy. Only for these the objects' own dependents are read.
@@ -268,7 +270,7 @@ def read_role_dependencies(connection: Connection, roles: Iterable[int], destroy
         queries["dependents"] = (_DEPENDENTS, (destroyed,))
     rows = defaultdict(list, zip(queries, fetch(connection, list(queries.values()))))
     acl = Acls()
-    return Belongings(
+    return RoleDependencies(
         dependencies=tuple(
             Dependency(role, deptype, catalog, database, count, _tuples(objects), _labels(labels))
             for role, deptype, catalog, database, count, objects, labels in rows["dependencies"]

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from ..common.driver import Connection
 from ..db.queries import fetch
 from ..model.memberships import Memberships
-from ..model.state import State
+from ..model.snapshot import Snapshot
 
 #: Members of these log in with tokens or tickets. Managed services do not show pg_hba.conf.
 _KNOWN = ("rds_iam", "rds_ad", "cloudsqliamuser", "alloydbiamuser")
@@ -62,7 +62,7 @@ def read_hba_rules(connection: Connection) -> list[LoginRule] | None:
 
 
 def find_authentication_changes(
-    rules: Sequence[LoginRule] | None, before: State, after: State, logins: Iterable[str]
+    rules: Sequence[LoginRule] | None, before: Snapshot, after: Snapshot, logins: Iterable[str]
 ) -> dict[str, AuthenticationChange]:
     """Return the logins that will log in differently, and why."""
     special = {name[1:] for rule in rules or () for name in rule.users if name.startswith("+")}
@@ -79,7 +79,7 @@ def find_authentication_changes(
     return found
 
 
-def _find_groups(state: State, memberships: Memberships, login: str) -> frozenset[str]:
+def _find_groups(state: Snapshot, memberships: Memberships, login: str) -> frozenset[str]:
     """Return the role and all roles that it is a member of, whatever the options (is_member_of_role_nosuper)."""
     role = state.role_oid(login)
     return frozenset() if role is None else frozenset(state.ref(oid).name for oid in memberships.find_groups(role))

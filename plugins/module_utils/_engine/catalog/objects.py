@@ -20,7 +20,7 @@ from typing import Any
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
 from ..db.queries import EXPLODED, Acls, Query, fetch
-from ..model.state import DefaultAcl, Group, Members, Object, Trigger
+from ..model.snapshot import DefaultAcl, Object, ObjectGroup, ObjectList, Trigger
 
 # Grouping must hash, because aclitem has no order; so nothing inside the aggregates is ordered here.
 _GROUPS = """
@@ -247,7 +247,7 @@ WHERE NOT t.tgisinternal AND t.tgenabled <> 'D' AND t.tgparentid = 0 AND c.relna
 
 def read_objects(
     connection: Connection, schemas: Sequence[int]
-) -> tuple[tuple[Group, ...], tuple[DefaultAcl, ...], tuple[Trigger, ...]]:
+) -> tuple[tuple[ObjectGroup, ...], tuple[DefaultAcl, ...], tuple[Trigger, ...]]:
     """Return the objects of some schemas in groups, all default privileges, and the triggers that call a function of
     another role than the table's owner. This takes one round trip.
     """
@@ -265,12 +265,12 @@ def read_objects(
     )
     acls = Acls()
     groups = tuple(
-        Group(
+        ObjectGroup(
             kind=kind,
             schema=schema,
             owner=owner,
             acl=acls(exploded, explicit),
-            members=Members(count, items),
+            members=ObjectList(count, items),
             extension=extension,
             column=column,
         )
@@ -290,7 +290,7 @@ def read_objects(
 
 def read_schemaless_objects(
     connection: Connection, names: Mapping[str, Sequence[str]]
-) -> tuple[tuple[Group, ...], set[str]]:
+) -> tuple[tuple[ObjectGroup, ...], set[str]]:
     """Return objects outside schemas by kind and name, and the untrusted languages. This takes one round trip."""
     queries: list[Query] = []
     for kind, wanted in names.items():
@@ -306,7 +306,7 @@ def read_schemaless_objects(
     return _named_groups(families), {row[0] for row in untrusted}
 
 
-def read_all_schemaless_objects(connection: Connection) -> tuple[Group, ...]:
+def read_all_schemaless_objects(connection: Connection) -> tuple[ObjectGroup, ...]:
     """Return all objects outside schemas that can have grants, in one round trip. Large objects are left out, and
     parameters without a grant.
     """
@@ -314,12 +314,12 @@ def read_all_schemaless_objects(connection: Connection) -> tuple[Group, ...]:
     return _named_where(connection, {kind: "o.lanpltrusted" if kind == "language" else "true" for kind in kinds})
 
 
-def read_schemaless_objects_with_acl(connection: Connection) -> tuple[Group, ...]:
+def read_schemaless_objects_with_acl(connection: Connection) -> tuple[ObjectGroup, ...]:
     """Return all objects outside schemas that have an ACL, large objects included. This takes one round trip."""
     return _named_where(connection, {kind: f"o.{acl} IS NOT NULL" for kind, (*_names, acl, _letter) in _NAMED.items()})
 
 
-def _named_where(connection: Connection, which: Mapping[str, str]) -> tuple[Group, ...]:
+def _named_where(connection: Connection, which: Mapping[str, str]) -> tuple[ObjectGroup, ...]:
     """Return the objects of each kind that fulfil its condition, and all parameters with an ACL."""
     queries: list[Query] = [(_named_query(kind, condition), ()) for kind, condition in which.items()]
     if connection.info.server_version >= 150000:
@@ -341,10 +341,10 @@ def _named_query(kind: str, which: str) -> str:
     )
 
 
-def _named_groups(families: Iterable[Sequence[tuple[Any, ...]]]) -> tuple[Group, ...]:
+def _named_groups(families: Iterable[Sequence[tuple[Any, ...]]]) -> tuple[ObjectGroup, ...]:
     acls = Acls()
     return tuple(
-        Group(kind, None, owner, acls(exploded, explicit), Members.of([Object(oid, name)]), extension)
+        ObjectGroup(kind, None, owner, acls(exploded, explicit), ObjectList.of([Object(oid, name)]), extension)
         for rows in families
         for kind, oid, name, owner, explicit, exploded, extension in rows
     )

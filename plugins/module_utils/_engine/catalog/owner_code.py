@@ -17,7 +17,7 @@ from typing import Any
 
 from ..common.driver import Connection
 from ..db.queries import fetch
-from ..model.dependencies import Code
+from ..model.dependencies import OwnedCode
 
 # What a foreign key does when the row that it points to changes: cascade, set null, set default.
 _WRITES = "('c', 'n', 'd')"
@@ -278,7 +278,7 @@ def code_query(owned: str, version: int) -> str:
     return query if version >= 16 else query.replace("s.subrunasowner", "true")
 
 
-def read_reassigned_code(connection: Connection, heirs: Iterable[str]) -> tuple[Code, ...]:
+def read_reassigned_code(connection: Connection, heirs: Iterable[str]) -> tuple[OwnedCode, ...]:
     """Return the code that these roles have come to own in this transaction, and theirs with changed privileges.
 
     One round trip.
@@ -288,10 +288,10 @@ def read_reassigned_code(connection: Connection, heirs: Iterable[str]) -> tuple[
     return code_of(rows)
 
 
-def code_of(rows: Iterable[Sequence[Any]]) -> tuple[Code, ...]:
+def code_of(rows: Iterable[Sequence[Any]]) -> tuple[OwnedCode, ...]:
     """Convert the rows of the query."""
     return tuple(
-        Code(
+        OwnedCode(
             role,
             kind,
             schema,

@@ -17,7 +17,7 @@ from collections.abc import Collection
 from ..common.driver import Connection
 from ..common.privileges import KINDS
 from ..db.queries import EXPLODED, Acls, fetch
-from ..model.state import Group, Members, State, Uninspected
+from ..model.snapshot import ObjectGroup, ObjectList, Snapshot, Uninspected
 
 # Kind, catalog, and the columns with name, owner and ACL. The bootstrap superuser owns all parameters.
 _OUTSIDE_SCHEMAS = (
@@ -84,7 +84,7 @@ WHERE owner = ANY(%s::oid[]) AND nsp = ANY(%s::oid[])
 
 
 def read_uninspected(
-    connection: Connection, state: State, roles: Collection[int], inspected: Collection[str]
+    connection: Connection, state: Snapshot, roles: Collection[int], inspected: Collection[str]
 ) -> Uninspected:
     """Return the objects that ``state`` lacks and on which these roles have privileges, in one round trip.
 
@@ -105,11 +105,11 @@ def read_uninspected(
     acls = Acls()
     groups = []
     for schema, kind, owner, column, count, items, exploded in rows:
-        members = Members(count, items)
+        members = ObjectList(count, items)
         if schema is None:
-            members = Members.of(item for item in members.objects() if (kind, item.oid) not in named)
+            members = ObjectList.of(item for item in members.objects() if (kind, item.oid) not in named)
         if members.count:
-            groups.append(Group(kind, schema, owner, acls(exploded), members, column=column))
+            groups.append(ObjectGroup(kind, schema, owner, acls(exploded), members, column=column))
     return Uninspected(tuple(groups), frozenset((schema, owner) for schema, owner in owners))
 
 

@@ -22,7 +22,7 @@ HOUR = 3600 * SECOND
 LATEST = 253402300799 * SECOND
 
 
-def instant(value: Instant) -> str:
+def format_timestamp(value: Instant) -> str:
     """Return a point in time as text that PostgreSQL reads alike under any DateStyle and TimeZone."""
     if isinstance(value, str):
         return value
@@ -34,7 +34,7 @@ def instant(value: Instant) -> str:
     return moment.isoformat(sep=" ") + "+00"
 
 
-def is_spelt(value: object) -> bool:
+def is_representable(value: object) -> bool:
     """Return whether ``instant`` can write a value as SQL. The catalog can hold points in time that only the server
     can.
     """

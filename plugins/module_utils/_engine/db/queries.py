@@ -15,7 +15,7 @@ from typing import Any
 
 from ..common.driver import Connection, psycopg
 from ..model.acl import Acl, Entry
-from ..model.session_settings import PIN
+from ..model.session_settings import PIN_SEARCH_PATH
 
 #: A query and its parameters.
 Query = tuple[str, Sequence[Any]]
@@ -59,7 +59,7 @@ def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = F
     cursors = [connection.cursor() for _query in queries]
     try:
         with pipelined(connection):
-            for statement in [PIN, "SAVEPOINT queries"] if recover else [PIN]:
+            for statement in [PIN_SEARCH_PATH, "SAVEPOINT queries"] if recover else [PIN_SEARCH_PATH]:
                 connection.execute(statement)
             for cursor, (query, parameters) in zip(cursors, queries):
                 cursor.execute(query, parameters or None)

@@ -17,7 +17,14 @@ from ..common.failure import Failure
 from ..common.problems import Problem
 from ..model.options import RunOptions
 from ..model.quoting import compose, to_text
-from ..model.session_settings import TRY_TURN, TURN, pins, set_role, turn, waits
+from ..model.session_settings import (
+    ADVISORY_LOCK_KEYS,
+    TRY_ADVISORY_LOCK,
+    compose_advisory_lock,
+    compose_pinned_settings,
+    compose_set_role,
+    compose_timeouts,
+)
 from .lock_waits import read_turn_holders
 from .queries import fetch
 from .send import READS, failure_from_error, send
@@ -67,9 +74,9 @@ def _open(connection: Connection, options: RunOptions, mode: str) -> None:
     sql_ascii = connection.info.parameter_status("server_encoding") == "SQL_ASCII"
     statements = [
         f"BEGIN ISOLATION LEVEL {mode}",
-        *pins(connection.info.server_version // 10000, sql_ascii=sql_ascii),
-        set_role(options.session_role),
-        *waits(options.statement_timeout, options.lock_wait),
+        *compose_pinned_settings(connection.info.server_version // 10000, sql_ascii=sql_ascii),
+        compose_set_role(options.session_role),
+        *compose_timeouts(options.statement_timeout, options.lock_wait),
         _NOTICE_A_LOST_CLIENT,
     ]
     try:
@@ -138,21 +145,25 @@ def take_turn(connection: Connection, options: RunOptions) -> None:
     with a warning if the lock is held by a login that could not do such a run, or for too long by one that is neither a
     superuser nor the run's own. Raises Failure.
     """
-    ((free,),) = fetch(connection, [(TRY_TURN, ())])[0]
+    ((free,),) = fetch(connection, [(TRY_ADVISORY_LOCK, ())])[0]
     if free:
         return
-    holders = read_turn_holders(connection, TURN)
+    holders = read_turn_holders(connection, ADVISORY_LOCK_KEYS)
     if not holders or any(holder.able for holder in holders):
         try:
             send(
                 connection,
-                ["SAVEPOINT turn", *turn(options.lock_timeout), *waits(options.statement_timeout, options.lock_wait)],
+                [
+                    "SAVEPOINT turn",
+                    *compose_advisory_lock(options.lock_timeout),
+                    *compose_timeouts(options.statement_timeout, options.lock_wait),
+                ],
             )
         except Failure as failure:
             if failure.code != "lock_timeout":
                 raise
             connection.execute("ROLLBACK TO turn")
-            holders = read_turn_holders(connection, TURN)
+            holders = read_turn_holders(connection, ADVISORY_LOCK_KEYS)
             if not holders or any(holder.trusted for holder in holders):
                 raise _no_turn(failure, [holder.text for holder in holders], options.lock_timeout) from None
         else:

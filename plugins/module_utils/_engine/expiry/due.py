@@ -15,9 +15,9 @@ from typing import Any, Union
 
 from ..common.grouping import group_by
 from ..common.privileges import KINDS
-from ..model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy, Rule
+from ..model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, GrantEntry, Policy
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
 from ..planner.diff.temporary_access import apply_loans
 
@@ -43,7 +43,7 @@ def find_due(records: Records, cutoff: int) -> list[DueRecord]:
     return due
 
 
-def holder_of(record: DueRecord) -> str:
+def get_holder(record: DueRecord) -> str:
     """Return the name of the role that loses access."""
     if isinstance(record, TemporaryAccess):
         return record.member
@@ -74,7 +74,7 @@ def _halve(batch: Sequence[DueRecord], key: Callable[[DueRecord], Any]) -> list[
 
 def split_by_holder(batch: Sequence[DueRecord]) -> list[list[DueRecord]]:
     """Return two halves of a batch that share no role, or an empty list if the batch concerns only one."""
-    return _halve(batch, holder_of)
+    return _halve(batch, get_holder)
 
 
 def split_by_object(batch: Sequence[DueRecord]) -> list[list[DueRecord]]:
@@ -87,12 +87,12 @@ def group_by_holders(records: Sequence[DueRecord]) -> list[list[DueRecord]]:
     batches: dict[object, list[DueRecord]] = defaultdict(list)
     by_row = group_by(records, _catalog_row)
     for row in sorted(by_row):
-        holders = frozenset(map(holder_of, by_row[row]))
+        holders = frozenset(map(get_holder, by_row[row]))
         batches[row[0], holders] += by_row[row]
     return list(batches.values())
 
 
-def make_revocation_policy(ids: Collection[str], state: State, records: Records) -> Policy:
+def make_revocation_policy(ids: Collection[str], state: Snapshot, records: Records) -> Policy:
     """Return a policy that revokes the access behind the records with these IDs, and manages nothing else."""
     roles = {}
     edges = set()
@@ -109,23 +109,25 @@ def make_revocation_policy(ids: Collection[str], state: State, records: Records)
         elif oid is not None:
             attributes = {name: getattr(state.roles[oid], name) for name in ATTRIBUTE_DEFAULTS}
             attributes["login"] = False
-            roles[subject.role] = DesiredRole(subject.role, SOURCE, attributes=attributes, ended=True, person=True)
+            roles[subject.role] = DesiredRole(
+                subject.role, SOURCE, attributes=attributes, expired=True, login_only=True
+            )
     policy = Policy(
         roles=roles,
         member_of=dict.fromkeys(roles, SOURCE),
-        ended_edges=frozenset(edges),
-        rules=tuple(_make_rules(privileges)),
+        expired_memberships=frozenset(edges),
+        grants=tuple(_make_rules(privileges)),
     )
     return apply_loans(policy, state, records.open_temporary_access, ids)
 
 
-def _make_rules(subjects: Sequence[Subject]) -> list[Rule]:
+def _make_rules(subjects: Sequence[Subject]) -> list[GrantEntry]:
     names: dict[Subject, set[str]] = defaultdict(set)
     for subject in subjects:
         shared = subject._replace(name="") if KINDS[subject.kind].in_schema else subject
         names[shared].add(subject.name)
     return [
-        Rule(
+        GrantEntry(
             roles=(subject.role,),
             privileges=frozenset({subject.privilege}),
             kinds=(subject.kind,),
@@ -134,7 +136,7 @@ def _make_rules(subjects: Sequence[Subject]) -> list[Rule]:
             source=SOURCE,
             present=False,
             columns=(subject.column,) if subject.column else (),
-            ended=True,
+            expired=True,
             recorded_objects=frozenset(labels),
         )
         for subject, labels in names.items()

@@ -15,7 +15,7 @@ from ..common.failure import Failure
 from ..common.grouping import group_by
 from ..db.queries import fetch
 from ..model.records import Expiry
-from .due import DueRecord, holder_of, split_by_holder, split_by_object
+from .due import DueRecord, get_holder, split_by_holder, split_by_object
 
 # REVOKE waits for a transaction that has updated the pg_class row and, on PostgreSQL 18 and later, for table locks.
 _BUSY_RELATIONS = """
@@ -52,7 +52,7 @@ def split_failed_batch(batch: Sequence[DueRecord], failure: Failure, busy: Colle
         return split_by_object(batch)
 
     named = {problem.role for problem in failure.problems}
-    by_role = group_by(batch, lambda record: holder_of(record) in named)
+    by_role = group_by(batch, lambda record: get_holder(record) in named)
     if len(by_role) == 2:
         return [by_role[False], by_role[True]]
     if True in by_role:

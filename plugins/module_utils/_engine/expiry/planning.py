@@ -19,11 +19,11 @@ from typing import NamedTuple
 
 from ..common.grouping import group_by
 from ..common.privileges import PUBLIC, PUBLIC_OID
-from ..model.acl_lookup import shared_groups
+from ..model.acl_lookup import list_shared_groups
 from ..model.changes import AlterRole, Change, Revoke, Target
 from ..model.policy import Policy
 from ..model.records import MEMBERSHIP, ROLE, Records, Subject
-from ..model.state import Group, Object, State
+from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange
 from ..planner.diff.privileges.bound_entries import Lookups, Wanted, bind
 from ..planner.diff.privileges.objects import find_columns_without_acl, split_by_rules
@@ -43,7 +43,7 @@ class ExpiryChange(NamedTuple):
 
 
 def plan_expiries(
-    policy: Policy, before: State, after: State, lookups: Lookups, records: Records
+    policy: Policy, before: Snapshot, after: Snapshot, lookups: Lookups, records: Records
 ) -> list[ExpiryChange]:
     """Return the changes that make the recorded expiries match the manifest. Deleted entries keep their records.
 
@@ -54,7 +54,7 @@ def plan_expiries(
         lookups: The server's answers about names in the policy.
         records: The contents of the store.
     """
-    if policy.first_end is None and not records.expiries and not records.temporary_access:
+    if policy.first_expiry is None and not records.expiries and not records.temporary_access:
         return []
     comparison = _Comparison(policy, before, after, records)
     return [
@@ -81,7 +81,7 @@ def _earliest(times: Iterable[int | None]) -> int | None:
 
 
 class _Comparison:
-    def __init__(self, policy: Policy, before: State, after: State, records: Records) -> None:
+    def __init__(self, policy: Policy, before: Snapshot, after: Snapshot, records: Records) -> None:
         self._policy = policy
         self._before = before
         self._after = after
@@ -92,7 +92,7 @@ class _Comparison:
         self._rows_by_member = group_by(before.memberships, lambda row: row.member)
         groups = {row.group for row in before.memberships if not (row.automatic or row.self_granted)}
         self._plain_logins = {role.oid for role in before.roles.values() if role.login} - groups
-        self._entry_expiry = {rule.source: rule.until for rule in policy.rules}
+        self._entry_expiry = {rule.source: rule.until for rule in policy.grants}
         self._schema_entries = _index_schema_entries(policy)
         self._object_counts: Counter[tuple[str, int | None]] = Counter()
         for group in after.groups:
@@ -131,12 +131,12 @@ class _Comparison:
         revokes: list[Change] = []
         for row in self._rows_by_member.get(state.role_oid(member) or PUBLIC_OID, ()):
             if group in (None, state.ref(row.group).name):
-                revokes.append(remove_row(row, state, ended=True))
+                revokes.append(remove_row(row, state, entry_expired=True))
         return revokes
 
     def compare_roles(self) -> Iterator[ExpiryChange]:
         for name, role in self._policy.roles.items():
-            if role.external or role.ended or name in self._policy.leaving:
+            if role.external or role.expired or name in self._policy.removed_users:
                 continue
             oid = self._before.role_oid(name)
             change = self._compare(Subject(ROLE, name), role.until, role.source, granting=oid is None)
@@ -148,11 +148,13 @@ class _Comparison:
             if change.shortens and oid is not None:
                 revokes += self._revoke_memberships(name)
                 ref = self._before.ref(oid)
-                revokes.append(AlterRole(ref, {"login": False}, {"login": True}, frozenset(), role.source, ended=True))
+                revokes.append(
+                    AlterRole(ref, {"login": False}, {"login": True}, frozenset(), role.source, entry_expired=True)
+                )
             yield ExpiryChange([change], revokes)
 
     def compare_memberships(self) -> Iterator[ExpiryChange]:
-        for (group, member), edge in self._policy.edges.items():
+        for (group, member), edge in self._policy.memberships.items():
             subject = Subject(MEMBERSHIP, member, group)
             temporary = self._temporary.get((group, member), [])
             until = self._limit_to_role(member, edge.until)
@@ -172,10 +174,10 @@ class _Comparison:
         """Shorten the temporary memberships that exceed the maximum duration that the manifest now allows."""
         for (group, member), records in self._temporary.items():
             role = self._policy.roles.get(group)
-            if role is None or role.lend is None or (group, member) in self._policy.edges:
+            if role is None or role.temporary_access is None or (group, member) in self._policy.memberships:
                 continue
             record = min(records, key=lambda record: record.until)
-            limit = role.lend.latest_expiry(record.first_granted_at)
+            limit = role.temporary_access.latest_expiry(record.first_granted_at)
             if (self._before.server.clock or 0) < limit < record.until:
                 yield ExpiryChange([ShortenTemporaryAccess(record, limit)], self._revoke_memberships(member, group))
 
@@ -185,7 +187,7 @@ class _Comparison:
             return
         state = self._after
         rules, _problems = bind(self._policy, state, lookups)
-        for group in (*shared_groups(state), *state.groups, *find_columns_without_acl(state, rules, lookups)):
+        for group in (*list_shared_groups(state), *state.groups, *find_columns_without_acl(state, rules, lookups)):
             schema = None if group.schema is None else state.schemas[group.schema].name
             for part in split_by_rules(group, schema, rules):
                 # Patterns do not reach extension objects, and an owner's privileges are never revoked.
@@ -200,7 +202,7 @@ class _Comparison:
         """Return the OIDs of the grantees that have a declared or recorded expiry."""
         names = {subject.role for subject in self._recorded if subject.is_privilege}
         names.update(name for name, role in self._policy.roles.items() if role.until is not None)
-        for rule in self._policy.rules:
+        for rule in self._policy.grants:
             if rule.until is not None:
                 names.update(rule.roles)
         oids = {role.oid for role in self._after.roles.values() if role.name in names}
@@ -209,7 +211,13 @@ class _Comparison:
         return oids
 
     def _compare_privilege(
-        self, group: Group, schema: str | None, objects: list[Object], grantee: int, wanted: Wanted, privilege: str
+        self,
+        group: ObjectGroup,
+        schema: str | None,
+        objects: list[Object],
+        grantee: int,
+        wanted: Wanted,
+        privilege: str,
     ) -> Iterator[ExpiryChange]:
         """Compare one privilege of one grantee on objects that share their ACL and their entries."""
         state = self._after
@@ -244,7 +252,9 @@ class _Comparison:
             revokes = []
             for grantor in map(state.ref, grantors):
                 privileges = frozenset({privilege})
-                revokes.append(Revoke(target, state.ref(grantee), privileges, grantor, run_as=grantor, ended=True))
+                revokes.append(
+                    Revoke(target, state.ref(grantee), privileges, grantor, run_as=grantor, entry_expired=True)
+                )
             yield ExpiryChange(list(shortened.values()), revokes)
 
     def _limit_to_role(self, role: str, until: int | None) -> int | None:
@@ -272,11 +282,11 @@ class _Comparison:
 def _index_schema_entries(policy: Policy) -> dict[tuple[str | None, str], list[str]]:
     """Return the entries that imply USAGE on a schema, by schema and role name."""
     entries: dict[tuple[str | None, str], list[str]] = defaultdict(list)
-    for rule in policy.rules:
-        if rule.present and not rule.alone:
+    for rule in policy.grants:
+        if rule.present and not rule.without_implied:
             for role in rule.roles:
                 entries[rule.schema, role].append(rule.source)
-    for default in policy.default_rules:
-        if default.present and not default.alone:
+    for default in policy.default_privileges:
+        if default.present and not default.without_implied:
             entries[default.schema, default.role].append(default.source)
     return entries

@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from ..common.privileges import PUBLIC_OID
-from ..model.memberships import Way
-from ..model.state import State
+from ..model.memberships import MembershipChain
+from ..model.snapshot import Snapshot
 from ..planner.checks.permissions.authority import Authority
 
 #: What a membership lets its member do, as GRANT and pg_has_role() call it. MEMBER: nothing of the others.
@@ -22,36 +22,36 @@ WORDS = INHERITS, SETS, ADMINISTERS, IS_MEMBER = "INHERIT", "SET", "ADMIN", "MEM
 class Ways:
     """The ways of roles before or after a plan. ``state`` has their attributes, ``authority`` the memberships."""
 
-    def __init__(self, state: State, authority: Authority) -> None:
+    def __init__(self, state: Snapshot, authority: Authority) -> None:
         self._state = state
         self._authority = authority
 
-    def of(self, role: int | None) -> Mapping[int, Way]:
+    def of(self, role: int | None) -> Mapping[int, MembershipChain]:
         """Return whose privileges a role has, itself included, with the shortest way to each. A superuser needs no SET
         ROLE.
         """
         if role is None:
             return {}
         if role == PUBLIC_OID:
-            return {PUBLIC_OID: Way()}
-        ways = self._authority.find_ways(role)
+            return {PUBLIC_OID: MembershipChain()}
+        ways = self._authority.find_chains(role)
         if self.is_superuser(role):
             ways = {group: way for group, way in ways.items() if way.set_role is None}
-        return {**ways, PUBLIC_OID: Way((PUBLIC_OID,))}
+        return {**ways, PUBLIC_OID: MembershipChain((PUBLIC_OID,))}
 
     def is_superuser(self, role: int) -> bool:
         return role in self._state.roles and self._state.roles[role].superuser
 
-    def superuser(self, role: int | None) -> Way | None:
+    def superuser(self, role: int | None) -> MembershipChain | None:
         """Return how a role is a superuser: by its own attribute, which no member inherits, or by SET ROLE. None if it
         is none.
         """
         if role is None or role == PUBLIC_OID:
             return None
         if self.is_superuser(role):
-            return Way()
+            return MembershipChain()
         able = [other for other in self._authority.find_settable(role) if self.is_superuser(other)]
-        return Way(self._authority.find_paths(role, "set")[able[0]], able[0]) if able else None
+        return MembershipChain(self._authority.find_paths(role, "set")[able[0]], able[0]) if able else None
 
     def memberships(self, role: int | None) -> Mapping[tuple[int, str], tuple[int, ...]]:
         """Return the shortest way to each group of a role, by what the role can do with the group."""

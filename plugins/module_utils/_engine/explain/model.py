@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from ..model.state import Object
+from ..model.snapshot import Object
 
 #: Where a privilege comes from.
 DIRECT, GROUP, OWNER, BY_PUBLIC, SUPERUSER, PREDEFINED = "direct", "group", "owner", "public", "superuser", "predefined"

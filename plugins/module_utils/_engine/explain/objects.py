@@ -15,7 +15,7 @@ from typing import Optional
 
 from ..common.privileges import SHARED_KINDS, is_system_schema
 from ..model.changes import CreateSchema, Plan, Revoke
-from ..model.state import Object, State
+from ..model.snapshot import Object, Snapshot
 from ..planner.checks.permissions.authority import Authority
 from ..planner.diff.roles.retirements import Leaving
 from ..planner.projection.acls import (
@@ -54,7 +54,7 @@ class ComparedObjects:
     objects: list[Object] = field(default_factory=list)
 
 
-def compare_acls(before: State, after: State, plan: Plan, authority: Authority) -> list[ComparedObjects]:
+def compare_acls(before: Snapshot, after: Snapshot, plan: Plan, authority: Authority) -> list[ComparedObjects]:
     """Return all objects in ``before``, and the schemas that the plan creates.
 
     PostgreSQL's own objects are left out unless their ACL is changed, or was. ``authority``: who can act as whom when the
@@ -65,7 +65,7 @@ def compare_acls(before: State, after: State, plan: Plan, authority: Authority) 
     changes = [change for change in order_as_statements(plan.changes) if affects_connected_database(change)]
     held: list[Held] = [
         *((change, None) for change in plan.suppressed if isinstance(change, Revoke)),
-        *((item.change, item.reason) for item in plan.withheld if isinstance(item.change, Revoke)),
+        *((item.change, item.reason) for item in plan.skipped if isinstance(item.change, Revoke)),
     ]
     reasons = {id(change): reason for change, reason in held}
 

@@ -22,9 +22,9 @@ from ..common.privileges import ALL, COVERS, KINDS, PUBLIC, PUBLIC_OID, is_syste
 from ..common.problems import MISSING_RIGHT, Problem
 from ..model.acl import Entry
 from ..model.changes import Plan
-from ..model.memberships import Way
+from ..model.memberships import MembershipChain
 from ..model.policy import Policy
-from ..model.state import PUBLIC_REF, Object, State
+from ..model.snapshot import PUBLIC_REF, Object, Snapshot
 from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
@@ -71,7 +71,7 @@ class ComparedRole(NamedTuple):
 
 
 def find_asked_roles(
-    names: Sequence[str], before: State, after: State, plan: Plan
+    names: Sequence[str], before: Snapshot, after: Snapshot, plan: Plan
 ) -> tuple[list[ComparedRole], list[Problem]]:
     """Return the roles that the user asked for, each once, and a problem for each that does not exist."""
     found: dict[str, ComparedRole] = {}
@@ -98,7 +98,7 @@ def find_asked_roles(
 
 
 def explain_access(
-    questions: Sequence[str], before: State, outcome: Decision, lookups: Lookups, access: PlannedAccess | None
+    questions: Sequence[str], before: Snapshot, outcome: Decision, lookups: Lookups, access: PlannedAccess | None
 ) -> tuple[tuple[Explanation, ...], list[Problem]]:
     """Return what roles have, and who has something on objects, with a problem for each that does not exist.
 
@@ -137,7 +137,7 @@ def explain_access(
 
 
 def _find_ancestors(
-    state: State, tables: Sequence[ComparedObjects], found: Sequence[ComparedObjects]
+    state: Snapshot, tables: Sequence[ComparedObjects], found: Sequence[ComparedObjects]
 ) -> Iterator[tuple[ComparedObjects, frozenset[str]]]:
     """Return each ancestor of the tables, with the privileges on it that reach their rows.
 
@@ -217,7 +217,7 @@ class AccessOverview(NamedTuple):
     """
 
     roles: tuple[ComparedRole, ...]
-    after: State
+    after: Snapshot
     privileges: tuple[Explanation, ...]
     chains: tuple[RoleChain, ...]
     memberships: tuple[MembershipOption, ...]
@@ -266,7 +266,7 @@ def _farthest(lengths: Iterable[int]) -> int:
 class _Names(dict[int, str]):
     """The names of roles, each looked up once, because long ways have the same groups again and again."""
 
-    def __init__(self, before: State, after: State) -> None:
+    def __init__(self, before: Snapshot, after: Snapshot) -> None:
         super().__init__()
         self._before, self._after = before, after
 
@@ -277,7 +277,7 @@ class _Names(dict[int, str]):
 
 
 class _Explanation:
-    def __init__(self, policy: Policy, before: State, after: State, plan: Plan, lookups: Lookups) -> None:
+    def __init__(self, policy: Policy, before: Snapshot, after: Snapshot, plan: Plan, lookups: Lookups) -> None:
         self._before = before
         self._after = after
         self._reasons = Reasons(policy, after, plan, lookups)
@@ -332,11 +332,11 @@ class _Explanation:
         """Return the groups of a role after the plan, and the way to each."""
         return self._new.memberships(role.after)
 
-    def reached_by(self, role: ComparedRole) -> Mapping[int, Way]:
+    def reached_by(self, role: ComparedRole) -> Mapping[int, MembershipChain]:
         """Return whose privileges a role has after the plan, and the way to each."""
         return self._new.of(role.after)
 
-    def _is_near(self, way: Way) -> bool:
+    def _is_near(self, way: MembershipChain) -> bool:
         near = self.farthest is None or len(way.path) <= self.farthest
         self.left_out += not near
         return near
@@ -354,7 +354,7 @@ class _Explanation:
                     reason = self._reasons.of_lost_edge([(group, role.before or 0)])
                     yield MembershipOption(name, role.name, word, *reason, LOST)
 
-    def _set_role(self, way: Way) -> str | None:
+    def _set_role(self, way: MembershipChain) -> str | None:
         return None if way.set_role is None else self._name(way.set_role)
 
     # ---- what ACLs say
@@ -363,7 +363,7 @@ class _Explanation:
         self,
         compared: ComparedObjects,
         column: str | None,
-        ways: Sequence[tuple[ComparedRole, Mapping[int, Way], Mapping[int, Way]]],
+        ways: Sequence[tuple[ComparedRole, Mapping[int, MembershipChain], Mapping[int, MembershipChain]]],
         reached: Mapping[int, Sequence[int]],
     ) -> None:
         was, is_ = compared.before.get(column, {}), compared.after.get(column, {})
@@ -398,7 +398,7 @@ class _Explanation:
         compared: ComparedObjects,
         column: str | None,
         privilege: str,
-        way: Way,
+        way: MembershipChain,
         holder: int,
         owner: int | None,
         reason: Reason,
@@ -416,7 +416,7 @@ class _Explanation:
         role: ComparedRole,
         place: tuple[str, str | None, str | None],
         privilege: str,
-        way: Way,
+        way: MembershipChain,
         how: str,
         reason: Reason,
         plan: str,
@@ -428,11 +428,15 @@ class _Explanation:
     def _name(self, oid: int) -> str:
         return self._names[oid]
 
-    def _path(self, way: Way) -> tuple[str, ...]:
+    def _path(self, way: MembershipChain) -> tuple[str, ...]:
         return tuple(map(self._names.__getitem__, way.path))
 
     def _ownership(
-        self, compared: ComparedObjects, role: ComparedRole, old: Mapping[int, Way], new: Mapping[int, Way]
+        self,
+        compared: ComparedObjects,
+        role: ComparedRole,
+        old: Mapping[int, MembershipChain],
+        new: Mapping[int, MembershipChain],
     ) -> None:
         since = old.get(compared.owner) if compared.owner is not None else None
         until = new.get(compared.heir) if compared.heir is not None else None
@@ -455,7 +459,9 @@ class _Explanation:
             reason = self._reasons.of_role(holder)
             self._add(self._made(role, (EVERYTHING, None, None), ALL, way, SUPERUSER, reason, plan))
 
-    def _predefined(self, role: ComparedRole, old: Mapping[int, Way], new: Mapping[int, Way]) -> None:
+    def _predefined(
+        self, role: ComparedRole, old: Mapping[int, MembershipChain], new: Mapping[int, MembershipChain]
+    ) -> None:
         version = self._after.server.version
         for name, rights in PREDEFINED_PRIVILEGES.items():
             oid = self._after.role_oid(name)
@@ -478,7 +484,9 @@ class _Explanation:
         old, new = self._old.memberships(role.before), self._new.memberships(role.after)
         for group, word in sorted({**old, **new}):
             since, until = old.get((group, word)), new.get((group, word))
-            sides = _sides(None if since is None else Way(since), None if until is None else Way(until))
+            sides = _sides(
+                None if since is None else MembershipChain(since), None if until is None else MembershipChain(until)
+            )
             for way, plan in sides:
                 if not self._is_near(way):
                     continue
@@ -537,8 +545,8 @@ def _counts(found: Sequence[ComparedObjects]) -> Mapping[tuple[str, str | None],
     return counts
 
 
-def _alone(role: int | None) -> Mapping[int, Way]:
-    return {} if role is None else {role: Way()}
+def _alone(role: int | None) -> Mapping[int, MembershipChain]:
+    return {} if role is None else {role: MembershipChain()}
 
 
 def _privilege_rank(answer: HeldPrivilege) -> int:
@@ -546,7 +554,7 @@ def _privilege_rank(answer: HeldPrivilege) -> int:
     return words.index(answer.privilege) if answer.privilege in words else len(words)
 
 
-def _sides(since: Way | None, until: Way | None) -> Iterator[tuple[Way, str]]:
+def _sides(since: MembershipChain | None, until: MembershipChain | None) -> Iterator[tuple[MembershipChain, str]]:
     """Return the ways to a privilege before and after, and what the plan does to each. With and without SET ROLE are
     two ways.
     """

@@ -17,7 +17,7 @@ from ..model.acl import Acl, Entry
 from ..model.changes import AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
 from ..model.memberships import DATABASE_OWNER
 from ..model.policy import Policy
-from ..model.state import Group, Members, Object, State
+from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from ..planner.diff.privileges.bound_entries import BoundRules, Grantees, Lookups, Wanted, bind
 from ..planner.diff.privileges.defaults import bind_defaults, find_allowed
 from ..planner.diff.privileges.objects import split_by_rules
@@ -52,7 +52,7 @@ def listed(places: Iterable[str]) -> str | None:
 class Reasons:
     """Finds reasons. ``after``: the state with the plan's roles and schemas."""
 
-    def __init__(self, policy: Policy, after: State, plan: Plan, lookups: Lookups) -> None:
+    def __init__(self, policy: Policy, after: Snapshot, plan: Plan, lookups: Lookups) -> None:
         self._policy = policy
         self._after = after
         self._rules: BoundRules = bind(policy, after, lookups)[0]
@@ -60,9 +60,9 @@ class Reasons:
         self._dropped = {change.role.oid: change.source for change in plan.changes if isinstance(change, DropRole)}
         self._moved = {change.name: change.source for change in plan.changes if isinstance(change, AlterSchemaOwner)}
         self._removed = select(plan.changes, RemoveMember)
-        self._lent = {(loan.group, loan.member): str(loan) for loan in policy.loans.values()}
+        self._lent = {(loan.group, loan.member): str(loan) for loan in policy.temporary_memberships.values()}
         self._left: dict[tuple[int, int], str] = {}
-        for item in plan.withheld:
+        for item in plan.skipped:
             if isinstance(item.change, RemoveMember):
                 self._left.setdefault((item.change.group.oid, item.change.member.oid), item.reason)
 
@@ -71,12 +71,12 @@ class Reasons:
     def parts(self, compared: ComparedObjects, column: str | None) -> Iterator[tuple[Sequence[Object], Grantees]]:
         """Split alike objects by the rules about them. Return each part with what its rules grant."""
         owner = compared.heir if compared.heir is not None else compared.owner
-        group = Group(
+        group = ObjectGroup(
             compared.kind,
             None,
             owner or 0,
             Acl(),
-            Members.of(compared.objects),
+            ObjectList.of(compared.objects),
             extension=compared.extension,
             column=column,
         )
@@ -146,7 +146,7 @@ class Reasons:
         group, member = (self._after.ref(oid).name for oid in edge)
         if group == DATABASE_OWNER:
             return OWNER, None  # the owner of the database is its member without a row
-        desired = self._policy.edges.get((group, member))
+        desired = self._policy.memberships.get((group, member))
         if desired is not None:
             return DECLARED, desired.source
         if (group, member) in self._lent:

@@ -15,7 +15,7 @@ from ..access.grants import OWNS, AccessGroup, GroupKey
 from ..access.role_sets import IMMEDIATE, RoleSet, list_bits
 from ..common.grouping import group_by
 from ..common.privileges import SHARED_KINDS
-from ..model.state import PUBLIC_REF, Object
+from ..model.snapshot import PUBLIC_REF, Object
 from ..planner.projection.access import PlannedAccess
 from .model import EVERYTHING, LOST, ROLE, Explanation, HeldPrivilege, Unusable
 from .objects import ComparedObjects

@@ -21,7 +21,7 @@ from ..common.privileges import is_system_schema
 from ..model.acl import default_acl
 from ..model.policy import Policy
 from ..model.records import Records
-from ..model.state import DefaultAcl, State
+from ..model.snapshot import DefaultAcl, Snapshot
 from ..planner.diff.privileges.future_objects import Creators
 from ..result.grant_entries import MANIFEST_TYPES
 from .defaults import SchemaDefaults, default_entries
@@ -34,7 +34,7 @@ from .roles import Attributes, membership_entries, unread_records
 
 
 def build_manifest(
-    state: State, extras: Extras, choice: Selection, leaks: Callable[[str], bool], records: Records
+    state: Snapshot, extras: Extras, choice: Selection, leaks: Callable[[str], bool], records: Records
 ) -> ExportedManifest:
     """The manifest of a state, what it does not hold, and what exists. ``leaks``: whether a text holds a secret."""
     return _Export(state, extras, choice, leaks, records).flat()
@@ -42,7 +42,7 @@ def build_manifest(
 
 class _Export:
     def __init__(
-        self, state: State, extras: Extras, choice: Selection, leaks: Callable[[str], bool], records: Records
+        self, state: Snapshot, extras: Extras, choice: Selection, leaks: Callable[[str], bool], records: Records
     ) -> None:
         self._state = state
         self._extras = extras

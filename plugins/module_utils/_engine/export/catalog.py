@@ -21,15 +21,15 @@ from ..common.problems import ManifestInvalid, Problem
 from ..common.text_checks import is_evaluated
 from ..manifest.sections import build_policy
 from ..model.options import PolicyOptions, RunOptions
-from ..model.settings import fold
-from ..model.state import State
+from ..model.settings import fold_name
+from ..model.snapshot import Snapshot
 from ..planner.plan import make_plan
 from ..planner.sql.order import write_sql
 from ..reconcile.inspect import inspect
 from .queries import Extras, read_extras
 
 
-def read_catalog(connection: Connection) -> tuple[State, Extras]:
+def read_catalog(connection: Connection) -> tuple[Snapshot, Extras]:
     """The whole state of the connected database: five or six round trips. With 10,000 tables that have equal ACLs they
     take some 0.2 s, because the server groups what is alike.
     """
@@ -37,7 +37,7 @@ def read_catalog(connection: Connection) -> tuple[State, Extras]:
     extras = read_extras(connection, list(state.schemas))
     groups, default_acls, _triggers = read_objects(connection, list(state.schemas))
     named = read_schemaless_objects_with_acl(connection)
-    asked = {fold(name) for role in state.roles.values() for name in role.config}
+    asked = {fold_name(name) for role in state.roles.values() for name in role.config}
     settings = read_settings(connection, asked) if asked else {}
     state = replace(state, groups=groups, named=named, default_acls=default_acls, settings=settings)
     return state, extras

@@ -14,7 +14,7 @@ from typing import Any
 
 from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID
 from ..model.acl import default_acl
-from ..model.state import DefaultAcl, State
+from ..model.snapshot import DefaultAcl, Snapshot
 from ..result.grant_entries import order_privileges
 from .model import Skipped
 from .names import Roles, role_name
@@ -29,7 +29,7 @@ class SchemaDefaults:
     never have ``*``, because they cannot say who creates objects there.
     """
 
-    def __init__(self, state: State, schema: int, roles: Roles, *, declared: bool) -> None:
+    def __init__(self, state: Snapshot, schema: int, roles: Roles, *, declared: bool) -> None:
         self.declared = declared
         #: Whether there is a line with ``*``.
         self.needs_creators = False
@@ -102,7 +102,7 @@ class SchemaDefaults:
 
 
 def default_entries(
-    state: State, rows: Iterable[DefaultAcl], roles: Roles, covered: Set[tuple[int, int, str, int, str]]
+    state: Snapshot, rows: Iterable[DefaultAcl], roles: Roles, covered: Set[tuple[int, int, str, int, str]]
 ) -> tuple[list[dict[str, Any]], list[Skipped]]:
     """These rows as items of ``default_privileges``: by owner, the global layer first, then by schema."""
     layers: dict[tuple[str, str], list[tuple[Any, ...]]] = defaultdict(list)
@@ -124,7 +124,7 @@ def default_entries(
 
 
 def _of_row(
-    state: State,
+    state: Snapshot,
     row: DefaultAcl,
     schema: str | None,
     roles: Roles,

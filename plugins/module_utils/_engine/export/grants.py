@@ -20,8 +20,8 @@ from ..common.names import can_be_named, fits, routine_fits
 from ..common.privileges import COVERS, KINDS, PUBLIC, PUBLIC_OID, STORE_SCHEMA, is_system_schema
 from ..common.text_checks import is_evaluated
 from ..model.acl import Acl, default_acl
-from ..model.acl_lookup import shared_groups
-from ..model.state import Group, Object, State
+from ..model.acl_lookup import list_shared_groups
+from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..planner.diff.privileges.objects import find_usual
 from ..result.grant_entries import MANIFEST_TYPES, GrantEntries, order_privileges
 from .defaults import SchemaDefaults
@@ -76,7 +76,7 @@ def _initially(acl: Acl) -> dict[int, dict[str, bool]]:
     return {grantee: held for grantee, held in held_by(acl, -1).items() if grantee not in owners}
 
 
-def _by_initdb(group: Group, schema: str | None, item: Object) -> dict[int, dict[str, bool]] | None:
+def _by_initdb(group: ObjectGroup, schema: str | None, item: Object) -> dict[int, dict[str, bool]] | None:
     """What initdb gave on the information schema, which it makes too late for pg_init_privs."""
     if item.oid >= _FIRST_NORMAL_OID or group.column is not None:
         return None
@@ -109,18 +109,18 @@ class Said(NamedTuple):
 class Grants:
     """Makes rules out of a state."""
 
-    def __init__(self, state: State, extras: Extras, roles: Roles) -> None:
+    def __init__(self, state: Snapshot, extras: Extras, roles: Roles) -> None:
         self._state = state
         self._extras = extras
         self._roles = roles
         self._version = state.server.version
-        self._in_schema: dict[int, list[Group]] = defaultdict(list)
+        self._in_schema: dict[int, list[ObjectGroup]] = defaultdict(list)
         for group in state.groups:
             if group.schema is not None:
                 self._in_schema[group.schema].append(group)
-        self._outside = [group for group in shared_groups(state) if group.kind != "schema"]
+        self._outside = [group for group in list_shared_groups(state) if group.kind != "schema"]
         self._schemas = {
-            group.members.objects()[0].oid: group for group in shared_groups(state) if group.kind == "schema"
+            group.members.objects()[0].oid: group for group in list_shared_groups(state) if group.kind == "schema"
         }
 
         self._bare_columns = self._columns_without_acl()
@@ -144,7 +144,7 @@ class Grants:
             found[oid].append((column, acl))
         return found
 
-    def groups(self, schema: int) -> Sequence[Group]:
+    def groups(self, schema: int) -> Sequence[ObjectGroup]:
         """The groups of objects in a schema."""
         return self._in_schema.get(schema, [])
 
@@ -152,14 +152,14 @@ class Grants:
         """Whether a role that is asked for owns or holds something in the schema, or of the schema itself."""
         return any(self._concerns(group) for group in (self._schemas[schema], *self.groups(schema)))
 
-    def _concerns(self, group: Group) -> bool:
+    def _concerns(self, group: ObjectGroup) -> bool:
         return any(self._roles.chosen(oid) for oid in (group.owner, *group.acl.grantees()))
 
     def of_schema(self, oid: int, defaults: SchemaDefaults) -> Said:
         """Return the lines on a schema and on everything in it."""
         said = Said.nothing()
         schema = self._state.schemas[oid].name
-        families: dict[str, list[Group]] = {type_: [] for type_ in defaults.kinds}
+        families: dict[str, list[ObjectGroup]] = {type_: [] for type_ in defaults.kinds}
         sequences = [group for group in self.groups(oid) if group.kind == "sequence" and group.column is None]
         for group in self.groups(oid):
             if group.extension and group in sequences:
@@ -210,10 +210,10 @@ class Grants:
                         self._singly(group, said, whole=False)
         return said
 
-    def _asked(self, group: Group) -> bool:
+    def _asked(self, group: ObjectGroup) -> bool:
         return not self._roles.narrowed or self._concerns(group)
 
-    def _untrusted(self, group: Group, name: str, said: Said) -> None:
+    def _untrusted(self, group: ObjectGroup, name: str, said: Said) -> None:
         builtin = held_by(default_acl(group.kind, group.owner, self._version), group.owner)
         if held_by(group.acl, group.owner) != builtin:
             said.skipped.append(
@@ -228,7 +228,7 @@ class Grants:
 
     # ---- one object after the other
 
-    def _singly(self, group: Group, said: Said, *, whole: bool = True) -> None:
+    def _singly(self, group: ObjectGroup, said: Said, *, whole: bool = True) -> None:
         """Rules on each object of a group whose ACL is not what it was made with.
 
         ``whole``: a rule makes the object managed, so everybody's privileges on it are named; else only what differs.
@@ -259,7 +259,7 @@ class Grants:
                 if lost and not self._roles.dangling(grantee):
                     self._say(said, group, schema, [item], grantee, dict.fromkeys(lost, False), present=False)
 
-    def _lost_columns(self, group: Group, schema: str | None, item: Object, said: Said) -> None:
+    def _lost_columns(self, group: ObjectGroup, schema: str | None, item: Object, said: Said) -> None:
         """What was lost with the last entry of a column's ACL."""
         for column, acl in sorted(self._bare_columns.get(item.oid, ()), key=lambda found: found[0]):
             for grantee, lost in sorted(_initially(acl).items()):
@@ -274,7 +274,7 @@ class Grants:
         type_: str,
         schema: str,
         grantee: int,
-        groups: Sequence[Group],
+        groups: Sequence[ObjectGroup],
         holdings: Sequence[Held],
         defaults: SchemaDefaults,
         said: Said,
@@ -324,7 +324,7 @@ class Grants:
         type_: str,
         schema: str,
         grantee: int,
-        groups: Sequence[Group],
+        groups: Sequence[ObjectGroup],
         holdings: Sequence[Held],
         given: Held,
         said: Said,
@@ -356,7 +356,7 @@ class Grants:
         return option
 
     def _find_exceptions(
-        self, kind: str, schema: str, groups: Sequence[Group], missing: Sequence[Group]
+        self, kind: str, schema: str, groups: Sequence[ObjectGroup], missing: Sequence[ObjectGroup]
     ) -> tuple[str, ...] | None:
         """Return the names that a line with ``*`` has to leave out, or None if it had better name the others."""
         few = sum(group.members.count for group in missing)
@@ -367,7 +367,9 @@ class Grants:
             return None
         return tuple(sorted(item.name for _group, item in items))
 
-    def _public(self, type_: str, schema: str, groups: Sequence[Group], defaults: SchemaDefaults, said: Said) -> None:
+    def _public(
+        self, type_: str, schema: str, groups: Sequence[ObjectGroup], defaults: SchemaDefaults, said: Said
+    ) -> None:
         """Find what PUBLIC has beyond what such objects are made with, and what it has no more."""
         usual = KINDS[COVERS[type_][0]].public
         held = [held_by(group.acl, group.owner).get(PUBLIC_OID, _NONE) for group in groups]
@@ -383,7 +385,12 @@ class Grants:
     # ---- what comes with other privileges
 
     def _comes_with_insert(
-        self, type_: str, grantee: int, groups: Sequence[Group], holdings: Sequence[Held], defaults: SchemaDefaults
+        self,
+        type_: str,
+        grantee: int,
+        groups: Sequence[ObjectGroup],
+        holdings: Sequence[Held],
+        defaults: SchemaDefaults,
     ) -> bool:
         """Return whether USAGE on sequences comes with INSERT on tables, now and later."""
         if type_ != "sequence" or not defaults.covers(type_, grantee, "USAGE"):
@@ -397,7 +404,7 @@ class Grants:
         for item in tables if self._extras.serials else ():
             self._implied[grantee].update(self._extras.serials.get(item.oid, ()))
 
-    def _lacking_usage(self, group: Group, schema: str, said: Said) -> None:
+    def _lacking_usage(self, group: ObjectGroup, schema: str, said: Said) -> None:
         """Say which roles cannot use the sequences of a group although they have INSERT."""
         grantees = group.acl.grantees()
         for grantee, implied in sorted(self._implied.items()):
@@ -407,7 +414,7 @@ class Grants:
                 items = [item for item in group.members.objects() if item.oid in implied]
                 self._say(said, group, schema, items, grantee, {"USAGE": False}, present=False)
 
-    def _schema(self, group: Group, defaults: SchemaDefaults, said: Said) -> None:
+    def _schema(self, group: ObjectGroup, defaults: SchemaDefaults, said: Said) -> None:
         """Find the lines on a schema itself. USAGE comes with what a role has in it."""
         held = held_by(group.acl, group.owner)
         item = group.members.objects()[0]
@@ -432,7 +439,7 @@ class Grants:
     def _find_oid(self, name: str) -> int:
         return PUBLIC_OID if name == PUBLIC.upper() else self._state.role_oid(name) or PUBLIC_OID
 
-    def _columns(self, group: Group, said: Said) -> None:
+    def _columns(self, group: ObjectGroup, said: Said) -> None:
         """Rules on the columns of ordinary relations."""
         schema = None if group.schema is None else self._state.schemas[group.schema].name
         own = group.acl.of(group.owner)
@@ -449,7 +456,7 @@ class Grants:
     def _say(
         self,
         said: Said,
-        group: Group,
+        group: ObjectGroup,
         schema: str | None,
         items: Sequence[Object] | Callable[[], Sequence[Object]],
         grantee: int,
@@ -490,7 +497,7 @@ class Grants:
                     place = (self._roles.name(grantee), group.kind, schema, name)
                     said.lines.add(*place, names, option=option, present=present, column=group.column)
 
-    def _refused(self, group: Group, held: Held) -> str | None:
+    def _refused(self, group: ObjectGroup, held: Held) -> str | None:
         """Why no rule can give this on an object of this kind."""
         kind = KINDS[group.kind]
         if group.column is not None and not kind.column_privileges:
@@ -499,11 +506,11 @@ class Grants:
             return "unknown_privilege"
         return None
 
-    def _is_managed(self, group: Group, schema: str | None) -> bool:
+    def _is_managed(self, group: ObjectGroup, schema: str | None) -> bool:
         """Return whether a run revokes what no line gives."""
         return schema is not None and not group.extension and not is_system_schema(schema)
 
-    def _nameable(self, group: Group, schema: str | None, item: Object) -> bool:
+    def _nameable(self, group: ObjectGroup, schema: str | None, item: Object) -> bool:
         if schema is not None and not can_be_named(schema):
             return False
         if group.column is not None and not fits(group.column, "column"):
@@ -514,7 +521,7 @@ class Grants:
             return not is_evaluated(item.name)
         return group.kind in ("large_object", "database") or can_be_named(item.name)
 
-    def _owners_losses(self, group: Group, said: Said) -> None:
+    def _owners_losses(self, group: ObjectGroup, said: Said) -> None:
         """What an owner has taken from itself, which no rule revokes."""
         if not group.acl.explicit or group.column is not None:
             return
@@ -527,7 +534,7 @@ class Grants:
         said.skipped.extend(self._skipped(group, schema, group.members.objects(), owner, what, "owner_privileges"))
 
     def _skipped(
-        self, group: Group, schema: str | None, objects: Sequence[Object], role: str | None, what: str, why: str
+        self, group: ObjectGroup, schema: str | None, objects: Sequence[Object], role: str | None, what: str, why: str
     ) -> list[Skipped]:
         """An item for each of some objects of a group; for many of them one, with their number."""
         columns = [] if group.column is None else [group.column]

@@ -14,7 +14,7 @@ from collections.abc import Iterable
 from ..common.names import fits
 from ..common.patterns import matches_any
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC, PUBLIC_OID, is_predefined, is_provider_here
-from ..model.state import Role, State
+from ..model.snapshot import Role, Snapshot
 from .options import Selection
 
 #: What a pattern cannot have: the beginning of a template, and bytes that are no UTF-8.
@@ -34,7 +34,7 @@ def matches(name: str, patterns: Iterable[str]) -> bool:
 class Roles:
     """The roles as an export sees them."""
 
-    def __init__(self, state: State, choice: Selection) -> None:
+    def __init__(self, state: Snapshot, choice: Selection) -> None:
         self._state = state
         self._choice = choice
         present = {role.name for role in state.roles.values()}
@@ -90,6 +90,6 @@ class Roles:
         return list(dict.fromkeys([*self._choice.ignore_roles, *(find_pattern(name) for name in names)]))
 
 
-def role_name(state: State, oid: int) -> str | None:
+def role_name(state: Snapshot, oid: int) -> str | None:
     """The role's name for a report; None for PUBLIC."""
     return None if oid == PUBLIC_OID else state.ref(oid).name

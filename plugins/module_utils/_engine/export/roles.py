@@ -21,8 +21,16 @@ from ..common.text_checks import Refused
 from ..common.timestamps import INFINITY, Instant
 from ..model.policy import ATTRIBUTE_DEFAULTS
 from ..model.records import Records
-from ..model.settings import declared, elements, fold, holds, is_custom, parameter_name, shown
-from ..model.state import Membership, Role, State
+from ..model.settings import (
+    fold_name,
+    format_value,
+    is_custom,
+    matches_stored_value,
+    parse_declared_value,
+    parse_parameter_name,
+    parse_stored_value,
+)
+from ..model.snapshot import Membership, Role, Snapshot
 from ..planner.diff.roles.memberships import comes_with_group
 from ..planner.diff.roles.settings import can_be_set
 from .model import Skipped
@@ -55,7 +63,7 @@ _SECRET_TEXT = re.compile(
 class Attributes:
     """Makes entries of ``roles``. ``leaks``: whether a text holds a secret of this run."""
 
-    def __init__(self, state: State, extras: Extras, leaks: Callable[[str], bool]) -> None:
+    def __init__(self, state: Snapshot, extras: Extras, leaks: Callable[[str], bool]) -> None:
         self._state = state
         self._extras = extras
         self._leaks = leaks
@@ -126,7 +134,7 @@ class Attributes:
                 self._skip("config", role, what, reason)
                 return None
             # PostgreSQL keeps a name with a dot as it was first written, and takes it in any case.
-            found[fold(name) if is_custom(name) else name] = shown(name, elements(name, value))
+            found[fold_name(name) if is_custom(name) else name] = format_value(name, parse_stored_value(name, value))
         return dict(sorted(found.items()))
 
     def _setting_refused(self, name: str, value: str) -> str | None:
@@ -134,13 +142,17 @@ class Attributes:
         if secret_name or self._leaks(value) or _holds_secret(value):
             return "secret"
         try:
-            key = parameter_name(name)
-            text = shown(name, elements(name, value))
-            if not fits(text, "comment") or not fits(name, "comment") or not holds(name, value, declared(key, text)):
+            key = parse_parameter_name(name)
+            text = format_value(name, parse_stored_value(name, value))
+            if (
+                not fits(text, "comment")
+                or not fits(name, "comment")
+                or not matches_stored_value(name, value, parse_declared_value(key, text))
+            ):
                 return "text"
         except Refused:
             return "text"
-        return None if can_be_set(fold(name), self._state) else "unknown_setting"
+        return None if can_be_set(fold_name(name), self._state) else "unknown_setting"
 
     def _not_told(self, role: Role) -> None:
         if role.oid in self._extras.passwords:
@@ -179,7 +191,7 @@ def unread_records(records: Records) -> list[Skipped]:
     return [Skipped("password", None, None, what, "password_records")]
 
 
-def membership_entries(state: State, roles: Roles) -> tuple[list[dict[str, Any]], list[Skipped]]:
+def membership_entries(state: Snapshot, roles: Roles) -> tuple[list[dict[str, Any]], list[Skipped]]:
     """The memberships as items of ``memberships``, by group.
 
     Not among them are those that no reconcile touches: of the roles of PostgreSQL and of services in each other, and

@@ -23,18 +23,18 @@ from ..common.signatures import split_signature
 from ..common.text_checks import Refused, check_name, no_text, show
 from ..model.policy import (
     ATTRIBUTE_DEFAULTS,
-    DefaultRule,
-    DesiredEdge,
+    Assertion,
+    DefaultPrivilegeEntry,
+    DesiredMembership,
     DesiredRetirement,
     DesiredRole,
     DesiredSchema,
-    Guarantee,
-    Lending,
-    People,
-    Place,
-    Rule,
+    DirectoryGroup,
+    GrantEntry,
+    ObjectSelector,
+    TemporaryAccessPolicy,
 )
-from ..model.settings import parameter_name
+from ..model.settings import parse_parameter_name
 from ..validation.fields import Fields, Item
 from .declarations import Binding, Declarations, Profile
 from .policy_checks import explain_future
@@ -162,17 +162,17 @@ class Builder:
                 attributes=self.read_attributes(fields),
                 until=fields["until"],
                 password_encryption=fields["password_encryption"] or "scram-sha-256",
-                named_password=bool(fields["password"]),
-                lend=self._read_lending(fields["lend"]),
+                has_password_source=bool(fields["password"]),
+                temporary_access=self._read_lending(fields["lend"]),
             )
         )
         if fields["member_of"] is not None:
             self.add_groups(name, fields, "member_of")
 
-    def _read_lending(self, fields: Fields | None) -> Lending | None:
+    def _read_lending(self, fields: Fields | None) -> TemporaryAccessPolicy | None:
         if fields is None or fields.broken:
             return None
-        return Lending(self.name_roles(fields, "to"), fields["hours"])
+        return TemporaryAccessPolicy(self.name_roles(fields, "to"), fields["hours"])
 
     def add_groups(self, name: str, fields: Fields, key: str) -> None:
         """Add all memberships of a role."""
@@ -192,8 +192,8 @@ class Builder:
             if fields["exclusive"]:
                 self._declared.exclusive.add(group)
             if fields["manage_logins"]:
-                people = People(bool(fields["terminate_sessions"]), fields.texts("except"))
-                self._declared.people[group] = people.join(self._declared.people.get(group))
+                people = DirectoryGroup(bool(fields["terminate_sessions"]), fields.texts("except"))
+                self._declared.people[group] = people.merge(self._declared.people.get(group))
             self._add_edges(fields.items("members"), group=group)
 
     def _add_edges(self, items: Iterable[Item], group: str | None = None, member: str | None = None) -> None:
@@ -206,14 +206,14 @@ class Builder:
             if name is not None:
                 self._declared.add_edge(self.read_edge(group or name, member or name, options))
 
-    def read_edge(self, group: str, member: str, options: Fields) -> DesiredEdge:
+    def read_edge(self, group: str, member: str, options: Fields) -> DesiredMembership:
         """Return a membership with the options that are beside the name."""
         admin = bool(options["admin"])
         self._check_end(options, "admin", "set")
         if options["until"] is not None and options["inherit"] is False:
             message = "gives nothing beside until, because such members cannot SET ROLE: leave one out"
             self._report.add(options.path_of("inherit"), message)
-        edge = DesiredEdge(group, member, options.path, admin, options["inherit"], options["set"])
+        edge = DesiredMembership(group, member, options.path, admin, options["inherit"], options["set"])
         return replace(edge, until=options["until"])
 
     def add_retirement(self, fields: Fields) -> None:
@@ -254,9 +254,9 @@ class Builder:
         ends = tuple((entry["name"], entry["until"]) for entry in named if entry and entry["until"] is not None)
         role = self.name_role(fields, "role")
         if verb is not None and not fields.broken:
-            places = _read_guaranteed([fields["object"]]) or (Place(),)
+            places = _read_guaranteed([fields["object"]]) or (ObjectSelector(),)
             allowed = _read_guaranteed(fields.texts("allow"))
-            self._declared.guarantees.append(Guarantee(fields.path, verb, only, role, places, allowed, ends))
+            self._declared.guarantees.append(Assertion(fields.path, verb, only, role, places, allowed, ends))
 
     # -- rules --
 
@@ -265,7 +265,7 @@ class Builder:
         roles = self.name_roles(fields, "role")
         self.add_rules(self._read_rules(fields, roles))
 
-    def add_rules(self, rules: Iterable[Rule]) -> None:
+    def add_rules(self, rules: Iterable[GrantEntry]) -> None:
         """Add rules, and what they make managed in files of other tools."""
         for rule in rules:
             self._declared.rules.append(rule)
@@ -283,14 +283,14 @@ class Builder:
             rules = self._read_default_rules(item.value, self.name_roles(item.value, "role"), fields)
             self.add_default_rules([] if "owner" in fields.broken else rules)
 
-    def add_default_rules(self, rules: Iterable[DefaultRule]) -> None:
+    def add_default_rules(self, rules: Iterable[DefaultPrivilegeEntry]) -> None:
         """Add default rules, and what they make managed in files of other tools."""
         for rule in rules:
             self._declared.default_rules.append(rule)
             if self.foreign and rule.present and rule.role != privileges.PUBLIC and rule.schema is not None:
                 self._declared.claims.append(("schema", rule.schema, rule.source))
 
-    def _read_rules(self, fields: Fields, roles: tuple[str, ...], *, in_profile: bool = False) -> list[Rule]:
+    def _read_rules(self, fields: Fields, roles: tuple[str, ...], *, in_profile: bool = False) -> list[GrantEntry]:
         """Return the rules of an entry: one for each type, schema and name."""
         target: Fields | None = fields["object"]
         types = () if target is None else target.texts("type")
@@ -300,7 +300,7 @@ class Builder:
             self._report.add(
                 fields.path_of("role"), "must not be empty, unless exclusive: true takes it from all roles"
             )
-        rules: list[Rule] = []
+        rules: list[GrantEntry] = []
         for type_ in types:
             kinds = self.covers[type_]
             if columns and not privileges.KINDS[kinds[0]].column_privileges:
@@ -311,7 +311,9 @@ class Builder:
             places = self._read_places(target or fields, type_, in_profile=in_profile)
             if columns or fields.omitted("columns"):
                 present = fields["state"] != "absent"
-                rule = Rule(roles, names, kinds, None, None, fields.path, present, columns, option, alone=self.foreign)
+                rule = GrantEntry(
+                    roles, names, kinds, None, None, fields.path, present, columns, option, without_implied=self.foreign
+                )
                 rule = replace(rule, future=fields["future"], excepted=target.texts("except") if target else ())
                 rule = replace(rule, exclusive=bool(fields["exclusive"]), until=fields["until"])
                 rules += (replace(rule, schema=schema, name=name) for schema, name in places)
@@ -328,11 +330,11 @@ class Builder:
             if fields[key] not in (None, False, "present"):
                 self._report.add(fields.path_of(key), "does not go with until: leave one out")
 
-    def _check_future(self, fields: Fields, rule: Rule, *, in_profile: bool) -> None:
+    def _check_future(self, fields: Fields, rule: GrantEntry, *, in_profile: bool) -> None:
         """Report a line that cannot say what becomes of later objects, or has to and does not."""
         if rule.excepted and not is_pattern(rule.name):
             self._report.add(fields.path_of("object"), "except is only for a name with *: leave it out")
-        elif rule.future and not (replace(rule, schema="") if in_profile else rule).can_reach_later:
+        elif rule.future and not (replace(rule, schema="") if in_profile else rule).can_cover_future:
             message = (
                 'is only for name: "*", without columns and with the type table, sequence, function or type, because'
                 " default privileges cannot tell more. Leave it out: later objects wait for the next run"
@@ -360,14 +362,16 @@ class Builder:
         schemas: Sequence[str | None] = fields.texts("schema") or (None,)
         return list(product(schemas, names))
 
-    def _read_default_rules(self, fields: Fields, roles: Sequence[str], entry: Fields | None) -> list[DefaultRule]:
+    def _read_default_rules(
+        self, fields: Fields, roles: Sequence[str], entry: Fields | None
+    ) -> list[DefaultPrivilegeEntry]:
         """Return the rules of an item of ``grant`` in ``default_privileges``, or of a profile if there is no entry."""
         option = self._read_grant_option(fields, roles)
         present = fields["state"] != "absent"
         owners: Sequence[str] = () if entry is None else entry.texts("owner")
         schemas: Sequence[str | None] = () if entry is None else entry.texts("schema")
         in_schema = entry is None or not entry.omitted("schema")
-        rules: list[DefaultRule] = []
+        rules: list[DefaultPrivilegeEntry] = []
         for kind in fields.texts("on_type"):
             names = self._read_privileges(fields, kind)
             problem = self._find_default_problem(kind, roles, entry, in_schema=in_schema, present=present)
@@ -375,7 +379,7 @@ class Builder:
                 self._report.add(fields.path_of(problem[0]), problem[1])
                 continue
             rules += (
-                DefaultRule(owner, schema, kind, role, names, fields.path, present, option, self.foreign)
+                DefaultPrivilegeEntry(owner, schema, kind, role, names, fields.path, present, option, self.foreign)
                 for owner, schema, role in product(owners or ("",), schemas or (None,), roles)
             )
         return rules
@@ -432,10 +436,10 @@ class Builder:
         return frozenset(known if on_columns else {privileges.ALL})
 
 
-def _read_guaranteed(items: Iterable[Fields | None]) -> tuple[Place, ...]:
+def _read_guaranteed(items: Iterable[Fields | None]) -> tuple[ObjectSelector, ...]:
     """Return the places that objects of guarantees mean."""
     return tuple(
-        Place(type_, schema, name, item.texts("except"))
+        ObjectSelector(type_, schema, name, item.texts("except"))
         for item in items
         if item is not None
         for type_, schema, name in product(*(item.texts(key) or (None,) for key in ("type", "schema", "name")))
@@ -511,4 +515,8 @@ def _oid(text: str) -> str:
 
 
 #: How names are judged and spelled that are not just names.
-_NAMES: Mapping[str, Callable[[str], str]] = {"function": _routine, "parameter": parameter_name, "large_object": _oid}
+_NAMES: Mapping[str, Callable[[str], str]] = {
+    "function": _routine,
+    "parameter": parse_parameter_name,
+    "large_object": _oid,
+}

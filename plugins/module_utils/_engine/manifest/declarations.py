@@ -13,15 +13,15 @@ from typing import NamedTuple
 
 from ..common.text_checks import show
 from ..model.policy import (
-    DefaultRule,
-    DesiredEdge,
+    Assertion,
+    DefaultPrivilegeEntry,
+    DesiredMembership,
     DesiredRetirement,
     DesiredRole,
     DesiredSchema,
+    DirectoryGroup,
     ExpectedDatabase,
-    Guarantee,
-    People,
-    Rule,
+    GrantEntry,
 )
 from ..validation.report import Report
 
@@ -33,8 +33,8 @@ class Profile:
     """
 
     role: DesiredRole
-    rules: tuple[Rule, ...] = ()
-    default_rules: tuple[DefaultRule, ...] = ()
+    rules: tuple[GrantEntry, ...] = ()
+    default_rules: tuple[DefaultPrivilegeEntry, ...] = ()
 
 
 class Binding(NamedTuple):
@@ -68,18 +68,18 @@ class Declarations:
         self.bindings: list[Binding] = []
         self.schemas: dict[str, DesiredSchema] = {}
         self.roles: dict[str, DesiredRole] = {}
-        self.edges: dict[tuple[str, str], DesiredEdge] = {}
+        self.edges: dict[tuple[str, str], DesiredMembership] = {}
         self.stanzas: dict[str, str] = {}
         self.exclusive: set[str] = set()
         self.member_of: dict[str, str] = {}
-        self.people: dict[str, People] = {}
-        self.rules: list[Rule] = []
+        self.people: dict[str, DirectoryGroup] = {}
+        self.rules: list[GrantEntry] = []
         #: Without an owner they are about the default owner.
-        self.default_rules: list[DefaultRule] = []
+        self.default_rules: list[DefaultPrivilegeEntry] = []
         #: Where an owner has to be if there is no default owner, and why.
         self.ownerless: dict[str, str] = {}
         self.retirements: dict[str, DesiredRetirement] = {}
-        self.guarantees: list[Guarantee] = []
+        self.guarantees: list[Assertion] = []
         self.ignore_roles: tuple[str, ...] = ()
         #: What files of other tools make managed by naming it, see ``Policy.claims``.
         self.claims: list[tuple[str, str | None, str]] = []
@@ -128,7 +128,7 @@ class Declarations:
             if first.owner is None:
                 self.schemas[schema.name] = replace(first, owner=schema.owner)
 
-    def add_edge(self, edge: DesiredEdge) -> None:
+    def add_edge(self, edge: DesiredMembership) -> None:
         """Add a membership. It may be written in several ways, which say the same, but not in two files."""
         key = edge.group, edge.member
         first = self.edges.setdefault(key, edge)
@@ -137,7 +137,7 @@ class Declarations:
         what = f"the membership of {show(edge.member)} in {show(edge.group)}"
         # The operator wants each membership at the group and at the member.
         in_two_files = self.report.file_of(first.source) != self.report.file_of(edge.source)
-        if in_two_files and not (first.by_attribute and edge.by_attribute):
+        if in_two_files and not (first.inherit_by_attribute and edge.inherit_by_attribute):
             message = f"{what} is declared in two files: in {first.source} and in {edge.source}"
             hint = "Remove one of them. If a directory lists the members, remove them from the file."
             self.report.add(edge.source, message, role=edge.member, hint=hint)
@@ -147,10 +147,10 @@ class Declarations:
                 f" ({_show_options(edge)})"
             )
             self.report.add(edge.source, message, role=edge.member)
-        elif first.unsaid and not edge.unsaid:
+        elif first.inherit_omitted and not edge.inherit_omitted:
             self.edges[key] = edge
 
 
-def _show_options(edge: DesiredEdge) -> str:
+def _show_options(edge: DesiredMembership) -> str:
     options = {"admin": edge.admin, "inherit": edge.inherit, "set": edge.set}
     return ", ".join(f"{name}: {show(value)}" if value is not None else f"no {name}" for name, value in options.items())

@@ -17,7 +17,7 @@ from ..common import privileges
 from ..common.patterns import is_pattern
 from ..common.suggestions import Suggester
 from ..common.text_checks import Refused, check_declared_role, fill_pattern, show
-from ..model.policy import DefaultRule, DesiredSchema, Policy, Rule, fill_settings
+from ..model.policy import DefaultPrivilegeEntry, DesiredSchema, GrantEntry, Policy, fill_settings
 from .declarations import Binding, Declarations
 from .passwords import add_passwords
 from .policy_checks import check_future, check_memberships, check_retirements, check_schema_patterns, find_idle_rules
@@ -47,22 +47,22 @@ def expand(declared: Declarations, passwords: Any = None) -> Policy:
     warnings += [f"{source} gives nothing, because {other} takes it" for source, other in idle.items()]
     return Policy(
         roles=declared.roles,
-        edges=declared.edges,
-        stanzas=declared.stanzas,
-        exclusive=frozenset(declared.exclusive),
+        memberships=declared.edges,
+        member_lists=declared.stanzas,
+        exclusive_groups=frozenset(declared.exclusive),
         member_of=declared.member_of,
-        people=declared.people,
+        directory_groups=declared.people,
         schemas=schemas,
-        rules=tuple(rule for rule in rules if rule.source not in idle),
-        default_rules=tuple(defaults),
+        grants=tuple(rule for rule in rules if rule.source not in idle),
+        default_privileges=tuple(defaults),
         claims=tuple(declared.claims),
         retirements=declared.retirements,
-        guarantees=tuple(declared.guarantees),
+        assertions=tuple(declared.guarantees),
         ignore_roles=declared.ignore_roles,
         databases=tuple(declared.databases),
         named_roles=_first(((role.name, role.source) for role in declared.roles.values()), declared.named_roles),
-        named_apart=frozenset(name for name, path in declared.named_roles if ".members" not in path),
-        lines=declared.report.lines,
+        named_as_nonmember=frozenset(name for name, path in declared.named_roles if ".members" not in path),
+        line_numbers=declared.report.lines,
         warnings=tuple(warnings),
     )
 
@@ -77,10 +77,10 @@ def _first(*pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
 
 def _bind_profiles(
     declared: Declarations, schemas: Mapping[str, DesiredSchema]
-) -> tuple[list[Rule], list[DefaultRule]]:
+) -> tuple[list[GrantEntry], list[DefaultPrivilegeEntry]]:
     """Add the roles that profiles generate, and return their rules."""
-    rules: list[Rule] = []
-    defaults: list[DefaultRule] = []
+    rules: list[GrantEntry] = []
+    defaults: list[DefaultPrivilegeEntry] = []
     known = Suggester(declared.profiles)
     for binding in declared.bindings:
         profile = declared.profiles.get(binding.profile)
@@ -96,7 +96,7 @@ def _bind_profiles(
         if config and not is_pattern(binding.schema):
             config = fill_settings(config, binding.schema, binding.profile)
         role = replace(profile.role, name=name, source=binding.source, schema=binding.schema, config=config)
-        declared.add_role(replace(role, naming=_find_pattern(declared, binding)))
+        declared.add_role(replace(role, role_pattern=_find_pattern(declared, binding)))
         for rule in profile.rules:
             in_schema = privileges.KINDS[rule.kind].in_schema
             schema, target = (binding.schema, rule.name) if in_schema else (None, binding.schema)

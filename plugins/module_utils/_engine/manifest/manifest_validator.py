@@ -41,11 +41,11 @@ class ManifestValidator(Validator):
             if item is None or item is BROKEN:
                 continue
             try:
-                name = settings.parameter_name(key)
+                name = settings.parse_parameter_name(key)
                 if name in written:
                     raise Refused(f"is the setting {show(written[name])}, which is given too: leave one out")
                 written[name] = key
-                values[name] = settings.declared(name, self._write_setting(item))
+                values[name] = settings.parse_declared_value(name, self._write_setting(item))
             except Refused as exc:
                 self._refuse(join(path, key), str(exc))
         return values

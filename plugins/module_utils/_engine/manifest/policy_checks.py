@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from ..common import privileges
 from ..common.patterns import is_pattern, matches
 from ..common.text_checks import show
-from ..model.policy import Rule
+from ..model.policy import GrantEntry
 from ..validation.report import Report
 from .declarations import Declarations
 
@@ -64,16 +64,16 @@ def _find_cycles(groups: Mapping[str, list[str]]) -> Iterator[tuple[str, ...]]:
 # ---- rules ---------------------------------------------------------------------------------------------------------
 
 
-def _list_takers(rules: Iterable[Rule]) -> Mapping[str, list[Rule]]:
+def _list_takers(rules: Iterable[GrantEntry]) -> Mapping[str, list[GrantEntry]]:
     """Return by role the rules that take something from it."""
-    taken: dict[str, list[Rule]] = defaultdict(list)
+    taken: dict[str, list[GrantEntry]] = defaultdict(list)
     for rule in rules:
         for role in () if rule.present else rule.roles:
             taken[role].append(rule)
     return taken
 
 
-def find_idle_rules(rules: Iterable[Rule]) -> dict[str, str]:
+def find_idle_rules(rules: Iterable[GrantEntry]) -> dict[str, str]:
     """Return the lines that give nothing, each with one that takes all of it."""
     rules = list(rules)
     taken = _list_takers(rules)
@@ -83,7 +83,7 @@ def find_idle_rules(rules: Iterable[Rule]) -> dict[str, str]:
         for role in rule.roles if rule.present else ():
             # What takes only the existing objects leaves the later ones.
             covering = (other for other in taken[role] if _covers(other, rule))
-            others = [other for other in covering if other.reaches_later or not rule.reaches_later]
+            others = [other for other in covering if other.covers_future or not rule.covers_future]
             rest = rule.privileges.difference(*(other.privileges for other in others))
             if others and (not rest or any(privileges.ALL in other.privileges for other in others)):
                 idle.setdefault(rule.source, others[0].source)
@@ -92,12 +92,12 @@ def find_idle_rules(rules: Iterable[Rule]) -> dict[str, str]:
     return {source: other for source, other in idle.items() if source not in given}
 
 
-def check_future(report: Report, rules: Iterable[Rule]) -> None:
+def check_future(report: Report, rules: Iterable[GrantEntry]) -> None:
     """Report lines that must say what becomes of later objects, because another line takes a part of the existing."""
     rules = list(rules)
-    taken = _list_takers(rule for rule in rules if not rule.alone)
+    taken = _list_takers(rule for rule in rules if not rule.without_implied)
     for rule in rules if taken else ():
-        if not rule.present or not rule.reaches_later or rule.future is not None:
+        if not rule.present or not rule.covers_future or rule.future is not None:
             continue
         for other in (other for role in rule.roles for other in taken[role]):
             common = rule.privileges & other.privileges or privileges.ALL in rule.privileges | other.privileges
@@ -114,7 +114,7 @@ def check_future(report: Report, rules: Iterable[Rule]) -> None:
                 break
 
 
-def check_schema_patterns(report: Report, rules: Iterable[Rule], schemas: Collection[str]) -> None:
+def check_schema_patterns(report: Report, rules: Iterable[GrantEntry], schemas: Collection[str]) -> None:
     """Report patterns for schemas that can match nothing. ``schemas``: the names and patterns under ``schemas``."""
     if any(map(is_pattern, schemas)):
         return
@@ -135,7 +135,7 @@ def explain_future(kind: str) -> str:
     return f"true (later {kind}s are open at once, also one with such a name) or false (they wait for the next run)"
 
 
-def _covers(taken: Rule, given: Rule) -> bool:
+def _covers(taken: GrantEntry, given: GrantEntry) -> bool:
     """Return whether one rule is about everything that another one is about."""
     return (
         set(given.kinds) <= set(taken.kinds)

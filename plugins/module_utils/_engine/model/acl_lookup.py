@@ -12,14 +12,14 @@ import json
 from collections.abc import Iterator
 
 from .acl import Acl
-from .state import Group, Members, State
+from .snapshot import ObjectGroup, ObjectList, Snapshot
 
 
-def shared_groups(state: State) -> list[Group]:
+def list_shared_groups(state: Snapshot) -> list[ObjectGroup]:
     """Return the objects outside schemas as groups of one object each."""
 
-    def group_one(kind: str, oid: int, name: str, owner: int, acl: Acl) -> Group:
-        return Group(kind, None, owner, acl, Members(1, json.dumps([[oid, name]])))
+    def group_one(kind: str, oid: int, name: str, owner: int, acl: Acl) -> ObjectGroup:
+        return ObjectGroup(kind, None, owner, acl, ObjectList(1, json.dumps([[oid, name]])))
 
     return [
         *(group_one("schema", s.oid, s.name, s.owner, s.acl) for s in state.schemas.values()),
@@ -28,9 +28,9 @@ def shared_groups(state: State) -> list[Group]:
     ]
 
 
-def groups_of(state: State, kind: str) -> Iterator[Group]:
+def select_groups(state: Snapshot, kind: str) -> Iterator[ObjectGroup]:
     """Return the groups of one kind of object."""
-    for group in (*shared_groups(state), *state.groups):
+    for group in (*list_shared_groups(state), *state.groups):
         if group.kind == kind:
             yield group
 
@@ -38,7 +38,7 @@ def groups_of(state: State, kind: str) -> Iterator[Group]:
 class AclLookup:
     """Finds ACLs by object and column. The groups of a kind are decoded only when one of its objects is asked for."""
 
-    def __init__(self, state: State) -> None:
+    def __init__(self, state: Snapshot) -> None:
         self._state = state
         self._known: dict[str, dict[tuple[int, str | None], Acl]] = {}
 
@@ -47,7 +47,7 @@ class AclLookup:
         if kind not in self._known:
             self._known[kind] = {
                 (item.oid, group.column): group.acl
-                for group in groups_of(self._state, kind)
+                for group in select_groups(self._state, kind)
                 for item in group.members.objects()
             }
         return self._known[kind].get((oid, column)) or Acl()

@@ -20,10 +20,10 @@ from ..common.driver import sql
 from ..common.grouping import group_by
 from ..common.problems import join_names
 from ..common.secrets import MASK
-from ..common.timestamps import Instant, instant, is_spelt
+from ..common.timestamps import Instant, format_timestamp, is_representable
 from .quoting import compose, make_comment, quote_setting
-from .settings import elements, shown
-from .state import Object, RoleRef
+from .settings import format_value, parse_stored_value
+from .snapshot import Object, RoleRef
 from .state_changes import StateChange
 
 #: The value of a role attribute.
@@ -83,13 +83,13 @@ class Change:
     #: Whether the role that this is about is managed elsewhere.
     external = False
     #: Whether the manifest gave it until a moment that is over.
-    ended = False
+    entry_expired = False
     #: Whether it enforces an expiry that an earlier apply recorded.
-    expired = False
+    record_expired = False
     #: The privileges that it grants or revokes.
     privileges: frozenset[str] = frozenset()
     #: Whether another statement of the plan does the opposite, so that nothing changes in the end.
-    again = False
+    compensating = False
 
     def to_sql(self) -> Iterator[Any]:
         """Compose the statements of this change."""
@@ -110,7 +110,7 @@ class Change:
         """Return the change that restores what this one replaced, if a single change can."""
         return None
 
-    def describe_rest(self) -> str:
+    def describe_irreversible(self) -> str:
         """Return a sentence about what an undo cannot restore, or nothing. It only runs in the connected database."""
         if self.database is None:
             return ""
@@ -151,12 +151,14 @@ def _compose_attributes(attributes: Mapping[str, Value]) -> Any:
         words.append(sql.SQL(f" CONNECTION LIMIT {int(attributes['connection_limit'])}"))
     if "valid_until" in attributes:
         # There is no VALID UNTIL NULL; infinity means the same.
-        words.append(compose(" VALID UNTIL {}", sql.Literal(instant(attributes["valid_until"]))))
+        words.append(compose(" VALID UNTIL {}", sql.Literal(format_timestamp(attributes["valid_until"]))))
     return sql.Composed(words)
 
 
 def _show_attributes(attributes: Mapping[str, Value]) -> Mapping[str, Any]:
-    return {name: instant(value) if name == "valid_until" else value for name, value in sorted(attributes.items())}
+    return {
+        name: format_timestamp(value) if name == "valid_until" else value for name, value in sorted(attributes.items())
+    }
 
 
 @dataclass(frozen=True)
@@ -191,11 +193,11 @@ class AlterRole(RoleChange):
     source: str = field()
     external: bool = False
     login_key: str = "login"
-    ended: bool = False
+    entry_expired: bool = False
     #: Whether it belongs to a person who has left.
-    left: bool = False
+    removed_user: bool = False
     #: Whether the role's sessions end after the commit.
-    ends_sessions: bool = False
+    terminate_sessions: bool = False
 
     only_adds: bool = False
 
@@ -212,17 +214,19 @@ class AlterRole(RoleChange):
         for role, same in group_by(changes, lambda change: change.role).items():
             attributes = {name: value for change in same for name, value in change.attributes.items()}
             statement = compose("ALTER ROLE {}{}", role, _compose_attributes(attributes))
-            if any(change.ends_sessions for change in same):
+            if any(change.terminate_sessions for change in same):
                 # The comment makes the termination part of the plan digest.
                 statement = compose("{} {}", statement, make_comment("terminates its sessions"))
             yield statement, same
 
     def undo(self) -> Change | None:
-        before = {name: value for name, value in self.before.items() if name != "valid_until" or is_spelt(value)}
-        return replace(self, attributes=before, before=self.attributes, ends_sessions=False) if before else None
+        before = {
+            name: value for name, value in self.before.items() if name != "valid_until" or is_representable(value)
+        }
+        return replace(self, attributes=before, before=self.attributes, terminate_sessions=False) if before else None
 
-    def describe_rest(self) -> str:
-        if is_spelt(self.before.get("valid_until")):
+    def describe_irreversible(self) -> str:
+        if is_representable(self.before.get("valid_until")):
             return ""
         return f"the expiry of role {self.role.name} was a date that only the server can write"
 
@@ -286,11 +290,13 @@ class SetConfig(RoleChange):
             yield compose("ALTER ROLE {} SET {} = {}", self.role, name, value)
 
     def undo(self) -> Change | None:
-        return replace(self, value=None if self.before is None else elements(self.name, self.before), before=None)
+        return replace(
+            self, value=None if self.before is None else parse_stored_value(self.name, self.before), before=None
+        )
 
     def diff(self) -> Sides:
         before = {} if self.before is None else {self.name: self.before}
-        after = {} if self.value is None else {self.name: shown(self.name, self.value)}
+        after = {} if self.value is None else {self.name: format_value(self.name, self.value)}
         return None if self.created else {"config": before}, {"config": after}
 
 
@@ -306,7 +312,7 @@ class SetPassword(RoleChange):
     clear: bool = False
     created: bool = False
     external: bool = False
-    ours: bool = True
+    managed: bool = True
 
     result_name = "alter_role"
     only_adds = False
@@ -315,7 +321,7 @@ class SetPassword(RoleChange):
         """Compose the statement with this secret, or as it can be shown."""
         yield compose("ALTER ROLE {} PASSWORD {}", self.role, sql.Literal(None if self.clear else secret))
 
-    def describe_rest(self) -> str:
+    def describe_irreversible(self) -> str:
         return f"role {self.role.name} {'has no password' if self.clear else 'keeps its new password'}"
 
     def diff(self) -> Sides:
@@ -357,7 +363,7 @@ class AddMember(_Membership):
     grantor: RoleRef | None = None
     exists: bool = False
     raised: frozenset[str] = frozenset()
-    unfounded: tuple[RoleRef, ...] = ()
+    lost_admins: tuple[RoleRef, ...] = ()
     database: str | None = None
 
     result_name = "grant_membership"
@@ -398,9 +404,9 @@ class RemoveMember(_Membership):
     early: bool = False
     depth: int = 0
     late: int = 0
-    ended: bool = False
-    expired: bool = False
-    lent: bool = False
+    entry_expired: bool = False
+    record_expired: bool = False
+    temporary: bool = False
     #: Whether the row has the SET option (PostgreSQL 16 and later).
     settable: bool = field(default=False, compare=False)
     source: str = ""
@@ -513,9 +519,9 @@ class Grant(Change):
     privileges: frozenset[str] = field()
     with_grant_option: bool = False
     upgrade: bool = False
-    again: bool = False
+    compensating: bool = False
     late: bool = False
-    lent: bool = False
+    transient: bool = False
     run_as: RoleRef | None = None
     database: str | None = None
     sources: tuple[str, ...] = field(default=(), compare=False)
@@ -524,9 +530,9 @@ class Grant(Change):
     locks = ("grantee",)
 
     def explain(self) -> Reason:
-        if self.lent:
+        if self.transient:
             return "only until the revoke that needs it has run", ()
-        if self.again:
+        if self.compensating:
             return "keeps what another statement revokes too", ()
         return super().explain()
 
@@ -555,21 +561,21 @@ class Revoke(Change):
     run_as: RoleRef | None = None
     depth: int = 0
     cascade: bool = False
-    again: bool = False
+    compensating: bool = False
     covered: bool = False
     early: bool = False
     database: str | None = None
     #: Whether a rule says that no other role may have the privileges.
     exclusive: bool = False
-    ended: bool = False
-    expired: bool = False
+    entry_expired: bool = False
+    record_expired: bool = False
     sources: tuple[str, ...] = field(default=(), compare=False)
 
     result_name = "revoke"
     only_adds = False
 
     def explain(self) -> Reason:
-        if self.again:
+        if self.compensating:
             return "so that another statement can run", ()
         return _explain_revoke(self.explicit, self.sources)
 
@@ -578,7 +584,7 @@ class Revoke(Change):
 
 
 @dataclass(frozen=True)
-class LendUsage(Change):
+class TransientUsage(Change):
     """Let a role use a schema while statements run as this role. ``run_as``: the schema's owner, if the admin login has
     to switch to it for that.
     """
@@ -644,7 +650,7 @@ class RevokeDefault(_DefaultChange):
     option_only: bool = False
     explicit: bool = False
     claimed: bool = True
-    ended: bool = False
+    entry_expired: bool = False
     optional: bool = False
     run_as: RoleRef | None = None
     sources: tuple[str, ...] = field(default=(), compare=False)
@@ -673,23 +679,23 @@ def describe_objects(kind: str, schema: str | None, names: Sequence[str]) -> str
     return f"{kind} {schema}.* ({len(names)})" if schema else f"{kind} * ({len(names)})"
 
 
-class Handed(NamedTuple):
+class ReassignedCode(NamedTuple):
     """Similar objects that run code with the rights of their owner, and the roles that can use them. Otherwise as for
     ``Code``.
     """
 
-    sort: str
+    kind: str
     schema: str | None
     names: tuple[str, ...]
     users: tuple[str, ...] | None
-    opens: bool
+    elevates: bool
 
     def __str__(self) -> str:
-        return describe_objects(self.sort, self.schema, self.names) + self._describe_users()
+        return describe_objects(self.kind, self.schema, self.names) + self._describe_users()
 
     def describe_all(self) -> str:
         """Return the description with the name of every object."""
-        return f"{self.sort} {', '.join(self.names)}{self._describe_users()}"
+        return f"{self.kind} {', '.join(self.names)}{self._describe_users()}"
 
     def _describe_users(self) -> str:
         return f" for {', '.join(self.users)}" if self.users else ""
@@ -704,35 +710,35 @@ class ReassignOwned(_Retirement):
     """
 
     role: RoleRef
-    heir: RoleRef
+    new_owner: RoleRef
     source: str = field()
     database: str | None = None
-    code: tuple[Handed, ...] = ()
-    mark: str = ""
-    stronger: str | None = None
+    code: tuple[ReassignedCode, ...] = ()
+    code_hash: str = ""
+    escalation: str | None = None
 
     result_name = "reassign_owned"
-    locks = ("heir",)
+    locks = ("new_owner",)
 
     @classmethod
     def compose_all(cls, changes: Sequence[ReassignOwned]) -> Composed:
         """Compose one statement for each heir."""
-        for heir, same in group_by(changes, lambda change: change.heir).items():
+        for heir, same in group_by(changes, lambda change: change.new_owner).items():
             statement = compose("REASSIGN OWNED BY {} TO {}", [change.role for change in same], heir)
             code = [str(item) for change in same for item in change.code]
             if code:
                 # So that the digest of an approved plan changes with the code and with who can use it.
-                marks = ", ".join(change.mark for change in same if change.mark)
+                marks = ", ".join(change.code_hash for change in same if change.code_hash)
                 words = f"can run with the rights of {heir.name}: {join_names(code, comma='; ')} ({marks})"
                 statement = compose("{} {}", statement, make_comment(words))
             yield statement, same
 
-    def describe_rest(self) -> str:
-        return f"what role {self.role.name} owned{self._where()} belongs to {self.heir.name}"
+    def describe_irreversible(self) -> str:
+        return f"what role {self.role.name} owned{self._where()} belongs to {self.new_owner.name}"
 
     def diff(self) -> Sides:
         code = {"runs_with_its_rights": [item.describe_all() for item in self.code]} if self.code else {}
-        return None, {"reassign_owned_to": self.heir.name, **code}
+        return None, {"reassign_owned_to": self.new_owner.name, **code}
 
 
 @dataclass(frozen=True)
@@ -749,7 +755,7 @@ class DropOwned(_Retirement):
     policies: tuple[str, ...] = ()
     destroyed: tuple[str, ...] = ()
     destroyed_count: int = 0
-    destroyed_mark: str = ""
+    destroyed_hash: str = ""
     database: str | None = None
 
     result_name = "drop_owned"
@@ -760,13 +766,13 @@ class DropOwned(_Retirement):
             notes.append(f"deletes policies: {join_names(self.policies)}")
         if self.destroyed_count:
             # The digest of an approved plan is valid for exactly these objects, including those without a name here.
-            others = f" ({self.destroyed_mark})" if self.destroyed_mark else ""
+            others = f" ({self.destroyed_hash})" if self.destroyed_hash else ""
             notes.append(f"destroys: {join_names(self.destroyed, self.destroyed_count)}{others}")
         # One role at a time: a list fails if one of them granted something to another.
         statement = compose("DROP OWNED BY {}", self.role)
         yield compose("{} {}", statement, make_comment("; ".join(notes))) if notes else statement
 
-    def describe_rest(self) -> str:
+    def describe_irreversible(self) -> str:
         lost = [f"policy {policy}" for policy in self.policies]
         if self.destroyed_count:
             lost.append(join_names(self.destroyed, self.destroyed_count))
@@ -786,8 +792,8 @@ class DropRole(RoleChange):
 
     role: RoleRef
     source: str = field()
-    terminate: bool = False
-    everywhere: bool = False
+    terminate_sessions: bool = False
+    in_all_databases: bool = False
 
     result_name = "drop_role"
     only_adds = False
@@ -799,12 +805,12 @@ class DropRole(RoleChange):
         for start in range(0, len(changes), BATCH):
             part = changes[start : start + BATCH]
             statement = compose("DROP ROLE {}", [change.role for change in part])
-            ended = [change.role.name for change in part if change.terminate]
+            ended = [change.role.name for change in part if change.terminate_sessions]
             if ended:
                 statement = compose("{} {}", statement, make_comment(f"ends the sessions of {', '.join(ended)}"))
             yield statement, part
 
-    def describe_rest(self) -> str:
+    def describe_irreversible(self) -> str:
         return f"role {self.role.name} is dropped with its attributes, password, settings, comment and memberships"
 
     def diff(self) -> Sides:
@@ -821,7 +827,7 @@ DefaultChange = Union[GrantDefault, RevokeDefault]
 
 
 @dataclass(frozen=True)
-class Withheld:
+class SkippedChange:
     """A change that the run does not make, with the reason: see ``filters.py``."""
 
     change: Change
@@ -840,10 +846,10 @@ class Plan:
 
     changes: tuple[Change, ...] = ()
     suppressed: tuple[Revoke | RevokeDefault, ...] = ()
-    withheld: tuple[Withheld, ...] = ()
+    skipped: tuple[SkippedChange, ...] = ()
     warnings: tuple[str, ...] = ()
     managed: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    ready: tuple[str, ...] = ()
+    unneeded_overrides: tuple[str, ...] = ()
     state_changes: tuple[StateChange, ...] = ()
     scheduled_revokes: tuple[Change, ...] = ()
 
@@ -853,7 +859,7 @@ def select_sent_passwords(changes: Sequence[object]) -> Sequence[SetPassword]:
     return [change for change in changes if isinstance(change, SetPassword) and not change.clear]
 
 
-def weight(change: PrivilegeChange | DefaultChange) -> int:
+def count_privileges(change: PrivilegeChange | DefaultChange) -> int:
     """Count the privileges of a change: privileges times objects times columns."""
     if isinstance(change, (GrantDefault, RevokeDefault)):
         return len(change.privileges)

@@ -67,12 +67,12 @@ class Dependency:
             yield (self.catalog, oid, column), label or f"{self.catalog} {oid}"
 
 
-def by_role(dependencies: Iterable[Dependency]) -> defaultdict[int, list[Dependency]]:
+def group_by_role(dependencies: Iterable[Dependency]) -> defaultdict[int, list[Dependency]]:
     """Group dependencies by role."""
     return defaultdict(list, group_by(dependencies, lambda dependency: dependency.role))
 
 
-def destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool) -> tuple[tuple[str, ...], int, str]:
+def find_destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool) -> tuple[tuple[str, ...], int, str]:
     """Return what DROP OWNED destroys of a role's objects in one database: the names, the number, and a hash of
     all objects if they are too many for a comment in the statement.
 
@@ -131,7 +131,7 @@ class ServerSubscription(NamedTuple):
     mapped: frozenset[int]
 
 
-class Code(NamedTuple):
+class OwnedCode(NamedTuple):
     """Objects of a role in one schema that run code with their owner's rights, and that the same roles can use.
 
     ``sort`` is what they are called; empty for other routines, which these may call. ``opens``: the privileges that let
@@ -141,15 +141,15 @@ class Code(NamedTuple):
     """
 
     role: int
-    sort: str
+    kind: str
     schema: str | None
-    opens: frozenset[str]
+    elevating_privileges: frozenset[str]
     rows: frozenset[Row] | None
     objects: tuple[tuple[int, str, str], ...]
 
 
 @dataclass(frozen=True)
-class Belongings:
+class RoleDependencies:
     """What depends on some roles, and what dropping them needs. Mappings are by the role's OID."""
 
     dependencies: tuple[Dependency, ...] = ()
@@ -177,4 +177,4 @@ class Belongings:
     #: How many relations REASSIGN OWNED locks, and how many objects DROP OWNED destroys and locks.
     reassign_locks: Mapping[int, int] = field(default_factory=dict)
     drop_locks: Mapping[int, int] = field(default_factory=dict)
-    code: tuple[Code, ...] = ()
+    code: tuple[OwnedCode, ...] = ()

@@ -17,13 +17,13 @@ from collections.abc import Collection, Set
 from typing import NamedTuple
 
 from ..common.privileges import BOOTSTRAP_OID
-from .state import Membership, State
+from .snapshot import Membership, Snapshot
 
 #: The predefined role whose only member is the owner of the connected database.
 DATABASE_OWNER = "pg_database_owner"
 
 
-class Way(NamedTuple):
+class MembershipChain(NamedTuple):
     """How a role comes to what another one holds. ``path``: the groups on the way, that one last. ``set_role``: the
     group that a session has to set first, None if the role inherits them all.
     """
@@ -39,7 +39,7 @@ class Memberships:
     those that allow SET ROLE to the group, ``member`` for all.
     """
 
-    def __init__(self, state: State) -> None:
+    def __init__(self, state: Snapshot) -> None:
         self._state = state
         self._rows: dict[int, list[Membership]] = defaultdict(list)
         self._admin_rows: dict[tuple[int, int], list[Membership]] = defaultdict(list)
@@ -67,13 +67,13 @@ class Memberships:
         """Return the role and all groups that it is a member of, directly or through others (is_member_of_role)."""
         return self._reach(role, "member").keys()
 
-    def find_ways(self, role: int) -> dict[int, Way]:
+    def find_chains(self, role: int) -> dict[int, MembershipChain]:
         """Return whose privileges a role has, itself included, or has after SET ROLE, with the shortest way to each."""
-        found = {group: Way(path) for group, path in self.find_paths(role, "inherit").items()}
+        found = {group: MembershipChain(path) for group, path in self.find_paths(role, "inherit").items()}
         for other, path in self.find_paths(role, "set").items():
             if other not in found:
                 for group, further in self.find_paths(other, "inherit").items():
-                    found.setdefault(group, Way(path + further, other))
+                    found.setdefault(group, MembershipChain(path + further, other))
         return found
 
     def find_reached(self, role: int) -> tuple[Set[int], Set[int]]:
@@ -88,7 +88,7 @@ class Memberships:
                 reached |= self.find_inherited(other)
         return inherited, reached
 
-    def find_takeable(self, role: int) -> set[int]:
+    def find_self_grantable(self, role: int) -> set[int]:
         """Return the groups that a role can grant itself, one after the other, because it has ADMIN OPTION on them.
 
         Until PostgreSQL 15, CREATEROLE is enough. No role can grant itself a superuser.
@@ -161,7 +161,7 @@ class Memberships:
         return self._reached[role, by]
 
 
-def find_inheriting(state: State, groups: Set[int]) -> set[int]:
+def find_inheriting(state: Snapshot, groups: Set[int]) -> set[int]:
     """Return these roles and all that inherit their privileges, over any number of steps."""
     members: dict[int, list[int]] = defaultdict(list)
     for row in state.memberships:

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field, replace
 from ..common.privileges import DEFAULT_COVERS
 from ..common.problems import join_names
 from ..common.text_checks import fill_pattern
-from ..common.timestamps import HOUR, Instant, instant
+from ..common.timestamps import HOUR, Instant, format_timestamp
 
 #: Settings of a role by their folded names: the elements of a list that the server quotes, else one text.
 Config = Mapping[str, tuple[str, ...]]
@@ -50,10 +50,10 @@ class Password:
 
 
 @dataclass(frozen=True)
-class Lending:
+class TemporaryAccessPolicy:
     """Who can borrow a role: logins, and members of groups. ``hours``: the most."""
 
-    to: tuple[str, ...]
+    eligible: tuple[str, ...]
     hours: int
 
     def latest_expiry(self, first_granted_at: int) -> int:
@@ -62,19 +62,19 @@ class Lending:
 
 
 @dataclass(frozen=True)
-class People:
+class DirectoryGroup:
     """How the logins of a group's members are managed. ``ends_sessions``: whether the sessions of those who leave end.
     ``excepted``: members who are no such people.
     """
 
-    ends_sessions: bool = False
+    terminate_sessions: bool = False
     excepted: tuple[str, ...] = ()
 
-    def join(self, other: People | None) -> People:
+    def merge(self, other: DirectoryGroup | None) -> DirectoryGroup:
         """Return what two entries say about the same group."""
         if other is None:
             return self
-        return People(self.ends_sessions or other.ends_sessions, self.excepted + other.excepted)
+        return DirectoryGroup(self.terminate_sessions or other.terminate_sessions, self.excepted + other.excepted)
 
 
 @dataclass(frozen=True)
@@ -98,18 +98,18 @@ class DesiredRole:
     attributes: Mapping[str, bool | Instant] = field(default_factory=dict)
     password: Password | None = None
     password_encryption: str = "scram-sha-256"
-    named_password: bool = False
+    has_password_source: bool = False
     profile: str | None = None
     schema: str | None = None
-    naming: str | None = None
+    role_pattern: str | None = None
     login_key: str = "login"
     until: int | None = None
-    ended: bool = False
-    lend: Lending | None = None
+    expired: bool = False
+    temporary_access: TemporaryAccessPolicy | None = None
     #: Whether it is only listed as a member: then only LOGIN is managed, and neither its other attributes nor members.
-    person: bool = False
+    login_only: bool = False
     #: Whether its sessions end when it loses LOGIN.
-    ends_sessions: bool = False
+    terminate_sessions: bool = False
 
     @property
     def login_disabled(self) -> bool:
@@ -117,7 +117,7 @@ class DesiredRole:
 
         An entry does so with ``login: false``, or by omitting another format's ``login_key``.
         """
-        if self.person:
+        if self.login_only:
             return False
         if "login" in self.attributes:
             return not self.attributes["login"]
@@ -125,7 +125,7 @@ class DesiredRole:
 
 
 @dataclass(frozen=True)
-class DesiredEdge:
+class DesiredMembership:
     """``member`` is to be a member of ``group``. ``inherit`` and ``set`` are None where the manifest does not say.
 
     ``by_attribute``: a new membership is then inherited where the member has INHERIT, as GRANT has it. ``unsaid``:
@@ -138,8 +138,8 @@ class DesiredEdge:
     admin: bool = False
     inherit: bool | None = None
     set: bool | None = None
-    by_attribute: bool = False
-    unsaid: bool = False
+    inherit_by_attribute: bool = False
+    inherit_omitted: bool = False
     until: int | None = None
 
 
@@ -161,7 +161,7 @@ class DesiredSchema:
 
 
 @dataclass(frozen=True)
-class Rule:
+class GrantEntry:
     """What a line of ``grants`` says about one type, schema and name. ``roles`` may have PUBLIC in it.
 
     ``kind``: the first one of ``kinds``, which the type covers. ``schema`` is None for objects outside schemas, and for
@@ -188,14 +188,14 @@ class Rule:
     #: Names and patterns that a pattern leaves out.
     excepted: tuple[str, ...] = ()
     #: Nothing else comes with it, as in files of other tools.
-    alone: bool = False
+    without_implied: bool = False
     #: When it ends, in microseconds since 1970 UTC, and whether that is over. Then it takes what it gave.
     until: int | None = None
-    ended: bool = False
+    expired: bool = False
     #: It comes from a pattern for schemas, so the object need not exist in each of them.
-    anywhere: bool = False
+    from_schema_pattern: bool = False
     #: Where the object's name is, in a file that has it elsewhere than below ``source``.
-    place: str | None = None
+    object_path: str | None = None
     #: For a recorded expiry: the literal labels of its objects, which no pattern or signature syntax applies to.
     recorded_objects: frozenset[str] = frozenset()
 
@@ -204,17 +204,17 @@ class Rule:
         return self.kinds[0]
 
     @property
-    def can_reach_later(self) -> bool:
+    def can_cover_future(self) -> bool:
         """Whether default privileges can say the same. They know neither names nor columns nor kinds of tables."""
         kinds = DEFAULT_COVERS.get(self.kind)
         # What has ended may have been without an end before.
-        ends = self.until is not None and not self.ended
+        ends = self.until is not None and not self.expired
         return self.schema is not None and self.name == "*" and self.kinds == kinds and not (self.columns or ends)
 
     @property
-    def reaches_later(self) -> bool:
+    def covers_future(self) -> bool:
         """Whether it is also about objects that are created later."""
-        return self.can_reach_later and self.future is not False and not self.alone
+        return self.can_cover_future and self.future is not False and not self.without_implied
 
     @property
     def role(self) -> str | None:
@@ -223,7 +223,7 @@ class Rule:
 
 
 @dataclass(frozen=True)
-class DefaultRule:
+class DefaultPrivilegeEntry:
     """One default-privilege rule. ``schema`` None is the owner's global layer, else it can be a pattern. ``kind`` is
     the ``on_type``. ``alone``: nothing else comes with it. ``later``: it comes from a line for existing objects.
     ``permits``: existing objects may have the same, as with rules that the manifest has itself. ``ended`` and
@@ -238,10 +238,10 @@ class DefaultRule:
     source: str
     present: bool = True
     with_grant_option: bool | None = None
-    alone: bool = False
-    later: bool = False
-    permits: bool = False
-    ended: bool = False
+    without_implied: bool = False
+    implied: bool = False
+    allows_existing: bool = False
+    expired: bool = False
 
 
 @dataclass(frozen=True)
@@ -250,23 +250,23 @@ class DesiredRetirement:
 
     name: str
     source: str
-    heir: str | None = None
+    new_owner: str | None = None
     drop_owned: bool = False
     terminate_sessions: bool = False
 
     @property
     def destroys(self) -> bool:
         """Whether what the role owns goes with it."""
-        return self.drop_owned and self.heir is None
+        return self.drop_owned and self.new_owner is None
 
     @property
-    def emptied_everywhere(self) -> bool:
+    def in_all_databases(self) -> bool:
         """Whether the run takes from the role in other databases, too."""
-        return self.drop_owned or self.heir is not None
+        return self.drop_owned or self.new_owner is not None
 
 
 @dataclass(frozen=True)
-class Place:
+class ObjectSelector:
     """What a guarantee is about. None means all; ``schema`` and ``name`` can be patterns."""
 
     type: str | None = None
@@ -276,7 +276,7 @@ class Place:
 
 
 @dataclass(frozen=True)
-class Guarantee:
+class Assertion:
     """What must be true after a plan.
 
     ``verb``: read, write, execute, connect or own, which ``role`` may not do, or else no role but those in ``only``;
@@ -288,13 +288,13 @@ class Guarantee:
     verb: str
     only: tuple[str, ...] = ()
     role: str | None = None
-    places: tuple[Place, ...] = (Place(),)
-    allow: tuple[Place, ...] = ()
+    objects: tuple[ObjectSelector, ...] = (ObjectSelector(),)
+    allow: tuple[ObjectSelector, ...] = ()
     #: Names in ``only`` that end there, with the moment.
-    ends: tuple[tuple[str, int], ...] = ()
+    expiries: tuple[tuple[str, int], ...] = ()
 
     def __str__(self) -> str:
-        where = join_names([_describe(place) for place in self.places if place != Place()])
+        where = join_names([_describe(place) for place in self.objects if place != ObjectSelector()])
         if self.verb == "row_security":
             return f"tables{where and ' '}{where} have row security"
         who = f"{self.role} may not" if self.role is not None else f"only {join_names(self.only) or 'superusers'} may"
@@ -303,7 +303,7 @@ class Guarantee:
         return f"{who} {self.verb}{where and ' '}{where}"
 
 
-def _describe(place: Place) -> str:
+def _describe(place: ObjectSelector) -> str:
     name = ".".join(part for part in (place.schema, place.name) if part is not None)
     if place.name is None and place.schema is not None:
         return f"{place.type}s in schema {name}" if place.type else f"in schema {name}"
@@ -324,23 +324,23 @@ class ExpectedDatabase:
 
 
 @dataclass(frozen=True)
-class Loan:
+class TemporaryMembership:
     """A membership that was lent. ``first``: when the first of the loans began that follow each other, and ``until``:
     when this one ends, in microseconds since 1970 UTC.
     """
 
     group: str
     member: str
-    first: int
+    first_granted_at: int
     until: int
     reason: str | None = None
-    asked_by: str | None = None
+    requested_by: str | None = None
     approved_by: str | None = None
     #: Whether its time is over, so that the run takes it back.
-    over: bool = False
+    expired: bool = False
 
     def __str__(self) -> str:
-        return f"until {instant(self.until)}, {self.reason}"
+        return f"until {format_timestamp(self.until)}, {self.reason}"
 
 
 @dataclass(frozen=True)
@@ -355,64 +355,64 @@ class Policy:
     """
 
     roles: Mapping[str, DesiredRole] = field(default_factory=dict)
-    edges: Mapping[tuple[str, str], DesiredEdge] = field(default_factory=dict)
-    stanzas: Mapping[str, str] = field(default_factory=dict)
-    exclusive: frozenset[str] = frozenset()
+    memberships: Mapping[tuple[str, str], DesiredMembership] = field(default_factory=dict)
+    member_lists: Mapping[str, str] = field(default_factory=dict)
+    exclusive_groups: frozenset[str] = frozenset()
     member_of: Mapping[str, str] = field(default_factory=dict)
     #: Groups of people whose logins the run manages (see ``planner/diff/roles/directory_users.py``). Those who leave
     #: now, and which of them were never in the list.
-    people: Mapping[str, People] = field(default_factory=dict)
-    leaving: frozenset[str] = frozenset()
-    strangers: frozenset[str] = frozenset()
+    directory_groups: Mapping[str, DirectoryGroup] = field(default_factory=dict)
+    removed_users: frozenset[str] = frozenset()
+    unrecorded_users: frozenset[str] = frozenset()
     schemas: Mapping[str, DesiredSchema] = field(default_factory=dict)
-    rules: tuple[Rule, ...] = ()
-    default_rules: tuple[DefaultRule, ...] = ()
+    grants: tuple[GrantEntry, ...] = ()
+    default_privileges: tuple[DefaultPrivilegeEntry, ...] = ()
     claims: tuple[tuple[str, str | None, str], ...] = ()
     retirements: Mapping[str, DesiredRetirement] = field(default_factory=dict)
-    guarantees: tuple[Guarantee, ...] = ()
+    assertions: tuple[Assertion, ...] = ()
     ignore_roles: tuple[str, ...] = ()
     #: Databases that have to be as they are said to be. A plan never changes one.
     databases: tuple[ExpectedDatabase, ...] = ()
     named_roles: Mapping[str, str] = field(default_factory=dict)
     #: The roles that the manifest also names as something other than a member.
-    named_apart: frozenset[str] = frozenset()
+    named_as_nonmember: frozenset[str] = frozenset()
     #: What has ended (see ``planner/diff/expiries.py``): memberships as (group, member), and the paths of lines.
     #: And when others end.
-    ended_edges: frozenset[tuple[str, str]] = frozenset()
-    ended: tuple[str, ...] = ()
-    ends: Mapping[str, int] = field(default_factory=dict)
+    expired_memberships: frozenset[tuple[str, str]] = frozenset()
+    expired_entries: tuple[str, ...] = ()
+    upcoming_expiries: Mapping[str, int] = field(default_factory=dict)
     #: Lent memberships that stay or are over, by what identifies their rows (see ``planner/diff/temporary_access.py``).
-    loans: Mapping[tuple[int, int, int | None], Loan] = field(default_factory=dict)
+    temporary_memberships: Mapping[tuple[int, int, int | None], TemporaryMembership] = field(default_factory=dict)
     #: All lent memberships, also of groups that the manifest no longer lends.
-    lent: frozenset[tuple[int, int, int | None]] = frozenset()
+    temporary_rows: frozenset[tuple[int, int, int | None]] = frozenset()
     #: Where entries are in files, by path.
-    lines: Mapping[str, int] = field(default_factory=dict)
+    line_numbers: Mapping[str, int] = field(default_factory=dict)
     #: Lines that do nothing.
     warnings: tuple[str, ...] = ()
 
     @property
     def expiries(self) -> tuple[int, ...]:
         """The ``until`` values of its roles, memberships and grants, in microseconds since 1970 UTC."""
-        times = [*(role.until for role in self.roles.values()), *(edge.until for edge in self.edges.values())]
-        times += (rule.until for rule in self.rules)
+        times = [*(role.until for role in self.roles.values()), *(edge.until for edge in self.memberships.values())]
+        times += (rule.until for rule in self.grants)
         return tuple(time for time in times if time is not None)
 
     @property
-    def first_end(self) -> int | None:
+    def first_expiry(self) -> int | None:
         """When the first thing in it ends, in microseconds since 1970 UTC."""
-        exceptions = [end for guarantee in self.guarantees for _name, end in guarantee.ends]
+        exceptions = [end for guarantee in self.assertions for _name, end in guarantee.expiries]
         return min([*self.expiries, *exceptions], default=None)
 
     @property
     def allows_temporary_access(self) -> bool:
         """Whether any of its groups can be granted temporarily."""
-        return any(role.lend is not None for role in self.roles.values())
+        return any(role.temporary_access is not None for role in self.roles.values())
 
     @property
-    def empty(self) -> bool:
+    def is_empty(self) -> bool:
         """Whether it wants nothing. Patterns of what to leave alone are no wish."""
         return Policy() == replace(
-            self, ignore_roles=(), named_roles={}, named_apart=frozenset(), lines={}, warnings=()
+            self, ignore_roles=(), named_roles={}, named_as_nonmember=frozenset(), line_numbers={}, warnings=()
         )
 
 

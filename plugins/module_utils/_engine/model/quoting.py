@@ -15,7 +15,7 @@ from typing import Any
 from ..common.driver import sql
 from ..common.privileges import PUBLIC_OID
 from ..common.problems import shows, visible
-from .state import RoleRef
+from .snapshot import RoleRef
 
 
 def quote(part: Any) -> Any:

@@ -14,7 +14,7 @@ from ..common.driver import sql
 from .quoting import compose, to_text
 
 #: Resolves every unqualified name to the system catalog, so that a query cannot call a user's function.
-PIN = "SET LOCAL search_path = pg_catalog, pg_temp"
+PIN_SEARCH_PATH = "SET LOCAL search_path = pg_catalog, pg_temp"
 
 #: Resets settings that the database, the role or an earlier user of a pooled session has changed, if any login can set
 #: them. Others are for superusers to decide. The role keeps its createrole_self_grant, because that decides what the
@@ -27,7 +27,7 @@ WHERE context = 'user' AND source IN ('database', 'user', 'database user', 'sess
 """
 
 #: Settings that end with the transaction.
-PINS: Mapping[str, str] = {
+PINNED_SETTINGS: Mapping[str, str] = {
     "DateStyle": "'ISO, MDY'",
     "IntervalStyle": "postgres",
     "TimeZone": "'UTC'",
@@ -45,15 +45,15 @@ PINS: Mapping[str, str] = {
 }
 
 #: The keys of the advisory lock that lets one run work at a time: "pgar" and "turn" in ASCII.
-TURN = (0x70676172, 0x7475726E)
+ADVISORY_LOCK_KEYS = (0x70676172, 0x7475726E)
 
 #: Takes this lock if it is free.
-TRY_TURN = f"SELECT pg_try_advisory_xact_lock({TURN[0]}, {TURN[1]})"
+TRY_ADVISORY_LOCK = f"SELECT pg_try_advisory_xact_lock({ADVISORY_LOCK_KEYS[0]}, {ADVISORY_LOCK_KEYS[1]})"
 
 
-def pins(version: int, *, sql_ascii: bool = False) -> list[str]:
+def compose_pinned_settings(version: int, *, sql_ascii: bool = False) -> list[str]:
     """Return the statements that set all this. ``sql_ascii``: the server's encoding is SQL_ASCII."""
-    settings = dict(PINS)
+    settings = dict(PINNED_SETTINGS)
     if sql_ascii:
         # With another encoding of the client, the server refuses to send texts that are not valid in it.
         settings["client_encoding"] = "'SQL_ASCII'"
@@ -61,16 +61,16 @@ def pins(version: int, *, sql_ascii: bool = False) -> list[str]:
         settings["debug_print_raw_parse"] = "off"
     # The owner of the database can have set these to a millisecond.
     timeouts = ["transaction_timeout", "statement_timeout"][version < 17 :]
-    first = [*(f"SET LOCAL {name} = 0" for name in timeouts), PIN, " ".join(_FORGET_CHOICES.split())]
+    first = [*(f"SET LOCAL {name} = 0" for name in timeouts), PIN_SEARCH_PATH, " ".join(_FORGET_CHOICES.split())]
     return first + [f"SET LOCAL {name} = {value}" for name, value in settings.items()]
 
 
-def set_role(session_role: str | None) -> str:
+def compose_set_role(session_role: str | None) -> str:
     """Return the statement that switches to a role, or to the login itself. RESET ROLE could switch to another one."""
     return to_text(compose("SET LOCAL ROLE {}", session_role or sql.SQL("NONE")))
 
 
-def waits(statement_timeout: int, lock_wait: int) -> list[str]:
+def compose_timeouts(statement_timeout: int, lock_wait: int) -> list[str]:
     """Return the statements that limit how long others wait and run. ``statement_timeout``: seconds; 0 is no limit.
 
     ``lock_wait`` is in milliseconds. While a statement waits for a lock, it blocks applications that need the same one.
@@ -81,10 +81,10 @@ def waits(statement_timeout: int, lock_wait: int) -> list[str]:
     ]
 
 
-def turn(seconds: int) -> list[str]:
+def compose_advisory_lock(seconds: int) -> list[str]:
     """Return the statements that wait until no other run works in the database."""
     return [
         f"SET LOCAL lock_timeout = '{seconds}s'",
         "SET LOCAL statement_timeout = 0",
-        f"SELECT pg_advisory_xact_lock({TURN[0]}, {TURN[1]})",
+        f"SELECT pg_advisory_xact_lock({ADVISORY_LOCK_KEYS[0]}, {ADVISORY_LOCK_KEYS[1]})",
     ]

@@ -42,18 +42,18 @@ _WORD = re.compile(r"(?:[A-Za-z_]|[^\x00-\x7f])(?:[\w$]|[^\x00-\x7f])*", re.ASCI
 _ELEMENT = re.compile(r'\s*(?:"((?:[^"]|"")*)"|([^\s",][^,]*)|)\s*(,|\Z)')
 
 
-def fold(name: str) -> str:
+def fold_name(name: str) -> str:
     """A parameter's name as PostgreSQL compares it: it folds no more than ASCII."""
     return "".join(char.lower() if char.isascii() else char for char in name)
 
 
-def parameter_name(text: str) -> str:
+def parse_parameter_name(text: str) -> str:
     """A parameter's name, folded. An extension's has parts, each as long as a name may be."""
     for word in text.split("."):
         if not _WORD.fullmatch(word):
             raise Refused(f"{show(text)} is not a parameter's name")
         check_name(word)
-    return fold(text)
+    return fold_name(text)
 
 
 def is_custom(name: str) -> bool:
@@ -69,7 +69,7 @@ def is_quoted_list(name: str) -> bool:
     return name in _NAME_LISTS or (name.endswith("_libraries") and not is_custom(name))
 
 
-def declared(name: str, text: str) -> Value:
+def parse_declared_value(name: str, text: str) -> Value:
     """A value as the manifest writes it. Elements of a list are literal, in double quotes where they need them."""
     check_text(text)
     if not is_quoted_list(name):
@@ -94,15 +94,15 @@ def _elements(name: str, text: str, *, folded: bool) -> Value:
         if quoted is not None:
             found.append(quoted.replace('""', '"'))
         else:
-            found.append(fold(plain.rstrip()) if folded else plain.rstrip())
+            found.append(fold_name(plain.rstrip()) if folded else plain.rstrip())
         if not end:
             return tuple(found)
         position = match.end()
 
 
-def holds(name: str, stored: str, wanted: Sequence[str]) -> bool:
+def matches_stored_value(name: str, stored: str, wanted: Sequence[str]) -> bool:
     """Whether what the catalog holds for a setting is this value. Only lists can be written in several ways."""
-    name = fold(name)
+    name = fold_name(name)
     if name in WORD_LISTS:
         return _words(stored) == _words(wanted[0])
     if not is_quoted_list(name):
@@ -114,9 +114,9 @@ def holds(name: str, stored: str, wanted: Sequence[str]) -> bool:
         return False
 
 
-def elements(name: str, stored: str) -> Value:
+def parse_stored_value(name: str, stored: str) -> Value:
     """The value that the catalog holds for a setting, as ALTER ROLE ... SET takes it."""
-    name = fold(name)
+    name = fold_name(name)
     if not is_quoted_list(name):
         return (stored,)
     try:
@@ -126,12 +126,12 @@ def elements(name: str, stored: str) -> Value:
 
 
 def _words(text: str) -> list[str]:
-    return [fold(word.strip()) for word in text.split(",")]
+    return [fold_name(word.strip()) for word in text.split(",")]
 
 
-def shown(name: str, value: Sequence[str]) -> str:
+def format_value(name: str, value: Sequence[str]) -> str:
     """A value as one text, the way the manifest writes it."""
-    if not is_quoted_list(fold(name)):
+    if not is_quoted_list(fold_name(name)):
         return value[0]
     return ", ".join(_quoted(element) for element in value)
 

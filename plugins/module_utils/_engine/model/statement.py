@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from .changes import Change
 from .quoting import to_text
-from .state import RoleRef
+from .snapshot import RoleRef
 
 #: The changes in one database, by their kind.
 ByKind = Mapping[type[Change], list[Any]]
@@ -32,7 +32,7 @@ class Statement(NamedTuple):
     text: str
     changes: Sequence[Change] = ()
     database: str | None = None
-    whole: bool = False
+    all_in_schema: bool = False
     shortened: str | None = None
 
     @property

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ..common.grouping import select
 from .changes import AlterRole, Change, DropRole, RemoveMember, Revoke
-from .state import RoleRef
+from .snapshot import RoleRef
 
 
 class Termination(NamedTuple):
@@ -57,10 +57,10 @@ def find_terminable_blockers(changes: Sequence[Change]) -> dict[int, str]:
 def _find_disabled_roles(changes: Sequence[Change]) -> dict[int, Termination]:
     terminations = {}
     for change in changes:
-        if isinstance(change, AlterRole) and change.ends_sessions and change.ended:
+        if isinstance(change, AlterRole) and change.terminate_sessions and change.entry_expired:
             reason = f'role "{change.role.name}" has expired'
-        elif (isinstance(change, AlterRole) and change.ends_sessions) or (
-            isinstance(change, DropRole) and change.terminate
+        elif (isinstance(change, AlterRole) and change.terminate_sessions) or (
+            isinstance(change, DropRole) and change.terminate_sessions
         ):
             reason = f'the manifest sets terminate_sessions for role "{change.role.name}"'
         else:
@@ -72,7 +72,7 @@ def _find_disabled_roles(changes: Sequence[Change]) -> dict[int, Termination]:
 def _revokes_temporary_membership(change: RemoveMember) -> bool:
     if change.option or change.replaced:
         return False
-    return change.lent or change.expired
+    return change.temporary or change.record_expired
 
 
 def _find_common_holders(changes: Sequence[Change]) -> set[int]:
@@ -84,10 +84,10 @@ def _find_common_holders(changes: Sequence[Change]) -> set[int]:
     for change in changes:
         if isinstance(change, RemoveMember) and _revokes_temporary_membership(change):
             holders[change.group, change.member].add(change.member.oid)
-        elif isinstance(change, Revoke) and change.expired:
+        elif isinstance(change, Revoke) and change.record_expired:
             for item in change.target.objects:
                 holders[change.target.kind, item].add(change.grantee.oid)
-        elif not change.again:
+        elif not change.compensating:
             return set()
     if not holders:
         return set()

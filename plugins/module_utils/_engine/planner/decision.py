@@ -11,9 +11,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ..common.problems import Problem
-from ..model.changes import AlterRole, Change, Plan, Revoke, RevokeDefault, RoleChange, Withheld
+from ..model.changes import AlterRole, Change, Plan, Revoke, RevokeDefault, RoleChange, SkippedChange
 from ..model.policy import Policy
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from .checks.permissions.authority import Authority
 from .diff.privileges.objects import Bucket
 from .diff.roles.retirements import Leaving
@@ -31,9 +31,9 @@ class Differences:
     """
 
     policy: Policy
-    before: State
-    with_roles: State
-    after: State
+    before: Snapshot
+    with_roles: Snapshot
+    after: Snapshot
     leaving: Leaving
     roles: tuple[Change, ...]
     members: tuple[Change, ...]
@@ -42,8 +42,8 @@ class Differences:
     retired: tuple[RoleChange, ...]
     onward: tuple[Bucket, ...]
     suppressed: tuple[Revoke | RevokeDefault, ...]
-    withheld: tuple[Withheld, ...]
-    held_drops: tuple[Withheld, ...]
+    skipped: tuple[SkippedChange, ...]
+    held_drops: tuple[SkippedChange, ...]
     warnings: tuple[str, ...]
     wrong_roles: tuple[Problem, ...]
     wrong_members: tuple[Problem, ...]
@@ -54,7 +54,7 @@ class Differences:
         """Whether no rights have to be checked. A withheld attribute can be that of the admin login."""
         if self.roles or self.members or self.schemas or self.privileges or self.retired:
             return False
-        return not any(isinstance(item.change, AlterRole) for item in self.withheld)
+        return not any(isinstance(item.change, AlterRole) for item in self.skipped)
 
     @property
     def problems(self) -> tuple[Problem, ...]:
@@ -73,7 +73,7 @@ class Decision:
 
     plan: Plan
     problems: tuple[Problem, ...]
-    after: State
+    after: Snapshot
     authority: Authority | None
     policy: Policy
-    unended: tuple[Problem, ...] = ()
+    unrevoked: tuple[Problem, ...] = ()

@@ -20,7 +20,7 @@ from ..model.acl import Acl
 from ..model.changes import Change, CreateRole, DropRole, Grant, Plan, RemoveMember, Revoke, RevokeDefault
 from ..model.options import EXPIRY_MODE, PasswordOptions, PolicyOptions
 from ..model.policy import Policy
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from .check_changes import check_changes
 from .checks.passwords import check_passwords
 from .decision import Decision, Differences
@@ -46,7 +46,7 @@ from .diff.warnings import few
 
 def make_plan(
     policy: Policy,
-    state: State,
+    state: Snapshot,
     scope: Scope,
     lookups: Lookups,
     options: PolicyOptions,
@@ -55,14 +55,14 @@ def make_plan(
     """Return the changes that make the state match the policy, and the problems that prevent them."""
     passwords = passwords or PasswordOptions()
     differences = find_differences(policy, state, scope, lookups, options, passwords)
-    after, withheld = differences.after, differences.withheld
+    after, withheld = differences.after, differences.skipped
     changes: tuple[Change, ...] = ()
     problems, authority = differences.problems, None
     unended: tuple[Problem, ...] = ()
     warnings = few(differences.warnings, "objects with an owner for whom state: absent does nothing")
     if not differences.nothing_to_judge or after.triggers or warn.may_be_crowded((), after):
         changes, problems, authority, others = check_changes(differences, policy, scope, options)
-        if problems and (options.mode == EXPIRY_MODE or policy.people):
+        if problems and (options.mode == EXPIRY_MODE or policy.directory_groups):
             # What this login cannot take does not hold up what it can take.
             left = {(problem.role, problem.object): problem for problem in problems if problem.code == MISSING_RIGHT}
             members = tuple(
@@ -90,17 +90,17 @@ def make_plan(
     plan = Plan(
         changes=changes,
         suppressed=tuple(merge_columns(differences.suppressed)),
-        withheld=withheld,
+        skipped=withheld,
         warnings=tuple(warnings),
         managed=scope.summary(),
-        ready=_find_unneeded_overrides(policy, differences),
+        unneeded_overrides=_find_unneeded_overrides(policy, differences),
     )
     return Decision(plan, problems, after, authority, differences.policy, unended)
 
 
 def find_differences(
     policy: Policy,
-    state: State,
+    state: Snapshot,
     scope: Scope,
     lookups: Lookups,
     options: PolicyOptions,
@@ -174,7 +174,7 @@ def find_differences(
         retired=tuple(retired),
         onward=tuple(onward),
         suppressed=tuple(suppressed),
-        withheld=tuple(withheld),
+        skipped=tuple(withheld),
         held_drops=tuple(held_drops),
         warnings=tuple(warnings),
         wrong_roles=tuple(wrong_roles),
@@ -184,10 +184,12 @@ def find_differences(
 
 
 def _grant_on_schemas(
-    policy: Policy, state: State, scope: Scope, lookups: Lookups, leaving: Leaving, context: Context
-) -> State:
+    policy: Policy, state: Snapshot, scope: Scope, lookups: Lookups, leaving: Leaving, context: Context
+) -> Snapshot:
     """Return the state with the privileges that the plan leaves on schemas: they say who can create objects there."""
-    policy = replace(policy, rules=tuple(rule for rule in policy.rules if rule.kind == "schema"), default_rules=())
+    policy = replace(
+        policy, grants=tuple(rule for rule in policy.grants if rule.kind == "schema"), default_privileges=()
+    )
     rules, _missing = bind(policy, state, lookups)
     only_adds = context.options.mode == "additive"
     found = privilege_changes(policy, state, scope, rules, lookups, leaving, only_adds=only_adds, only_schemas=True)
@@ -209,7 +211,7 @@ def _ends_with_role(change: Change, leaving: Leaving) -> bool:
 
 def _find_unneeded_overrides(policy: Policy, differences: Differences) -> tuple[str, ...]:
     """Return the roles with ``privilege_reconciliation: additive`` that would lose nothing without it."""
-    skipped = [item.change for item in differences.withheld if item.reason in ("mode", "unknown_kind")]
+    skipped = [item.change for item in differences.skipped if item.reason in ("mode", "unknown_kind")]
     revokes = [change for change in skipped if isinstance(change, (Revoke, RevokeDefault))]
     keeping = {change.grantee.name for change in (*differences.suppressed, *revokes)}
     return tuple(name for name, role in policy.roles.items() if role.additive and name not in keeping)

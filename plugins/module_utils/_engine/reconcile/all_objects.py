@@ -18,13 +18,13 @@ from ..common.driver import Connection
 from ..common.privileges import is_system_schema
 from ..model.changes import AddMember, Change, Grant, RemoveMember
 from ..model.memberships import Memberships
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..planner.diff.scope import Scope
 
 
 def with_everything(
-    connection: Connection, state: State, scope: Scope, changes: Sequence[Change], *, views_optional: bool = False
-) -> State:
+    connection: Connection, state: Snapshot, scope: Scope, changes: Sequence[Change], *, views_optional: bool = False
+) -> Snapshot:
     """Return the state with the objects of all schemas except PostgreSQL's own, with all objects outside schemas except
     large objects, and with what views use.
 
@@ -54,7 +54,9 @@ def with_everything(
     )
 
 
-def _add_objects_of_groups(connection: Connection, state: State, scope: Scope, changes: Sequence[Change]) -> State:
+def _add_objects_of_groups(
+    connection: Connection, state: Snapshot, scope: Scope, changes: Sequence[Change]
+) -> Snapshot:
     """Add the system objects and large objects that are granted to groups whose members change."""
     changed = {change.group.oid for change in changes if isinstance(change, (AddMember, RemoveMember))}
     if not changed:

@@ -16,8 +16,8 @@ from ..common.driver import Connection, psycopg
 from ..common.problems import Problem
 from ..db.queries import fetch
 from ..model.changes import Change, SetConfig
-from ..model.settings import fold, is_quoted_list
-from ..model.state import State
+from ..model.settings import fold_name, is_quoted_list
+from ..model.snapshot import Snapshot
 from ..model.statement import Statement
 from ..planner.diff.roles.settings import can_be_set
 
@@ -56,11 +56,11 @@ def find_missing_characters(connection: Connection, statements: Iterable[Stateme
     ]
 
 
-def find_refused_values(connection: Connection, changes: Iterable[Change], state: State) -> list[Problem]:
+def find_refused_values(connection: Connection, changes: Iterable[Change], state: Snapshot) -> list[Problem]:
     """Return a problem for each setting of a role that the server refuses: one round trip if there is none."""
     settings: dict[tuple[str, str], list[SetConfig]] = {}
     for change in changes:
-        if isinstance(change, SetConfig) and change.value and _can_be_tried(fold(change.name), state):
+        if isinstance(change, SetConfig) and change.value and _can_be_tried(fold_name(change.name), state):
             settings.setdefault((change.name, change.value[0]), []).append(change)
     if not settings or _try_values(connection, list(settings)) is None:
         return []
@@ -82,7 +82,7 @@ def find_refused_values(connection: Connection, changes: Iterable[Change], state
     ]
 
 
-def _can_be_tried(name: str, state: State) -> bool:
+def _can_be_tried(name: str, state: Snapshot) -> bool:
     return can_be_set(name, state) and not _NAMING.fullmatch(name) and not is_quoted_list(name)
 
 

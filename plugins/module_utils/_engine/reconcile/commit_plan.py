@@ -20,7 +20,7 @@ from ..expiry.renames import read_column_names
 from ..model.changes import CreateSchema, Plan
 from ..model.options import RunOptions
 from ..model.policy import Policy
-from ..model.state import RoleRef, State
+from ..model.snapshot import RoleRef, Snapshot
 from ..model.state_changes import OpenTemporaryAccess, SetExpiry, SetFingerprint
 from ..model.terminations import plan_terminations
 from ..planner.diff.roles.passwords import compute_fingerprint, declared
@@ -77,7 +77,7 @@ def commit_plan(
 
 
 def compute_fingerprints(
-    plan: Plan, policy: Policy, state: State, role_oids: dict[str, int], key: bytes | None
+    plan: Plan, policy: Policy, state: Snapshot, role_oids: dict[str, int], key: bytes | None
 ) -> dict[str, bytes]:
     """Return the fingerprints that the plan records, by role name. ``role_oids`` must include the new roles."""
     if key is None:

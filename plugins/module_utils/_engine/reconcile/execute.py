@@ -24,7 +24,7 @@ from ..db.send import run_plan
 from ..model.changes import Plan, select_sent_passwords
 from ..model.options import RunOptions
 from ..model.policy import Policy
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..model.statement import Statement
 from ..planner.checks.acl_size import explain_acl_overflow
 from ..planner.checks.guards.limits import (
@@ -127,7 +127,7 @@ def execute(
         progress.start("commit")
         notices, unconfirmed = commit_plan(connection, store, policy, run, options)
         warnings += notices
-        run = replace(run, unended=(*run.unended, *unconfirmed))
+        run = replace(run, unrevoked=(*run.unrevoked, *unconfirmed))
     return replace(run, plan=plan, sql=tuple(sql), own=bool(own), warnings=tuple(warnings), behind=tuple(statements))
 
 
@@ -183,14 +183,14 @@ def _saving_undo_script(scripts: Scripts, options: RunOptions) -> Iterator[None]
             undo.place()
 
 
-def _warn_about_standbys(connection: Connection, state: State, *, has_work: bool) -> list[str]:
+def _warn_about_standbys(connection: Connection, state: Snapshot, *, has_work: bool) -> list[str]:
     """Warn if the commit would wait for a synchronous standby that is not connected."""
     if has_work and state.server.synchronous and not read_synchronous(connection):
         return [ALONE]
     return []
 
 
-def _summarize_missing_privileges(problems: Sequence[Problem], state: State) -> list[Problem]:
+def _summarize_missing_privileges(problems: Sequence[Problem], state: Snapshot) -> list[Problem]:
     """Return one problem for all privileges that the login of a check run lacks, if it lacks any."""
     if not problems:
         return []
@@ -244,7 +244,7 @@ def _find_problems(
     decision: Decision,
     statements: Sequence[Statement],
     locks: Mapping[str | None, Locks],
-    state: State,
+    state: Snapshot,
 ) -> list[Problem]:
     """Find what would make the statements fail."""
     problems: list[Problem] = []
@@ -265,7 +265,7 @@ def _find_problems(
 
 
 def _find_changed_people(
-    connection: Connection, plan: Plan, policy: Policy, state: State, options: RunOptions
+    connection: Connection, plan: Plan, policy: Policy, state: Snapshot, options: RunOptions
 ) -> list[Problem]:
     """Return problems with lists of members that may be wrong."""
     problems = [*check_member_removals(plan, state, policy, options.max_leaving), *find_unlisted_members(plan, policy)]
@@ -276,13 +276,13 @@ def _find_changed_people(
 
 
 def _warn_about_removed_users(
-    guards: Sequence[Problem], policy: Policy, state: State, options: RunOptions
+    guards: Sequence[Problem], policy: Policy, state: Snapshot, options: RunOptions
 ) -> list[str]:
     """Announce the part of a plan that an apply commits even if a guard stops the rest. See ``DisableRemovedUsers``."""
     if options.policy_options.mode == "additive":
         return []
     logins = {role.name for role in state.roles.values() if role.login}
-    disabled = sorted((policy.leaving - policy.strangers) & logins)
+    disabled = sorted((policy.removed_users - policy.unrecorded_users) & logins)
     if not disabled or {problem.code for problem in guards} != {"guard"}:
         return []
     return [f"an apply would still disable the logins of removed directory users: {', '.join(disabled)}"]
@@ -300,7 +300,7 @@ def _check_secrets(plan: Plan, sql: Sequence[str], run: RunResult, options: RunO
         raise as_failure([Problem(message="a password or key of this run is part of the plan's text", hint=hint)])
 
 
-def _warn_about_database(connection: Connection, policy: Policy, plan: Plan, state: State) -> list[str]:
+def _warn_about_database(connection: Connection, policy: Policy, plan: Plan, state: Snapshot) -> list[str]:
     schema = empty_handed(policy, plan.changes, state)
     if schema is None or not (state.server.database == "postgres" or has_user_objects(connection)):
         return []
@@ -310,7 +310,7 @@ def _warn_about_database(connection: Connection, policy: Policy, plan: Plan, sta
     ]
 
 
-def _warn_about_passwords(plan: Plan, state: State, options: RunOptions) -> list[str]:
+def _warn_about_passwords(plan: Plan, state: Snapshot, options: RunOptions) -> list[str]:
     changes = select_sent_passwords(plan.changes)
     if not changes:
         return []

@@ -112,5 +112,5 @@ class ExpiryPass:
                 raise
             return failure
         self.runs.append(run)
-        self.problems += run.unended
+        self.problems += run.unrevoked
         return None

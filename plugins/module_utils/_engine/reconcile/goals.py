@@ -16,11 +16,11 @@ from ..common.failure import as_failure
 from ..common.problems import Problem
 from ..expiry.due import make_revocation_policy
 from ..expiry.planning import plan_expiries
-from ..model.changes import Change, Plan, RemoveMember, Revoke, Withheld
+from ..model.changes import Change, Plan, RemoveMember, Revoke, SkippedChange
 from ..model.options import RunOptions
 from ..model.policy import Policy
 from ..model.records import ROLE, Records
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
 from ..planner.decision import Decision
 from ..planner.diff.expiries import apply_ends
@@ -44,12 +44,12 @@ class Goal:
         """Return whether the transaction must fail if the state store cannot be read."""
         return True
 
-    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
         """Return the policy to reconcile, given the cluster's roles and the store's records. Raises Failure."""
         raise NotImplementedError
 
     def plan_state(
-        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
     ) -> Plan:
         """Return the decision's plan with the changes to expiries, temporary access and directory users."""
         return decision.plan
@@ -64,37 +64,37 @@ class ApplyManifest(Goal):
     """
 
     def __init__(self, policy: Policy, cutoff: int) -> None:
-        self.policy = leave_out_expired(policy, cutoff) if policy.people else policy
+        self.policy = leave_out_expired(policy, cutoff) if policy.directory_groups else policy
         self._cutoff = cutoff
 
     def needs_store(self, options: RunOptions) -> bool:
         policy = self.policy
-        if policy.people or policy.allows_temporary_access or options.records_usage:
+        if policy.directory_groups or policy.allows_temporary_access or options.records_usage:
             return True
         if options.passwords.keyed and declared(policy):
             return True
         return any(until > self._cutoff for until in policy.expiries)
 
-    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
         policy = fill_schema_patterns(self.policy, state)
         policy = apply_ends(policy, state, self._cutoff, _find_expired_undeclared(policy, state, records))
         _refuse_grant_options(policy)
-        if policy.people:
+        if policy.directory_groups:
             policy = manage_people(policy, state, records.directory_users)
         return apply_loans(policy, state, records.open_temporary_access)
 
     def plan_state(
-        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
     ) -> Plan:
         plan, mode = decision.plan, options.policy_options.mode
         if mode == "ends_only":
             return plan
         state_changes: list[StateChange] = []
         scheduled: list[Change] = []
-        skipped: list[Withheld] = []
+        skipped: list[SkippedChange] = []
         for change in plan_expiries(decision.policy, state, decision.after, lookups, records):
             if change.revokes and mode == "additive":
-                skipped += [Withheld(revoke, "mode") for revoke in change.revokes]
+                skipped += [SkippedChange(revoke, "mode") for revoke in change.revokes]
             else:
                 state_changes += change.state_changes
                 scheduled += change.revokes
@@ -107,7 +107,7 @@ class ApplyManifest(Goal):
             plan,
             state_changes=tuple(state_changes),
             scheduled_revokes=tuple(scheduled),
-            withheld=(*plan.withheld, *skipped),
+            skipped=(*plan.skipped, *skipped),
             warnings=tuple(warnings),
         )
 
@@ -116,7 +116,7 @@ def _refuse_grant_options(policy: Policy) -> None:
     """Raise Failure if an expiring role gets a grant option, because its onward grants would block the revocation."""
     expiring = {name for name, role in policy.roles.items() if role.until is not None}
     problems = []
-    for rule in policy.rules:
+    for rule in policy.grants:
         if rule.present and rule.with_grant_option:
             for name in sorted(expiring.intersection(rule.roles)):
                 message = f'with_grant_option is not allowed for role "{name}", which has an expiry'
@@ -125,9 +125,9 @@ def _refuse_grant_options(policy: Policy) -> None:
         raise as_failure(problems)
 
 
-def _find_expired_undeclared(policy: Policy, state: State, records: Records) -> set[str]:
+def _find_expired_undeclared(policy: Policy, state: Snapshot, records: Records) -> set[str]:
     """Return the roles that have expired, and that the manifest still names although it no longer declares them."""
-    directory_users = {member for group, member in policy.edges if group in policy.people}
+    directory_users = {member for group, member in policy.memberships if group in policy.directory_groups}
     expired = set()
     for record in records.expiries:
         name = record.subject.role
@@ -143,13 +143,13 @@ def _find_expired_undeclared(policy: Policy, state: State, records: Records) -> 
 class DisableRemovedUsers(ApplyManifest):
     """Remove LOGIN from recorded directory users whom the manifest no longer lists, and change nothing else."""
 
-    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
         policy = super().resolve(connection, state, records)
-        removed = policy.leaving - policy.strangers
-        return Policy(roles={name: policy.roles[name] for name in sorted(removed)}, leaving=removed)
+        removed = policy.removed_users - policy.unrecorded_users
+        return Policy(roles={name: policy.roles[name] for name in sorted(removed)}, removed_users=removed)
 
     def plan_state(
-        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
     ) -> Plan:
         return decision.plan
 
@@ -164,17 +164,17 @@ class RevokeRecorded(Goal):
     def __init__(self, ids: Collection[str]) -> None:
         self._ids = frozenset(ids)
 
-    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
         return make_revocation_policy(self._ids, state, records)
 
     def plan_state(
-        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
     ) -> Plan:
         plan = decision.plan
         protected = _find_protected_roles(plan)
         # A record stays open while any of its access remains, so that the next run tries again.
-        unfinished = {(problem.role, problem.object) for problem in decision.unended}
-        unfinished_roles = {problem.role for problem in decision.unended}
+        unfinished = {(problem.role, problem.object) for problem in decision.unrevoked}
+        unfinished_roles = {problem.role for problem in decision.unrevoked}
 
         closed: list[StateChange] = []
         for expiry in records.expiries:
@@ -191,17 +191,17 @@ class RevokeRecorded(Goal):
                 closed.append(CloseTemporaryAccess(access))
 
         warnings = [f'expired access of "{name}" was not revoked, because the run uses that role' for name in protected]
-        return replace(plan, state_changes=tuple(closed), withheld=(), warnings=(*plan.warnings, *warnings))
+        return replace(plan, state_changes=tuple(closed), skipped=(), warnings=(*plan.warnings, *warnings))
 
 
 class DisableExpiredLogins(RevokeRecorded):
     """Remove only LOGIN from expired roles whose memberships cannot be revoked, and keep their records open."""
 
-    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
         return Policy(roles=super().resolve(connection, state, records).roles)
 
     def plan_state(
-        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
     ) -> Plan:
         return decision.plan
 
@@ -209,9 +209,9 @@ class DisableExpiredLogins(RevokeRecorded):
 def _find_protected_roles(plan: Plan) -> list[str]:
     """Return the roles whose expired access the plan skips, because the run itself acts as them."""
     names = set()
-    for item in plan.withheld:
-        if item.change.ended and isinstance(item.change, RemoveMember):
+    for item in plan.skipped:
+        if item.change.entry_expired and isinstance(item.change, RemoveMember):
             names.add(item.change.member.name)
-        elif item.change.ended and isinstance(item.change, Revoke):
+        elif item.change.entry_expired and isinstance(item.change, Revoke):
             names.add(item.change.grantee.name)
     return sorted(names)

@@ -29,7 +29,7 @@ from ..common.problems import Problem
 from ..common.signatures import split_signature, type_texts
 from ..model.options import RunOptions
 from ..model.policy import Policy
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..planner.diff.privileges.bound_entries import Lookups, qualify_type
 from ..planner.diff.roles.attributes import find_declared_roles
 from ..planner.diff.roles.retirements import candidates
@@ -42,13 +42,13 @@ class Inspected(NamedTuple):
     the server's answers about the rules' names.
     """
 
-    state: State
+    state: Snapshot
     scope: Scope
     policy: Policy
     lookups: Lookups
 
 
-def read_roles(connection: Connection, policy: Policy, options: RunOptions) -> State:
+def read_roles(connection: Connection, policy: Policy, options: RunOptions) -> Snapshot:
     """Return a state without objects, with the databases and password verifiers that the policy needs."""
     verifiers_of = sorted(policy.roles) if options.passwords.update == "on_drift" else []
     state = read_cluster(connection, _list_databases(policy), verifiers_of)
@@ -57,7 +57,7 @@ def read_roles(connection: Connection, policy: Policy, options: RunOptions) -> S
 
 
 def _list_databases(policy: Policy) -> set[str]:
-    names = {rule.name for rule in policy.rules if rule.kind == "database" and rule.name is not None}
+    names = {rule.name for rule in policy.grants if rule.kind == "database" and rule.name is not None}
     return names | {entry.name for entry in policy.databases}
 
 
@@ -67,7 +67,7 @@ def inspect(connection: Connection, policy: Policy, options: RunOptions) -> Insp
     return inspect_objects(connection, fill_schema_patterns(policy, state), state, options)
 
 
-def inspect_objects(connection: Connection, policy: Policy, state: State, options: RunOptions) -> Inspected:
+def inspect_objects(connection: Connection, policy: Policy, state: Snapshot, options: RunOptions) -> Inspected:
     """Add the objects that a resolved policy concerns to the state from ``read_roles``. Raises Failure.
 
     This takes one round trip. Rules on objects outside schemas, on routines, on columns and with INSERT take one more
@@ -93,7 +93,7 @@ def inspect_objects(connection: Connection, policy: Policy, state: State, option
     if leaving:
         destroyed = [state.role_oid(entry.name) for entry in policy.retirements.values() if entry.destroys]
         belongings = read_role_dependencies(connection, leaving, [oid for oid in destroyed if oid is not None])
-        state = replace(state, belongings=belongings)
+        state = replace(state, role_dependencies=belongings)
 
     lookups = _look_up_routines(connection, policy, state)
     lookups = replace(
@@ -125,41 +125,41 @@ def check_cluster(identifier: str, expected: str | None) -> None:
 def _names_outside_schemas(policy: Policy, version: int) -> Mapping[str, Sequence[str]]:
     """Return the names in rules on objects outside schemas, by kind. Schemas and databases are read anyway."""
     names: dict[str, set[str]] = {}
-    for rule in policy.rules:
+    for rule in policy.grants:
         if rule.kind in NAMED_KINDS and rule.name is not None and KINDS[rule.kind].since <= version:
             names.setdefault(rule.kind, set()).add(rule.name)
     return {kind: sorted(of_kind) for kind, of_kind in names.items()}
 
 
-def _look_up_columns(connection: Connection, policy: Policy, state: State) -> Mapping[str, frozenset[int]]:
+def _look_up_columns(connection: Connection, policy: Policy, state: Snapshot) -> Mapping[str, frozenset[int]]:
     """Return which relations have the columns that rules name."""
-    names = {column for rule in policy.rules for column in rule.columns}
+    names = {column for rule in policy.grants for column in rule.columns}
     if not names:
         return {}
-    schemas = _find_schemas(state, {rule.schema for rule in policy.rules if rule.columns})
+    schemas = _find_schemas(state, {rule.schema for rule in policy.grants if rule.columns})
     return read_relations_by_column(connection, schemas, sorted(names))
 
 
-def _look_up_serials(connection: Connection, policy: Policy, state: State) -> Mapping[int, tuple[int, ...]]:
+def _look_up_serials(connection: Connection, policy: Policy, state: Snapshot) -> Mapping[int, tuple[int, ...]]:
     """Return the sequences that defaults of the tables use that a role may insert into."""
     schemas = {
         rule.schema
-        for rule in policy.rules
-        if rule.present and not rule.alone and "table" in rule.kinds and rule.privileges & {"INSERT", ALL}
+        for rule in policy.grants
+        if rule.present and not rule.without_implied and "table" in rule.kinds and rule.privileges & {"INSERT", ALL}
     }
     return read_serial_sequences(connection, _find_schemas(state, schemas)) if schemas else {}
 
 
-def _find_schemas(state: State, names: Set[str | None]) -> list[int]:
+def _find_schemas(state: Snapshot, names: Set[str | None]) -> list[int]:
     """Return the OIDs of the schemas with these names that exist."""
     return sorted(schema.oid for schema in state.schemas.values() if schema.name in names)
 
 
-def _look_up_routines(connection: Connection, policy: Policy, state: State) -> Lookups:
+def _look_up_routines(connection: Connection, policy: Policy, state: Snapshot) -> Lookups:
     """Ask the server about the routines that rules name with their input types."""
     signatures = [
         (str(rule.name), rule.schema)
-        for rule in policy.rules
+        for rule in policy.grants
         if rule.kind == "function" and rule.schema and str(rule.name).endswith(")")
     ]
     if not signatures:
@@ -184,7 +184,7 @@ def _look_up_routines(connection: Connection, policy: Policy, state: State) -> L
 def _find_unreadable_types(connection: Connection, policy: Policy, error: psycopg.Error) -> list[Problem]:
     """Ask for each argument type alone, and return a problem for each rule with one that the server cannot read."""
     problems: list[Problem] = []
-    for rule in policy.rules:
+    for rule in policy.grants:
         for text in type_texts([str(rule.name)]) if rule.kind == "function" else ():
             try:
                 read_routine_types(connection, [], [], {text: None})

@@ -29,7 +29,7 @@ from ..db.transaction import begin, ending, take_turn
 from ..model.changes import DropOwned, DropRole, Plan, ReassignOwned
 from ..model.options import RunOptions
 from ..model.policy import Policy
-from ..model.state import RoleRef, State
+from ..model.snapshot import RoleRef, Snapshot
 from ..planner.checks.other_databases import exclude_shared_objects, find_databases_to_clean, plan_database_cleanup
 from ..planner.diff.roles.retirements import candidates
 from ..result.run_result import Progress, RunResult
@@ -40,12 +40,12 @@ from .verify import verify_handed_code
 _IDENTITY = "SELECT current_database(), (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::int8"
 
 
-def read_other_databases(connection: Connection, policy: Policy, state: State, options: RunOptions) -> State:
+def read_other_databases(connection: Connection, policy: Policy, state: Snapshot, options: RunOptions) -> Snapshot:
     """Add to the state what other databases have of the roles that are to be emptied there.
 
     This opens one read-only connection after the other, with six round trips each, and none if there is nothing.
     """
-    elsewhere: dict[str, State] = {}
+    elsewhere: dict[str, Snapshot] = {}
     unread: dict[str, str] = {}
     for database, roles in find_databases_to_clean(policy, state, candidates(policy, state)).items():
         try:
@@ -53,7 +53,7 @@ def read_other_databases(connection: Connection, policy: Policy, state: State, o
                 elsewhere[database] = _read(other, database, roles, policy)
         except Failure as failure:
             unread[database] = failure.message
-    return replace(state, elsewhere=elsewhere, unread=unread)
+    return replace(state, other_databases=elsewhere, unreadable_databases=unread)
 
 
 def empty_roles(
@@ -76,8 +76,11 @@ def empty_roles(
         with _connect(connection, database, options) as other:
             take_turn(other, options)
             state = _read(other, database, roles, policy)
-            acls = run.state.elsewhere[database].belongings.acls
-            if plan_database_cleanup(database, state, run.plan.changes) != planned or state.belongings.acls != acls:
+            acls = run.state.other_databases[database].role_dependencies.acls
+            if (
+                plan_database_cleanup(database, state, run.plan.changes) != planned
+                or state.role_dependencies.acls != acls
+            ):
                 raise Failure("collision", "Another session changed what the plan is about, run again")
             with watch_plan(other, state.server, run.plan.changes, options):
                 run_plan(other, sql, {})
@@ -111,14 +114,14 @@ def _connect(main: Connection, database: str, options: RunOptions) -> Iterator[C
         other.close()
 
 
-def _read(connection: Connection, database: str, roles: Sequence[RoleRef], policy: Policy) -> State:
+def _read(connection: Connection, database: str, roles: Sequence[RoleRef], policy: Policy) -> Snapshot:
     destroyed = [role.oid for role in roles if policy.retirements[role.name].destroys]
     state = read_cluster(connection, [])
     belongings = read_role_dependencies(connection, [role.oid for role in roles], destroyed)
-    return replace(state, belongings=exclude_shared_objects(belongings, database))
+    return replace(state, role_dependencies=exclude_shared_objects(belongings, database))
 
 
-def _verify(state: State, plan: Plan) -> None:
+def _verify(state: Snapshot, plan: Plan) -> None:
     """Raise Failure if the database still has something of a dropped role: a run commits only what it showed."""
     dropped = {change.role.oid for change in plan.changes if isinstance(change, DropRole)}
     problems = [
@@ -128,7 +131,7 @@ def _verify(state: State, plan: Plan) -> None:
             message=f"still there of {state.ref(dependency.role).name}: {dependency.count} in {dependency.catalog}",
             code="not_converged",
         )
-        for dependency in state.belongings.dependencies
+        for dependency in state.role_dependencies.dependencies
         if dependency.role in dropped
     ]
     if problems:

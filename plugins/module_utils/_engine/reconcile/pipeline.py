@@ -34,7 +34,7 @@ from ..model.changes import Change, DropOwned, Plan, Revoke, RevokeDefault
 from ..model.options import RunOptions
 from ..model.policy import Policy
 from ..model.records import Records
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..planner.checks.drop_blockers import assume_expired
 from ..planner.checks.permissions.expiries import check_expiry_permissions
 from ..planner.checks.store import check_store_use
@@ -73,7 +73,7 @@ class _Projection(NamedTuple):
         planned: Effective access before and after the plan, or None if the plan cannot be applied.
     """
 
-    state: State
+    state: Snapshot
     planned: PlannedAccess | None
 
 
@@ -211,7 +211,7 @@ def _plan(goal: Goal, inspected: Inspected, records: Records, options: RunOption
 def _read_usage(
     connection: Connection,
     store: Store,
-    state: State,
+    state: Snapshot,
     plan: Plan,
     records: Records,
     options: RunOptions,
@@ -227,7 +227,7 @@ def _read_usage(
 
 
 def _complete_state_changes(
-    decision: Decision, goal: Goal, state: State, records: Records, usage: UsageEvidence | None, options: RunOptions
+    decision: Decision, goal: Goal, state: Snapshot, records: Records, usage: UsageEvidence | None, options: RunOptions
 ) -> Decision:
     """Add the fingerprints and the usage snapshot to the plan, and check that the login can record all of it."""
     plan = decision.plan
@@ -266,10 +266,10 @@ def _start_result(
         warnings=tuple(warnings),
         timings=progress.timings,
         after=decision.after,
-        ended=policy.ended,
-        ends=policy.ends,
+        ended=policy.expired_entries,
+        ends=policy.upcoming_expiries,
         loans=list_lasting(policy, plan),
-        unended=decision.unended,
+        unrevoked=decision.unrevoked,
         records=records,
         usage=None if usage is None else UsageReport(usage, state),
     )
@@ -286,7 +286,7 @@ def _project_access(
     """Read the unmanaged objects, and project effective access. Return None if nothing in the run needs it."""
     plan = decision.plan
     impossible = any(options.needs_rights or problem.code != MISSING_RIGHT for problem in decision.problems)
-    requested = options.explain is not None or options.page_file is not None or bool(inspected.policy.guarantees)
+    requested = options.explain is not None or options.page_file is not None or bool(inspected.policy.assertions)
     changes_access = bool(plan.changes or plan.scheduled_revokes) and not impossible
     if not (requested or changes_access):
         return None
@@ -325,7 +325,7 @@ def _assess(
         scheduled = assess_scheduled_revokes(connection, access, plan, policy, options)
         problems += scheduled.problems
         run = replace(run, guards=(*run.guards, *scheduled.guards))
-    if policy.guarantees:
+    if policy.assertions:
         asserted = check_assertions(connection, policy, access)
         problems += asserted.problems
         run = replace(run, warnings=(*run.warnings, *asserted.warnings))
@@ -375,7 +375,7 @@ def _is_something_to_do(options: RunOptions, progress: Progress, decision: Decis
     return bool(progress.sql or options.plan_file or options.undo_file)
 
 
-def _warn_about_server(state: State) -> list[str]:
+def _warn_about_server(state: Snapshot) -> list[str]:
     server, strays = state.server, state.stray_sessions
     warnings: list[str] = []
     if strays:

@@ -19,7 +19,7 @@ from ..db.sealed import PRELUDE, seal
 from ..model.changes import Plan, SetPassword, select_sent_passwords
 from ..model.policy import Password, Policy
 from ..model.quoting import to_text
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..planner.diff.roles.passwords import declared, is_hashed_by_server
 
 
@@ -31,7 +31,7 @@ class _Secret(NamedTuple):
     locking: str
 
 
-def hide_passwords(connection: Connection, plan: Plan, policy: Policy, state: State) -> Mapping[str, str]:
+def hide_passwords(connection: Connection, plan: Plan, policy: Policy, state: Snapshot) -> Mapping[str, str]:
     """Return what is sent in the place of each statement that sets a password. This takes at most one round trip."""
     passwords = declared(policy)
     secrets = [
@@ -53,7 +53,7 @@ def _write(change: SetPassword, secret: str = MASK) -> str:
     return to_text(statement)
 
 
-def _locking_statement(change: SetPassword, state: State) -> str:
+def _locking_statement(change: SetPassword, state: Snapshot) -> str:
     if change.role.oid in state.running_as:
         # Up to PostgreSQL 15 a login without CREATEROLE can do nothing else with itself. The password follows at once.
         return _write(replace(change, clear=True))

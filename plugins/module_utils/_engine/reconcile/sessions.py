@@ -19,7 +19,7 @@ from ..db.sessions import Session, read_sessions, terminate_sessions
 from ..db.transaction import read_only
 from ..model.changes import Change
 from ..model.options import RunOptions
-from ..model.state import Server
+from ..model.snapshot import Server
 from ..model.terminations import Termination, find_terminable_blockers
 
 #: Seconds to wait for terminated sessions to exit, and between two checks.

@@ -21,10 +21,10 @@ from ..db.transaction import read_only
 from ..model.changes import Plan
 from ..model.memberships import Memberships
 from ..model.options import LoanRequest, RunOptions
-from ..model.policy import DesiredEdge, Policy
+from ..model.policy import DesiredMembership, Policy
 from ..model.quoting import compose, to_text
 from ..model.records import Records, TemporaryAccess
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseTemporaryAccess, OpenTemporaryAccess
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
@@ -47,7 +47,7 @@ class GrantTemporaryAccess(Goal):
         self._request = request
         self._options = options
 
-    def resolve(self, connection: Connection, state: State, records: Records) -> Policy:
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
         request = self._request
         group = state.role_oid(request.group)
         reached = sorted(Memberships(state).find_groups(group)) if group else []
@@ -74,14 +74,16 @@ class GrantTemporaryAccess(Goal):
 
         set_option = False if state.server.version >= 16 else None
         return Policy(
-            edges={(request.group, request.to): DesiredEdge(request.group, request.to, "lend", set=set_option)},
-            guarantees=self._manifest.guarantees,
+            memberships={
+                (request.group, request.to): DesiredMembership(request.group, request.to, "lend", set=set_option)
+            },
+            assertions=self._manifest.assertions,
             named_roles={request.group: "lend.group", request.to: "lend.to"},
-            lines=self._manifest.lines,
+            line_numbers=self._manifest.line_numbers,
         )
 
     def plan_state(
-        self, decision: Decision, state: State, lookups: Lookups, records: Records, options: RunOptions
+        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
     ) -> Plan:
         request = self._request
         now = (state.server.clock or 0) // SECOND * SECOND
@@ -128,7 +130,7 @@ def _find_series_start(history: list[TemporaryAccess], now: int) -> int | None:
     return None
 
 
-def _check_revocability(connection: Connection, state: State, reached: Collection[int]) -> Iterator[Problem]:
+def _check_revocability(connection: Connection, state: Snapshot, reached: Collection[int]) -> Iterator[Problem]:
     """Report what would prevent revoking the membership later. ``reached`` holds the group and its own groups."""
     can_terminate, has_prepared_transactions = catalog.read_revocation_support(connection)
     login = state.ref(state.server.current_user).name

@@ -22,10 +22,10 @@ from ..db.commit_status import read_access
 from ..db.send import COLLISION
 from ..db.transaction import read_only
 from ..model.changes import Change, CreateRole, CreateSchema, DropOwned, Grant, Plan, ReassignOwned, Revoke
-from ..model.dependencies import AUTOMATIC, OWNER, Code
+from ..model.dependencies import AUTOMATIC, OWNER, OwnedCode
 from ..model.options import RunOptions
 from ..model.policy import Policy
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..model.state_changes import DeleteFingerprint
 from ..model.statement import Statement
 from ..planner.checks.guards.self_protection import CODE as SELF_PROTECTION
@@ -42,7 +42,7 @@ def verify(
     connection: Connection,
     policy: Policy,
     options: RunOptions,
-    before: State,
+    before: Snapshot,
     plan: Plan,
     statements: Sequence[Statement],
 ) -> None:
@@ -93,7 +93,7 @@ def _still_to_do(statement: Statement, hint: str) -> Problem:
     )
 
 
-def _check_reach(before: State, after: State, statements: Sequence[Statement]) -> None:
+def _check_reach(before: Snapshot, after: Snapshot, statements: Sequence[Statement]) -> None:
     """Raise Failure if ALL ... IN SCHEMA may have reached objects that the plan does not know."""
     schemas = {change.target.schema for change in list_schema_wide_changes(statements)}
     if not schemas:
@@ -106,11 +106,11 @@ def _check_reach(before: State, after: State, statements: Sequence[Statement]) -
             raise Failure("collision", COLLISION.format(f"{schema}.{new[0]} was created while the plan ran"))
 
 
-def _object_oids(state: State) -> set[int]:
+def _object_oids(state: Snapshot) -> set[int]:
     return {item.oid for group in state.groups for item in group.members.objects()}
 
 
-def _known_oids(before: State, after: State, plan: Plan) -> tuple[Set[int], Set[int]]:
+def _known_oids(before: Snapshot, after: Snapshot, plan: Plan) -> tuple[Set[int], Set[int]]:
     """Return the OIDs of the objects and roles that were inspected before the plan, or that it created."""
     schemas = {change.name for change in plan.changes if isinstance(change, CreateSchema)}
     roles = {change.role.name for change in plan.changes if isinstance(change, CreateRole)}
@@ -135,7 +135,7 @@ def _limit(change: Change, objects: Set[int], roles: Set[int]) -> Change | None:
     return replace(change, target=change.target._replace(objects=known)) if known else None
 
 
-def verify_handed_code(connection: Connection, changes: Sequence[Change], before: State) -> None:
+def verify_handed_code(connection: Connection, changes: Sequence[Change], before: Snapshot) -> None:
     """Check that heirs got the code that the plan names, and that no more roles can use it than before.
 
     Until REASSIGN OWNED the owner can change the code and grant privileges on it. Raises Failure ``collision``.
@@ -144,10 +144,10 @@ def verify_handed_code(connection: Connection, changes: Sequence[Change], before
     if not moved:
         return
     owners = {change.role.oid for change in moved}
-    heirs = {change.heir.oid for change in moved}
-    known = [code for code in before.belongings.code if code.role in owners]
+    heirs = {change.new_owner.oid for change in moved}
+    known = [code for code in before.role_dependencies.code if code.role in owners]
     owned = {oid for code in known for oid, _name, _body in code.objects}
-    handed = read_reassigned_code(connection, {change.heir.name for change in moved})
+    handed = read_reassigned_code(connection, {change.new_owner.name for change in moved})
     touched = _touched_oids(changes, before)
     written = {item for code in handed for item in code.objects} - {item for code in known for item in code.objects}
     granted = _uses(handed) - _uses(known)
@@ -159,20 +159,22 @@ def verify_handed_code(connection: Connection, changes: Sequence[Change], before
         raise Failure("collision", COLLISION.format(f"{join_names(changed)} changed before its owner did"))
 
 
-def _touched_oids(changes: Sequence[Change], before: State) -> set[int]:
+def _touched_oids(changes: Sequence[Change], before: Snapshot) -> set[int]:
     """Return the OIDs on which the plan changes privileges. DROP OWNED does so on objects of others, too."""
     granted = {item.oid for change in changes if isinstance(change, (Grant, Revoke)) for item in change.target.objects}
     emptied = {change.role.oid for change in changes if isinstance(change, DropOwned)}
-    entries = [entry for entry in before.belongings.dependencies if entry.role in emptied and entry.deptype != OWNER]
+    entries = [
+        entry for entry in before.role_dependencies.dependencies if entry.role in emptied and entry.deptype != OWNER
+    ]
     return granted | {oid for entry in entries for oid, _column in entry.objects}
 
 
-def _uses(codes: Iterable[Code]) -> set[tuple[int, str, int, str]]:
+def _uses(codes: Iterable[OwnedCode]) -> set[tuple[int, str, int, str]]:
     """Return who can use which code, without what PostgreSQL calls by itself: that takes no privileges."""
     return {
         (oid, name, grantee, privilege)
         for code in codes
-        if code.sort == "table" or code.sort not in AUTOMATIC
+        if code.kind == "table" or code.kind not in AUTOMATIC
         for grantee, privilege, _grantor in code.rows or ()
         for oid, name, _body in code.objects
     }

@@ -16,7 +16,7 @@ from typing import Any
 from ..common.driver import Connection
 from ..common.problems import Problem
 from ..model.options import PolicyOptions, RunOptions
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..model.statement import Statement
 from ..planner.decision import Decision
 from ..planner.undo.compose import compose_undo
@@ -31,7 +31,7 @@ class Scripts:
     settings: RunOptions
     decision: Decision
     options: PolicyOptions
-    state: State
+    state: Snapshot
     statements: Sequence[Statement]
     digest: str
     #: The descriptions of the plan's state changes.

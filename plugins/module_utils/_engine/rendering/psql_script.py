@@ -24,8 +24,14 @@ from ..common.problems import Problem, visible
 from ..model.changes import ReassignOwned, select_sent_passwords
 from ..model.options import PolicyOptions, RunOptions
 from ..model.quoting import compose, quote, to_text
-from ..model.session_settings import PIN, TRY_TURN, pins, set_role, waits
-from ..model.state import State
+from ..model.session_settings import (
+    PIN_SEARCH_PATH,
+    TRY_ADVISORY_LOCK,
+    compose_pinned_settings,
+    compose_set_role,
+    compose_timeouts,
+)
+from ..model.snapshot import Snapshot
 from ..model.state_changes import OpenTemporaryAccess, SetExpiry, StateChange
 from ..model.statement import Statement
 from ..planner.undo.compose import DROP_ROLES, Undo
@@ -53,7 +59,7 @@ _STOP_COMPLETE_PLANS = (
 class Frame:
     """What a script needs beside its statements. ``encoding``: the client's. ``leaks``: whether a text has a secret."""
 
-    state: State
+    state: Snapshot
     options: PolicyOptions
     digest: str
     settings: RunOptions = field(default_factory=RunOptions)
@@ -77,10 +83,10 @@ def write_plan_script(
     problems = [f"An apply would fail ({problem.code}): {problem.text}" for problem in refused]
     lines = [*_heading(frame, "Plan"), *comments(problems[:MOST_PROBLEMS], more=len(problems) - MOST_PROBLEMS)]
     unchecked = [
-        f"A script cannot check the code that {change.heir.name} would get from {change.role.name}"
+        f"A script cannot check the code that {change.new_owner.name} would get from {change.role.name}"
         for statement in statements
         for change in select(statement.changes, ReassignOwned)
-        if change.stronger
+        if change.escalation
     ]
     lines += comments(f"An apply first revokes expired access: {text}" for text in frame.settings.assumed.sql)
     lines += comments(f"Only an apply makes this change to the state store: {text}" for text in state_lines)
@@ -179,7 +185,7 @@ _HOME = (
 def _set_variable(query: str) -> Iterator[str]:
     """Set a variable of psql by a query, in a transaction with standard settings."""
     yield "BEGIN READ ONLY;"
-    yield f"{PIN};"
+    yield f"{PIN_SEARCH_PATH};"
     yield "SET LOCAL standard_conforming_strings = on;"
     yield rf"{query} \gset"
     yield "COMMIT;"
@@ -200,7 +206,7 @@ def _begin(frame: Frame, database: str | None = None) -> Iterator[str]:
     server = frame.state.server
     yield ""
     yield "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;"
-    for statement in pins(server.version, sql_ascii=frame.encoding == "SQL_ASCII"):
+    for statement in compose_pinned_settings(server.version, sql_ascii=frame.encoding == "SQL_ASCII"):
         yield statement + (r" \gset" if statement.startswith("SELECT") else ";")
     yield r"\if :{?elsewhere}"
     yield r"\else"
@@ -209,13 +215,15 @@ def _begin(frame: Frame, database: str | None = None) -> Iterator[str]:
         check = _check("cluster", "system_identifier::text", server.system_identifier)
         yield rf"{check} FROM pg_control_system() \gset"
     yield r"\endif"
-    yield set_role(frame.settings.session_role) + ";"
-    yield rf"{TRY_TURN} AS turn \gset"
+    yield compose_set_role(frame.settings.session_role) + ";"
+    yield rf"{TRY_ADVISORY_LOCK} AS turn \gset"
     yield r"\if :turn"
     yield r"\else"
     yield r"\warn 'Another session holds the lock that lets one run work at a time. If it is a run, this can fail.'"
     yield r"\endif"
-    yield from (f"{statement};" for statement in waits(frame.settings.statement_timeout, frame.settings.lock_wait))
+    yield from (
+        f"{statement};" for statement in compose_timeouts(frame.settings.statement_timeout, frame.settings.lock_wait)
+    )
 
 
 def _check(what: str, actual: str, expected: str) -> str:

@@ -22,7 +22,7 @@ from ..model.acl import Acl
 from ..model.acl import Entry as AclEntry
 from ..model.acl_lookup import AclLookup
 from ..model.changes import Revoke, RevokeDefault
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..model.statement import SHOWN
 from ..usage.report import UsageReport, format_usage
 from .grant_entries import MANIFEST_TYPES, GrantEntries, order_privileges
@@ -36,7 +36,7 @@ GIVEN = "used: other roles have it from this one"
 
 
 def list_backlog(
-    changes: Iterable[Revoke | RevokeDefault], state: State, usage: UsageReport | None, *, brief: bool
+    changes: Iterable[Revoke | RevokeDefault], state: Snapshot, usage: UsageReport | None, *, brief: bool
 ) -> list[dict[str, Any]]:
     """Return lines of ``grants``, and lines of ``default_privileges`` for later objects. What was not used comes first.
 

@@ -22,7 +22,7 @@ from ..common.problems import visible
 from ..common.secrets import MASK
 from ..model import changes as model
 from ..model.changes import Plan
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from .state_changes import describe_state_changes
 
 # A number with a unit is text in YAML as well, but for an exponent.
@@ -38,7 +38,7 @@ Totals = Mapping[tuple[str, str], int]
 
 
 def write_diff(
-    plan: Plan, database: str, leaks: Callable[[str], bool] = lambda _text: False, state: State | None = None
+    plan: Plan, database: str, leaks: Callable[[str], bool] = lambda _text: False, state: Snapshot | None = None
 ) -> list[dict[str, str]]:
     """Return the diff of one database, or an empty list if nothing changes and no revoke is suppressed.
 
@@ -141,7 +141,7 @@ def _privileges(
     option.
     """
     for change in changes:
-        if change.again:
+        if change.compensating:
             continue
         if isinstance(change, (model.Grant, model.GrantDefault)):
             if change.upgrade:
@@ -153,7 +153,7 @@ def _privileges(
                 yield 1, change, False
 
 
-def _count_objects(state: State) -> Totals:
+def _count_objects(state: Snapshot) -> Totals:
     totals: Counter[tuple[str, str]] = Counter()
     for group in state.groups:
         if group.schema is not None and group.column is None:

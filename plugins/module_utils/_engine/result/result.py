@@ -16,14 +16,14 @@ from typing import Any, Callable
 
 from ..common.failure import LARGEST
 from ..common.grouping import group_by, select
-from ..common.timestamps import instant
+from ..common.timestamps import format_timestamp
 from ..explain.items import build_items
 from ..model import changes as model
-from ..model.changes import Grant, Plan, Revoke, RevokeDefault, weight
+from ..model.changes import Grant, Plan, Revoke, RevokeDefault, count_privileges
 from ..model.options import PolicyOptions
-from ..model.policy import Loan
+from ..model.policy import TemporaryMembership
 from ..model.records import StoreStatus
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..model.state_changes import RecordUsage, SetExpiry
 from ..planner.diff.warnings import few
 from ..planner.sql.digest import compute_digest
@@ -58,7 +58,7 @@ def count_suppressed(changes: Iterable[Revoke | RevokeDefault]) -> dict[str, int
     """Return how many privileges each role keeps because of its override."""
     counts: dict[str, int] = {}
     for change in changes:
-        counts[change.grantee.name] = counts.get(change.grantee.name, 0) + weight(change)
+        counts[change.grantee.name] = counts.get(change.grantee.name, 0) + count_privileges(change)
     return dict(sorted(counts.items()))
 
 
@@ -73,7 +73,7 @@ def summary(plan: Plan) -> dict[str, Any]:
         return {(change.group.oid, change.member.oid) for change in found}
 
     def privileges(kind: type) -> int:
-        return sum(weight(change) for change in changes[kind] if not change.again)
+        return sum(count_privileges(change) for change in changes[kind] if not change.compensating)
 
     added = members(change for change in changes[model.AddMember] if not change.exists)
     raised = members(change for change in changes[model.AddMember] if change.exists and change.raised)
@@ -102,7 +102,7 @@ def summary(plan: Plan) -> dict[str, Any]:
     }
 
 
-def get_server_facts(state: State) -> dict[str, Any]:
+def get_server_facts(state: Snapshot) -> dict[str, Any]:
     """Return which server the run is connected to, and as whom."""
     server = state.server
     return {
@@ -114,7 +114,7 @@ def get_server_facts(state: State) -> dict[str, Any]:
     }
 
 
-def names_of(state: State) -> Iterator[str]:
+def names_of(state: Snapshot) -> Iterator[str]:
     """Return each name from the server that a result can show."""
     yield state.server.database
     yield state.server.full_version
@@ -124,21 +124,21 @@ def names_of(state: State) -> Iterator[str]:
     for group in (*state.groups, *state.named):
         yield group.column or ""
         yield from (item.label for item in group.members.objects())
-    for database, other in state.elsewhere.items():
+    for database, other in state.other_databases.items():
         yield database
-        yield from (label for dependency in other.belongings.dependencies for label in dependency.labels)
-        yield from (name for names in other.belongings.policies.values() for name in names)
+        yield from (label for dependency in other.role_dependencies.dependencies for label in dependency.labels)
+        yield from (name for names in other.role_dependencies.policies.values() for name in names)
 
 
-def list_loans(loans: Iterable[Loan]) -> list[dict[str, Any]]:
+def list_loans(loans: Iterable[TemporaryMembership]) -> list[dict[str, Any]]:
     """Return the access that is lent, by its end."""
     return [
         {
             "group": loan.group,
             "to": loan.member,
-            "until": instant(loan.until),
+            "until": format_timestamp(loan.until),
             "reason": loan.reason,
-            "asked_by": loan.asked_by,
+            "asked_by": loan.requested_by,
             "approved_by": loan.approved_by,
         }
         for loan in sorted(loans, key=lambda loan: (loan.until, loan.group, loan.member))
@@ -153,12 +153,12 @@ def _find_next_end(run: RunResult) -> str | None:
     ends += [change.until for change in planned if change.until is not None]
     ends += [*run.ends.values(), *(loan.until for loan in run.loans)]
     ends = [end for end in ends if end > (run.server.clock or 0)]
-    return instant(min(ends)) if ends else None
+    return format_timestamp(min(ends)) if ends else None
 
 
 def _find_usage_since(run: RunResult) -> str | None:
     for change in select(run.plan.state_changes, RecordUsage):
-        return instant(change.snapshot.since)
+        return format_timestamp(change.snapshot.since)
     return run.usage.since if run.usage else None
 
 
@@ -173,7 +173,7 @@ def list_warnings(run: RunResult, where: str) -> list[str]:
     ready = [
         f"role {name} has no undeclared privileges left in this database. If no other database needs it, remove its "
         "privilege_reconciliation: additive"
-        for name in run.plan.ready
+        for name in run.plan.unneeded_overrides
     ]
     texts += few(ready, "roles have no undeclared privileges left in this database")
     return [f"{where}: {text}" for text in texts]
@@ -189,7 +189,7 @@ def _list_changes(runs: Sequence[RunResult], lines: Sequence[PlanLine], applied:
         "state_changes": list_all_state_changes(runs),
         "altered_roles": list_altered_roles(changes),
         "new_schemas": [change.name for change in select(changes, model.CreateSchema)],
-        "temporary": {name: instant(end) for name, end in expiring.items()},
+        "temporary": {name: format_timestamp(end) for name, end in expiring.items()},
         "other_losses": [describe(line, applied=applied) for line in other_losses],
     }
 
@@ -240,7 +240,7 @@ def result_of(
         "changed": any(each.changed for each in runs),
         "check_mode": not applied,
         "suppressed_revoke_count": sum(counts["suppressed_revokes"].values()),
-        "unneeded_overrides": list(plan.ready),
+        "unneeded_overrides": list(plan.unneeded_overrides),
         "usage_since": _find_usage_since(run),
         **_list_changes(runs, lines, applied),
         "counts": counts,
@@ -261,8 +261,8 @@ def result_of(
     # To make all items takes long. That is not worth while if even the shortest possible ones are too many.
     sql = [text for each in runs for text in each.sql]
     least = sum(map(len, sql)) + SHORTEST["suppressed_revokes"] * _count(plan.suppressed)
-    grouped = find_grouped_reasons(plan.withheld)
-    least += SHORTEST["left_alone"] * _count(item.change for item in plan.withheld if item.reason not in grouped)
+    grouped = find_grouped_reasons(plan.skipped)
+    least += SHORTEST["left_alone"] * _count(item.change for item in plan.skipped if item.reason not in grouped)
     result = {**common, **_lists(run, sql, brief=False)} if 2 * least <= largest else {}
     if not result or size(result) > largest:
         result = _shorten(runs, common, rank_importance(lines), largest)
@@ -284,8 +284,8 @@ def _lists(run: RunResult, sql: Iterable[str], *, brief: bool, largest: float = 
         lists["explain"] = build_items(run.explained, brief=brief)
     if plan.suppressed:
         lists["suppressed_revokes"] = list_backlog(plan.suppressed, run.after or run.state, run.usage, brief=brief)
-    if plan.withheld:
-        items = list_skipped_changes(plan.withheld, brief=brief)
+    if plan.skipped:
+        items = list_skipped_changes(plan.skipped, brief=brief)
         number = len(items)
         while number > 1 and 2 * SHORTEST["left_alone"] * number > largest:
             number //= 2

@@ -17,9 +17,9 @@ from ..common.problems import Problem
 from ..explain.model import Explanation
 from ..explain.overview import AccessOverview
 from ..model.changes import Change, Plan
-from ..model.policy import Loan
+from ..model.policy import TemporaryMembership
 from ..model.records import Records
-from ..model.state import Server, State
+from ..model.snapshot import Server, Snapshot
 from ..model.statement import Statement
 from ..planner.diff.warnings import swept_away
 from ..summary.impact import Impact
@@ -40,7 +40,7 @@ class RunResult:
     plan: Plan
     sql: tuple[str, ...]
     server: Server
-    state: State
+    state: Snapshot
     session_role: str | None = None
     warnings: tuple[str, ...] = ()
     timings: Mapping[str, float] = field(default_factory=dict)
@@ -52,11 +52,11 @@ class RunResult:
     guards: tuple[Problem, ...] = ()
     ended: tuple[str, ...] = ()
     ends: Mapping[str, int] = field(default_factory=dict)
-    after: State | None = None
+    after: Snapshot | None = None
     usage: UsageReport | None = None
-    loans: tuple[Loan, ...] = ()
+    loans: tuple[TemporaryMembership, ...] = ()
     records: Records = field(default_factory=Records)
-    unended: tuple[Problem, ...] = ()
+    unrevoked: tuple[Problem, ...] = ()
     #: In check mode, the guards that the plan triggers, and what would make an apply fail.
     findings: tuple[EventLine, ...] = ()
 

@@ -18,8 +18,8 @@ from ..common.grouping import select
 from ..common.names import describe_object
 from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import join_names
-from ..model.changes import Change, Grant, GrantDefault, Revoke, RevokeDefault, Withheld
-from ..model.state import Object
+from ..model.changes import Change, Grant, GrantDefault, Revoke, RevokeDefault, SkippedChange
+from ..model.snapshot import Object
 from ..model.statement import SHOWN
 from ..planner.diff.filters import UNMANAGED_PRIVILEGE
 from ..planner.sql.order import write_sql
@@ -98,7 +98,7 @@ class Items:
         return items[:most]
 
 
-def find_grouped_reasons(withheld: Iterable[Withheld]) -> set[str]:
+def find_grouped_reasons(withheld: Iterable[SkippedChange]) -> set[str]:
     """Return the reasons for which objects with the same difference share an item.
 
     An extension can bring hundreds of objects, and an unmanaged schema thousands. They must not crowd the plan out of
@@ -109,7 +109,7 @@ def find_grouped_reasons(withheld: Iterable[Withheld]) -> set[str]:
     return {"extension", UNMANAGED_PRIVILEGE} if count > _MOST_UNMANAGED else {"extension"}
 
 
-def list_skipped_changes(withheld: Sequence[Withheld], *, brief: bool) -> Items:
+def list_skipped_changes(withheld: Sequence[SkippedChange], *, brief: bool) -> Items:
     """List the changes that a run does not make for other reasons."""
     grouped = find_grouped_reasons(withheld)
 

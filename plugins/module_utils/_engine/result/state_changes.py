@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ..common.grouping import group_by, select
 from ..common.privileges import PUBLIC, STORE_SCHEMA, sort_privileges
-from ..common.timestamps import instant
+from ..common.timestamps import format_timestamp
 from ..model.records import MEMBERSHIP, ROLE, Subject
 from ..model.state_changes import (
     AddDirectoryUser,
@@ -96,7 +96,7 @@ def _describe(changes: Sequence[StateChange]) -> Iterator[_Item]:
         if roles:
             yield _Item("password_fingerprint", roles, verb, f"the password fingerprint of {join_roles(roles)}")
     for usage in select(changes, RecordUsage):
-        since = instant(usage.snapshot.since)[:16]
+        since = format_timestamp(usage.snapshot.since)[:16]
         yield _Item("privilege_usage", [], "record", f"a usage snapshot (tracked since {since} UTC)")
 
 
@@ -111,16 +111,18 @@ def _describe_expiries(changes: Sequence[StateChange]) -> Iterator[_Item]:
     for (until, orphaned), records in sorted(group_by(closed, lambda record: (record.until, record.orphaned)).items()):
         note = "; a role no longer exists under that name" if orphaned else ""
         for roles, access in _describe_subjects([record.subject for record in records], None):
-            yield _Item("entry_expiry", roles, "close", f"the record of {access} (expired {instant(until)}{note})")
+            yield _Item(
+                "entry_expiry", roles, "close", f"the record of {access} (expired {format_timestamp(until)}{note})"
+            )
 
 
 def _choose_template(change: SetExpiry) -> tuple[str, str]:
     if change.until is None:
-        return "make", f"{{}} permanent (was until {instant(change.before or 0)})"
+        return "make", f"{{}} permanent (was until {format_timestamp(change.before or 0)})"
     if change.before is None or change.before == change.until:
-        return "expire", f"{{}} at {instant(change.until)}"
+        return "expire", f"{{}} at {format_timestamp(change.until)}"
     verb = "shorten" if change.shortens else "extend"
-    return verb, f"{{}} from {instant(change.before)} to {instant(change.until)}"
+    return verb, f"{{}} from {format_timestamp(change.before)} to {format_timestamp(change.until)}"
 
 
 def _describe_subjects(
@@ -173,7 +175,7 @@ def _describe_objects(subject: Subject, names: list[str], totals: dict[tuple[str
 def _describe_temporary_access(changes: Sequence[StateChange]) -> Iterator[_Item]:
     for grant in select(changes, OpenTemporaryAccess):
         group, member = quote_role(grant.group), quote_role(grant.member)
-        text = f"temporary membership in {group} for {member} at {instant(grant.until)}"
+        text = f"temporary membership in {group} for {member} at {format_timestamp(grant.until)}"
         yield _Item("temporary_access", [grant.member], "expire", f"{text} ({grant.reason})")
     for change in changes:
         if not isinstance(change, (ShortenTemporaryAccess, CloseTemporaryAccess)):
@@ -181,10 +183,13 @@ def _describe_temporary_access(changes: Sequence[StateChange]) -> Iterator[_Item
         record = change.record
         access = f"temporary membership in {quote_role(record.group)} for {quote_role(record.member)}"
         if isinstance(change, ShortenTemporaryAccess):
-            verb, text = "shorten", f"{access} from {instant(record.until)} to {instant(change.until)}"
+            verb, text = (
+                "shorten",
+                f"{access} from {format_timestamp(record.until)} to {format_timestamp(change.until)}",
+            )
         elif change.declared:
             verb = "convert"
-            text = f"{access} to a declared membership, which no longer expires at {instant(record.until)}"
+            text = f"{access} to a declared membership, which no longer expires at {format_timestamp(record.until)}"
         else:
             verb, text = "close", f"the record of {access}"
         yield _Item("temporary_access", [record.member], verb, text)

@@ -29,7 +29,7 @@ from ..model.records import (
     TemporaryAccess,
     UsageSnapshot,
 )
-from ..model.state import Identity
+from ..model.snapshot import Identity
 
 
 def _microseconds(column: str) -> str:

@@ -28,7 +28,7 @@ from ..db.transaction import as_failures, begin, ending
 from ..model.options import RunOptions
 from ..model.quoting import compose, to_text
 from ..model.records import Records, StoreStatus, UsageSnapshot
-from ..model.state import Identity, RoleRef, State
+from ..model.snapshot import Identity, RoleRef, Snapshot
 from ..model.state_changes import CreateStore
 from . import reads, schema, writes
 from .trust import UNUSABLE, check_store
@@ -82,7 +82,7 @@ class Store:
             self._connection.close()
             self._connection = None
 
-    def read(self, state: State | None = None) -> Records:
+    def read(self, state: Snapshot | None = None) -> Records:
         """Return the current records. If the store is unusable, they are empty and their status says why.
 
         Roles are named as in ``state``, if given. The store's own view differs after a concurrent rename, and for

@@ -22,10 +22,10 @@ from typing import Any
 from ..common.driver import sql
 from ..common.grouping import select
 from ..common.privileges import PUBLIC, PUBLIC_OID, STORE_SCHEMA
-from ..common.timestamps import instant
+from ..common.timestamps import format_timestamp
 from ..model.quoting import compose, to_text
 from ..model.records import MEMBERSHIP, ROLE, UsageSnapshot
-from ..model.state import Identity
+from ..model.snapshot import Identity
 from ..model.state_changes import (
     AddDirectoryUser,
     CloseExpiry,
@@ -87,7 +87,7 @@ def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
     ]
     for shortened in select(write.changes, ShortenTemporaryAccess):
         update = f"UPDATE {STORE_SCHEMA}.temporary_access SET until = least(until, {{}}) WHERE id = {{}}"
-        statements.append(_with_values(update, instant(shortened.until), shortened.record.id))
+        statements.append(_with_values(update, format_timestamp(shortened.until), shortened.record.id))
     for usage in select(write.changes, RecordUsage):
         statements += _record_usage(usage.snapshot, identity)
     return statements
@@ -146,7 +146,7 @@ def _new_row(role: str, write: PendingWrite, identity: Identity) -> dict[str, An
 def _expiry_row(change: SetExpiry, until: int, write: PendingWrite, identity: Identity) -> dict[str, Any]:
     subject = change.subject
     row = _new_row(subject.role, write, identity)
-    row.update(kind=subject.kind, until=instant(until), entry=change.entry)
+    row.update(kind=subject.kind, until=format_timestamp(until), entry=change.entry)
     if subject.kind == MEMBERSHIP:
         row.update(object=subject.name, object_oid=write.role_oids[subject.name])
     elif subject.is_privilege:
@@ -173,8 +173,8 @@ def _temporary_row(change: OpenTemporaryAccess, write: PendingWrite, identity: I
         "row_version": write.row_versions[change.group, change.member],
         "grantor_oid": write.grantors.get((change.group, change.member)),
         "granted_at": "now",
-        "first_granted_at": instant(change.first_granted_at),
-        "until": instant(change.until),
+        "first_granted_at": format_timestamp(change.first_granted_at),
+        "until": format_timestamp(change.until),
         "reason": change.reason,
         "requested_by": change.requested_by,
         "approved_by": change.approved_by,
@@ -204,7 +204,7 @@ def _invalidate_fingerprints(write: PendingWrite, identity: Identity) -> list[st
 
 
 def _record_usage(snapshot: UsageSnapshot, identity: Identity) -> list[str]:
-    now = instant(snapshot.recorded_at)
+    now = format_timestamp(snapshot.recorded_at)
     rows = []
     for seen in snapshot.seen:
         row = dict(zip(("role", "privilege", "schema", "object", "statements"), seen))
@@ -213,8 +213,8 @@ def _record_usage(snapshot: UsageSnapshot, identity: Identity) -> list[str]:
         "database_oid": identity.database_oid,
         "system_identifier": identity.system_identifier,
         "recorded_at": now,
-        "began": instant(snapshot.began),
-        "since": instant(snapshot.since),
+        "began": format_timestamp(snapshot.began),
+        "since": format_timestamp(snapshot.since),
         "counters": snapshot.counters,
         "calls": snapshot.calls,
     }

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from ..catalog.hba_rules import AuthenticationChange
 from ..common.grouping import group_by, select
 from ..common.problems import Problem
-from ..common.timestamps import instant
+from ..common.timestamps import format_timestamp
 from ..model.changes import (
     AlterRole,
     AlterSchemaOwner,
@@ -24,7 +24,7 @@ from ..model.changes import (
     CreateSchema,
     DropOwned,
     DropRole,
-    Handed,
+    ReassignedCode,
     ReassignOwned,
     RemoveMember,
     SetConfig,
@@ -32,8 +32,8 @@ from ..model.changes import (
     Value,
 )
 from ..model.dependencies import OWNER, Dependency
-from ..model.settings import shown
-from ..model.state import State
+from ..model.settings import format_value
+from ..model.snapshot import Snapshot
 from ..model.terminations import plan_terminations
 from .lines import Action, EventLine, Tenses
 from .names import join_roles, quote_name, quote_role
@@ -42,7 +42,7 @@ from .names import join_roles, quote_name, quote_role
 WOULD_FAIL = "An apply would fail:"
 
 
-def list_events(changes: Sequence[Change], state: State) -> list[EventLine]:
+def list_events(changes: Sequence[Change], state: Snapshot) -> list[EventLine]:
     """Return the lines for these changes. ``state`` is the state before the plan."""
     return [
         *_list_created_and_dropped_roles(changes),
@@ -52,7 +52,7 @@ def list_events(changes: Sequence[Change], state: State) -> list[EventLine]:
     ]
 
 
-def list_other_losses(changes: Sequence[Change], state: State) -> list[EventLine]:
+def list_other_losses(changes: Sequence[Change], state: Snapshot) -> list[EventLine]:
     """Return the lines about sessions, temporary memberships, and the objects of retired roles."""
     return [
         *_list_terminations(changes, state),
@@ -104,7 +104,7 @@ def _list_created_and_dropped_roles(changes: Sequence[Change]) -> Iterator[Event
         yield EventLine(action, subject, _passive(participle, plural=plural), roles, lost=action is Action.DROP)
 
 
-def _list_role_properties(changes: Sequence[Change], state: State) -> Iterator[EventLine]:
+def _list_role_properties(changes: Sequence[Change], state: Snapshot) -> Iterator[EventLine]:
     roles: dict[tuple[str, Tenses, bool], set[str]] = defaultdict(set)
     for change in changes:
         if isinstance(change, (AlterRole, CommentRole, CreateRole, SetConfig, SetPassword)):
@@ -115,7 +115,7 @@ def _list_role_properties(changes: Sequence[Change], state: State) -> Iterator[E
         yield EventLine(Action.ALTER, f"{join_roles(names)}: {name}", predicate, names, lost=lost)
 
 
-def _describe_properties(change: Change, state: State) -> Iterator[tuple[str, Tenses, bool]]:
+def _describe_properties(change: Change, state: Snapshot) -> Iterator[tuple[str, Tenses, bool]]:
     """Yield the name of each property that changes, what happens to it, and whether that is a loss."""
     if isinstance(change, SetPassword) and change.clear:
         # Only a superuser can see whether there is one, and all logins must get the same plan.
@@ -126,13 +126,15 @@ def _describe_properties(change: Change, state: State) -> Iterator[tuple[str, Te
         yield "comment", _passive("set" if change.comment else "removed"), False
     elif isinstance(change, SetConfig):
         # The previous value is omitted, because it may be a secret that this run does not know.
-        participle = "reset" if change.value is None else f"set to {_quote_value(shown(change.name, change.value))}"
+        participle = (
+            "reset" if change.value is None else f"set to {_quote_value(format_value(change.name, change.value))}"
+        )
         yield f"setting {quote_name(change.name, 'parameter')}", _passive(participle), False
     elif isinstance(change, (AlterRole, CreateRole)):
         yield from _describe_attributes(change, state)
 
 
-def _describe_attributes(change: AlterRole | CreateRole, state: State) -> Iterator[tuple[str, Tenses, bool]]:
+def _describe_attributes(change: AlterRole | CreateRole, state: Snapshot) -> Iterator[tuple[str, Tenses, bool]]:
     """Describe the attributes that have a value. Those that are only granted or revoked are privilege lines."""
     for attribute in ("inherit", "connection_limit", "valid_until"):
         if attribute not in change.attributes:
@@ -151,14 +153,14 @@ def _describe_attributes(change: AlterRole | CreateRole, state: State) -> Iterat
 
 
 def _show_attribute(attribute: str, value: Value) -> str:
-    return instant(value) if attribute == "valid_until" else str(value).lower()
+    return format_timestamp(value) if attribute == "valid_until" else str(value).lower()
 
 
 def _quote_value(value: str) -> str:
     return "'" + value.replace("'", "''") + "'"
 
 
-def _list_schemas(changes: Sequence[Change], state: State) -> Iterator[EventLine]:
+def _list_schemas(changes: Sequence[Change], state: Snapshot) -> Iterator[EventLine]:
     def describe_owner(change: CreateSchema) -> str:
         # Any other owner has a line about its owner privileges.
         owner = None if change.owner is None else state.roles.get(change.owner.oid)
@@ -182,7 +184,7 @@ def _name_schemas(names: Sequence[str]) -> str:
     return f"{noun} {', '.join(quote_name(name) for name in names)}"
 
 
-def _list_terminations(changes: Sequence[Change], state: State) -> Iterator[EventLine]:
+def _list_terminations(changes: Sequence[Change], state: Snapshot) -> Iterator[EventLine]:
     terminations = plan_terminations(changes, state.server.version).values()
     for only_in_transaction, same in sorted(group_by(terminations, lambda item: item.only_in_transaction).items()):
         roles = tuple(sorted(item.role.name for item in same))
@@ -194,19 +196,19 @@ def _list_terminations(changes: Sequence[Change], state: State) -> Iterator[Even
 
 def _list_temporary_memberships(changes: Sequence[Change]) -> Iterator[EventLine]:
     for change in select(changes, RemoveMember):
-        if change.lent and not (change.option or change.replaced):
+        if change.temporary and not (change.option or change.replaced):
             member, group = change.member.name, change.group.name
             subject = f"the temporary membership of {quote_role(member)} in {quote_role(group)}"
             yield EventLine(Action.DROP, subject, _passive("revoked"), (member,), "role", (group,), lost=True)
 
 
-def _list_retirements(changes: Sequence[Change], state: State) -> Iterator[EventLine]:
+def _list_retirements(changes: Sequence[Change], state: Snapshot) -> Iterator[EventLine]:
     retirements = [change for change in changes if isinstance(change, (DropOwned, ReassignOwned))]
     members = group_by(state.memberships if retirements else (), lambda row: row.group)
     for database, same in group_by(retirements, lambda change: change.database).items():
         # A database is missing if an earlier attempt of this run has already committed its statements.
-        source = state if database is None else state.elsewhere.get(database)
-        found = () if source is None else source.belongings.dependencies
+        source = state if database is None else state.other_databases.get(database)
+        found = () if source is None else source.role_dependencies.dependencies
         dependencies = group_by(found, lambda dependency: dependency.role)
         for change in same:
             own = dependencies.get(change.role.oid, [])
@@ -218,7 +220,7 @@ def _list_retirements(changes: Sequence[Change], state: State) -> Iterator[Event
 
 
 def _describe_reassignment(change: ReassignOwned, dependencies: Sequence[Dependency]) -> EventLine:
-    role, owner = change.role.name, change.heir.name
+    role, owner = change.role.name, change.new_owner.name
     participle = f"reassigned to {quote_role(owner)}"
     if change.database is not None:
         owned = _name_objects(dependency for dependency in dependencies if dependency.is_reassigned)
@@ -231,9 +233,9 @@ def _describe_reassignment(change: ReassignOwned, dependencies: Sequence[Depende
     return EventLine(Action.ALTER, subject, predicate, (role, owner), lost=True, database=change.database or "")
 
 
-def _name_code(code: Handed) -> str:
+def _name_code(code: ReassignedCode) -> str:
     users = f" (usable by {', '.join(code.users)})" if code.users else ""
-    return f"{code.sort} {', '.join(code.names)}{users}"
+    return f"{code.kind} {', '.join(code.names)}{users}"
 
 
 def _describe_drop_owned(

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from ..common.privileges import KINDS, PUBLIC, is_system_schema, sort_privileges
-from ..model.state import Members, State
+from ..model.snapshot import ObjectList, Snapshot
 from .lines import ATTRIBUTE, MEMBERSHIP, Form, PrivilegeLine, SchemaObjects
 
 #: "All except" is written only if it replaces at least this many names for each exception.
@@ -52,8 +52,8 @@ class Inventory:
         state: A state that has either all objects of a schema or none of them, except for system schemas.
     """
 
-    def __init__(self, state: State) -> None:
-        self._members: dict[tuple[str, str], list[Members]] = defaultdict(list)
+    def __init__(self, state: Snapshot) -> None:
+        self._members: dict[tuple[str, str], list[ObjectList]] = defaultdict(list)
         for group in state.groups:
             if group.column is not None or group.schema is None:
                 continue

@@ -20,7 +20,7 @@ from ..access.role_sets import RoleSet
 from ..catalog.hba_rules import AuthenticationChange
 from ..common.privileges import KINDS
 from ..model.changes import Change
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from .effective import list_effective_facts, list_role_names, omit_implied_by_public
 from .events import list_authentication_changes, list_events
 from .grouping import Fact, Inventory, merge_facts
@@ -102,7 +102,7 @@ def assess_impact(
     return Impact(lines, _compute_digest(covered, after, replace(marks, short_lived=short_lived), authentication))
 
 
-def list_plan_lines(changes: Sequence[Change], state: State, impact: Impact) -> list[PlanLine]:
+def list_plan_lines(changes: Sequence[Change], state: Snapshot, impact: Impact) -> list[PlanLine]:
     """Return all lines about a plan's changes, unsorted. ``state`` is the state before the plan."""
     # Effective access is compared only in the connected database.
     elsewhere = list_statement_facts(change for change in changes if change.database is not None)

@@ -23,12 +23,12 @@ from ..model.changes import (
     CreateRole,
     Grant,
     GrantDefault,
-    LendUsage,
     RemoveMember,
     Revoke,
     RevokeDefault,
+    TransientUsage,
 )
-from ..model.state import RoleRef
+from ..model.snapshot import RoleRef
 from .grouping import Fact
 from .lines import ATTRIBUTE, MEMBERSHIP, Action, Form
 
@@ -53,7 +53,7 @@ def list_statement_facts(changes: Iterable[Change]) -> list[Fact]:
             facts += _list_membership(change)
         elif isinstance(change, (AlterRole, CreateRole)):
             facts += _list_attributes(change)
-        elif isinstance(change, LendUsage):
+        elif isinstance(change, TransientUsage):
             form = Form(Action.HOLD, "schema", database=change.database or "")
             facts.append(Fact(form, _get_names(change.role), frozenset({"USAGE"}), "", (change.schema,)))
     return facts
@@ -154,11 +154,11 @@ def _get_names(role: RoleRef) -> frozenset[str]:
 def _choose_forms(change: Grant | Revoke | GrantDefault | RevokeDefault, form: Form) -> list[Form]:
     """Return a form for the privilege and one for its grant option, as far as the statement changes them."""
     if isinstance(change, (Revoke, RevokeDefault)):
-        action = Action.REVOKE if change.again else Action.LOSE
-        return [form._replace(action=action, grant_option=change.option_only, redundant=change.again)]
-    if isinstance(change, Grant) and change.lent:
+        action = Action.REVOKE if change.compensating else Action.LOSE
+        return [form._replace(action=action, grant_option=change.option_only, redundant=change.compensating)]
+    if isinstance(change, Grant) and change.transient:
         return [form._replace(action=Action.HOLD, grant_option=change.with_grant_option)]
-    if change.again:
+    if change.compensating:
         return [form._replace(action=Action.GRANT, grant_option=change.with_grant_option, redundant=True)]
     forms = []
     if not change.upgrade:

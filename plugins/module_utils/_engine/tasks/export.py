@@ -30,7 +30,7 @@ from ..export.omissions import list_warnings, summarize_omissions
 from ..export.options import Selection
 from ..export.roles import count_entries
 from ..model.options import RunOptions
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..result.result import get_server_facts, names_of
 from ..store.store import Store
 from ..validation.options import Options
@@ -117,7 +117,7 @@ def _write_manifest(task: Task, dest: str, result: dict[str, Any]) -> None:
         result["diff"] = [{"before": shown, "after": after, "before_header": dest, "after_header": dest}]
 
 
-def _look_for(state: State, choice: Selection, warn: Callable[[str], None]) -> None:
+def _look_for(state: Snapshot, choice: Selection, warn: Callable[[str], None]) -> None:
     """Warn of patterns that nothing matches. Raises Failure where none of an option does: a typo must not make an
     export of nothing, and overwrite a good one with it.
     """
@@ -141,7 +141,7 @@ def _look_for(state: State, choice: Selection, warn: Callable[[str], None]) -> N
         raise as_failure(problems)
 
 
-def _result(state: State, flat: ExportedManifest) -> dict[str, Any]:
+def _result(state: Snapshot, flat: ExportedManifest) -> dict[str, Any]:
     return {
         "changed": False,
         "manifest": flat.manifest,

@@ -92,7 +92,7 @@ def reconcile_access(task: Task, signals: Signals) -> dict[str, Any]:
     problems = [problem for run in runs for problem in run.problems]
     if problems and not task.check_mode:
         task.done = result
-        failed = as_failure(problems).with_lines(first.lines)
+        failed = as_failure(problems).with_lines(first.line_numbers)
         raise failed.after_all_else(result["sql"]) if result["changed"] else failed
     return result
 
@@ -219,7 +219,7 @@ class _DatabaseRun:
         until the plan is approved, because their views can depend on them.
         """
         mode = self.options.policy_options.mode
-        if not self._policy.people or mode in ("additive", "ends_only"):
+        if not self._policy.directory_groups or mode in ("additive", "ends_only"):
             return
         try:
             with self._connected() as (connection, store, options):
@@ -230,7 +230,7 @@ class _DatabaseRun:
             return
         self._warn_about(run, options)
         self.unreported.append(run)
-        self.problems += run.unended
+        self.problems += run.unrevoked
 
     def prepare(self) -> None:
         """Plan the database as an apply does, without files and warnings. Raises Failure if the apply would fail."""
@@ -252,7 +252,7 @@ class _DatabaseRun:
             self._revoke_expired(connection, store, options)
             goal, options = self._choose_goal(options)
             run = reconcile(connection, store, goal, options)
-            self.problems += run.unended
+            self.problems += run.unrevoked
             try:
                 self.problems += check_retained_access(connection, run, options)
                 if options.page_file and run.records.status.read_problem is None:
@@ -302,7 +302,7 @@ class _DatabaseRun:
     def _find_due(self, connection: Connection, store: Store, options: RunOptions) -> Sequence[DueRecord]:
         """Return the records whose access this task revokes. Raises Failure if that is all it does, and it cannot."""
         request = self._request
-        only_observes = self._policy.empty and (options.explain or options.records_usage)
+        only_observes = self._policy.is_empty and (options.explain or options.records_usage)
         only_revokes = options.policy_options.mode == "ends_only" or (request is not None and request.hours == 0)
         if not only_revokes and (request is not None or only_observes):
             return []
@@ -328,13 +328,13 @@ class _DatabaseRun:
 
     def _warn_about(self, run: RunResult, options: RunOptions) -> None:
         for text in list_warnings(run, options.where):
-            self._task.warn(add_lines(text, self._policy.lines))
+            self._task.warn(add_lines(text, self._policy.line_numbers))
 
     def _make_result(self, run: RunResult, options: RunOptions, history: Sequence[Any]) -> dict[str, Any]:
         task, policy = self._task, self._policy
         self._warn_about(run, options)
         has_other_purpose = options.explain or options.records_usage or self._request is not None
-        if policy.empty and not has_other_purpose and options.policy_options.mode != "ends_only":
+        if policy.is_empty and not has_other_purpose and options.policy_options.mode != "ends_only":
             options.warn(_NOTHING)
         earlier = [each for each in self.unreported if each.changed]
         self.unreported = []
@@ -370,8 +370,8 @@ class _DatabaseRun:
         temporary_access = [] if grants_temporary_access else list_temporary_access(result)
         result["summary"] = [header, *map(str, list_rows(result, body, temporary_access))]
         if options.explain:
-            answers = format_explanations(result["explain"], options.explain, reasons=not policy.empty)
-            result["summary"] = answers if policy.empty else [*result["summary"], *answers]
+            answers = format_explanations(result["explain"], options.explain, reasons=not policy.is_empty)
+            result["summary"] = answers if policy.is_empty else [*result["summary"], *answers]
         if options.page_file:
             rows = list_rows(result, render(lines, schemas, applied=applied))
             task.allow_in_output(lambda: [row.text for row in rows])
@@ -391,7 +391,7 @@ class _DatabaseRun:
                 with closing(Store(identity, options)) as store:
                     yield connection, store, options
             except Failure as failure:
-                raise failure.with_lines(self._policy.lines) from None
+                raise failure.with_lines(self._policy.line_numbers) from None
 
     def _complete_options(self, connection: Connection) -> RunOptions:
         task, login, signals = self._task, self._login, self._signals

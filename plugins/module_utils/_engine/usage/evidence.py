@@ -17,7 +17,7 @@ from ..common.driver import Connection
 from ..db.queries import SYSTEM_IDENTIFIER, Query, fetch
 from ..model.quoting import compose
 from ..model.records import UsageSnapshot
-from ..model.state import State
+from ..model.snapshot import Snapshot
 
 #: From this version on, statements that only differ in a renamed table are one (seen in 18.6 and 19 beta).
 MERGES_RENAMED = 18
@@ -336,7 +336,7 @@ class UsageEvidence(NamedTuple):
     stored: bool = False
 
 
-def read_statements(connection: Connection, state: State, name: str = "") -> Statements:
+def read_statements(connection: Connection, state: Snapshot, name: str = "") -> Statements:
     """Return what a server knows about statements in the database. This takes two round trips.
 
     ``name``: that of a standby. ``state``: that of the primary.
@@ -384,7 +384,7 @@ def read_statements(connection: Connection, state: State, name: str = "") -> Sta
     return Statements(name, None, since, rows, running, tables, counters, standby, subscribers)
 
 
-def _read_creation_time(connection: Connection, state: State, schema: str, *, finds_age: bool) -> Sequence[Any]:
+def _read_creation_time(connection: Connection, state: Snapshot, schema: str, *, finds_age: bool) -> Sequence[Any]:
     """Return a row with the earliest time at which the database is known to have existed, or with None."""
     if finds_age:
         return fetch(connection, [(_CREATED, ())])[0][0]
@@ -395,7 +395,7 @@ def _read_creation_time(connection: Connection, state: State, schema: str, *, fi
 
 def read_usage(
     connection: Connection,
-    state: State,
+    state: Snapshot,
     snapshot: UsageSnapshot | None,
     standbys: Sequence[Statements] | None = None,
 ) -> UsageEvidence:

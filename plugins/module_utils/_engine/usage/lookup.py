@@ -13,7 +13,7 @@ from ..common.failure import Failure
 from ..db.transaction import read_only
 from ..model.options import RunOptions
 from ..model.records import StoreStatus, UsageSnapshot
-from ..model.state import State
+from ..model.snapshot import Snapshot
 from ..model.state_changes import RecordUsage
 from ..store.store import Store
 from .evidence import Seen, Statements, UsageEvidence, key_of, read_statements, read_usage
@@ -21,7 +21,7 @@ from .report import UsageReport
 
 
 def look_up_usage(
-    connection: Connection, store: Store, status: StoreStatus, state: State, options: RunOptions
+    connection: Connection, store: Store, status: StoreStatus, state: Snapshot, options: RunOptions
 ) -> UsageEvidence:
     """Return the usage evidence from the primary, the standbys and earlier snapshots. Raises Failure."""
     if status.read_problem is not None and status.reachable:
@@ -40,7 +40,7 @@ def look_up_usage(
     return read_usage(connection, state, snapshot, found)
 
 
-def plan_snapshot(usage: UsageEvidence, state: State) -> RecordUsage:
+def plan_snapshot(usage: UsageEvidence, state: Snapshot) -> RecordUsage:
     """Return the change that records the usage. Raises Failure if the server has no statement statistics."""
     if usage.counters is None:
         raise Failure("not_supported", f"could not take a usage snapshot: {usage.problem}")

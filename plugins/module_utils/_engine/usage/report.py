@@ -14,8 +14,8 @@ from typing import NamedTuple, Optional
 
 from ..access.role_sets import IMMEDIATE, RoleGraph
 from ..common.privileges import BOOTSTRAP_OID
-from ..common.timestamps import instant
-from ..model.state import State
+from ..common.timestamps import format_timestamp
+from ..model.snapshot import Snapshot
 from .evidence import MERGES_RENAMED, Seen, Statement, UsageEvidence
 from .statement_text import (
     ANYWHERE,
@@ -196,7 +196,7 @@ class _Trace:
 class UsageReport:
     """Tells for each privilege whether it is used."""
 
-    def __init__(self, usage: UsageEvidence, state: State) -> None:
+    def __init__(self, usage: UsageEvidence, state: Snapshot) -> None:
         self._usage = usage
         self._state = state
         self._roles = RoleGraph(state)
@@ -436,7 +436,7 @@ class UsageReport:
     @property
     def since(self) -> str | None:
         """Since when all statements are known, None if they are not."""
-        return None if self._usage.problem else instant(self._usage.since)
+        return None if self._usage.problem else format_timestamp(self._usage.since)
 
     def describe(
         self, grantee: int, kind: str, schema: str | None, names: Iterable[str], privilege: str
@@ -547,4 +547,4 @@ def format_usage(usage: str) -> str:
 
 def write_time(microseconds: int) -> str:
     """Return a point in time to the minute."""
-    return f"{instant(microseconds // 60_000_000 * 60_000_000)[:16]} UTC"
+    return f"{format_timestamp(microseconds // 60_000_000 * 60_000_000)[:16]} UTC"

@@ -22,12 +22,12 @@ from ....module_utils._engine.common.text_checks import TEXTS, Refused, describe
 from ....module_utils._engine.manifest.builder import Builder
 from ....module_utils._engine.manifest.declarations import Cluster, Declarations
 from ....module_utils._engine.model.policy import (
-    DefaultRule,
-    DesiredEdge,
+    DefaultPrivilegeEntry,
+    DesiredMembership,
     DesiredRole,
     DesiredSchema,
     ExpectedDatabase,
-    Rule,
+    GrantEntry,
 )
 from ....module_utils._engine.validation.fields import Fields
 from ....module_utils._engine.validation.options import IGNORED
@@ -150,7 +150,7 @@ class OperatorBuilder(Builder):
         # The operator removes a comment that the resource does not have, and an empty one is none to it.
         comment = (fields["comment"] or "") if (fields["comment"] or "").strip() else ""
         role = DesiredRole(name, fields.path, comment=comment, attributes=attributes, login_key="passwordSecretRef")
-        role = replace(role, named_password=named)
+        role = replace(role, has_password_source=named)
         role = replace(role, password_encryption=fields["passwordEncryption"] or role.password_encryption)
         self._declared.add_role(role)
         for key in ("inRole", "role"):
@@ -158,9 +158,9 @@ class OperatorBuilder(Builder):
         self.add_groups(name, flags, "inRole")
         self.add_members(name, flags, "role")
 
-    def read_edge(self, group: str, member: str, options: Fields) -> DesiredEdge:
+    def read_edge(self, group: str, member: str, options: Fields) -> DesiredMembership:
         """Return a membership that a new member inherits if it has INHERIT."""
-        return replace(super().read_edge(group, member, options), by_attribute=True)
+        return replace(super().read_edge(group, member, options), inherit_by_attribute=True)
 
     def add_schema(self, fields: Fields) -> None:
         """Add a Schema."""
@@ -183,12 +183,14 @@ class OperatorBuilder(Builder):
         if kind is None:
             return
         # GRANT ON TABLE takes views as well, and no resource says which it is.
-        rule = Rule((role or "",), names, privileges.COVERS[kind], schema, None, fields.path, alone=True)
+        rule = GrantEntry(
+            (role or "",), names, privileges.COVERS[kind], schema, None, fields.path, without_implied=True
+        )
         rules = list(self._read_objects(fields, rule))
         if role is not None and names:
             self.add_rules(rules)
 
-    def _read_objects(self, fields: Fields, rule: Rule) -> Iterator[Rule]:
+    def _read_objects(self, fields: Fields, rule: GrantEntry) -> Iterator[GrantEntry]:
         """A rule for each object of a Grant, none if it does not say in a usable way what it is about."""
         kind, items, path = rule.kind, fields.items("objects"), fields.path_of("objects")
         if kind in ("database", "schema"):
@@ -196,16 +198,16 @@ class OperatorBuilder(Builder):
             if items:
                 self._report.add(path, f"must not be there for a {kind}, which the key {kind} names: leave it out")
             elif name is not None:
-                yield replace(rule, schema=None, name=name, place=fields.path_of(kind))
+                yield replace(rule, schema=None, name=name, object_path=fields.path_of(kind))
         elif fields.omitted("objects"):
             self._report.add(path, f"is required: the names of {kind}s, or [] for every one in the schema")
         elif any(item.value == "*" for item in items):
             self._report.add(path, f"'*' would be a {kind} of this name: write [] for every {kind} in the schema")
         elif rule.schema is not None and "objects" not in fields.broken:
             if not items:
-                yield replace(rule, name="*", place=path)
+                yield replace(rule, name="*", object_path=path)
             for item in items:
-                yield replace(rule, name=item.value, place=item.path)
+                yield replace(rule, name=item.value, object_path=item.path)
 
     def add_default_privilege(self, fields: Fields) -> None:
         """Add a DefaultPrivilege."""
@@ -214,7 +216,9 @@ class OperatorBuilder(Builder):
         names = self._read_names(fields, kind)
         schema = self._read_schema(fields, kind, without="schema")
         if role and owner and kind and names and (schema is not None or kind == "schema"):
-            self.add_default_rules([DefaultRule(owner, schema, kind, role, names, fields.path, alone=True)])
+            self.add_default_rules(
+                [DefaultPrivilegeEntry(owner, schema, kind, role, names, fields.path, without_implied=True)]
+            )
 
     def _read_schema(self, fields: Fields, kind: str | None, without: str) -> str | None:
         """The schema of a Grant or a DefaultPrivilege, which every kind of object has but one."""

@@ -20,7 +20,7 @@ from ....module_utils._engine.common.text_checks import TEXTS, Refused, show
 from ....module_utils._engine.manifest.builder import Builder
 from ....module_utils._engine.manifest.declarations import Declarations
 from ....module_utils._engine.manifest.spec import CONFIG, OBJECT_NAME, ON_TYPE, ON_TYPES, ROLE_OPTIONS, STATE
-from ....module_utils._engine.model.policy import DesiredEdge, ExpectedDatabase
+from ....module_utils._engine.model.policy import DesiredMembership, ExpectedDatabase
 from ....module_utils._engine.validation.fields import Fields
 from ....module_utils._engine.validation.options import IGNORED, Option, Options
 from ....module_utils._engine.validation.report import Report
@@ -221,10 +221,10 @@ class PgrolesBuilder(Builder):
             message = "must have exactly one of from_env, secretRef and generate"
             self._report.add(source.path, message, role=fields["name"])
 
-    def read_edge(self, group: str, member: str, options: Fields) -> DesiredEdge:
+    def read_edge(self, group: str, member: str, options: Fields) -> DesiredMembership:
         """Return a membership. An omitted ``inherit`` is true, also for one that exists."""
         edge = super().read_edge(group, member, options)
-        return edge if edge.inherit is not None else replace(edge, inherit=True, unsaid=True)
+        return edge if edge.inherit is not None else replace(edge, inherit=True, inherit_omitted=True)
 
     def add_grant(self, fields: Fields) -> None:
         """Add a rule. One on a database makes the file one for that database: pgroles refuses any other."""

@@ -22,7 +22,7 @@ from ...common.failure import Failure
 from ...common.problems import Problem
 from ...model.acl_lookup import AclLookup
 from ...model.changes import Change, Grant, Revoke, Target
-from ...model.state import State
+from ...model.snapshot import Snapshot
 from ..diff.privileges.acl_changes import apply_change
 from ..diff.warnings import CROWDED
 from .permissions.privileges import describe_target
@@ -52,7 +52,7 @@ class Crowd(NamedTuple):
     key: _Key | None = None
 
 
-def find_crowds(changes: Sequence[Change], state: State) -> list[Crowd]:
+def find_crowds(changes: Sequence[Change], state: Snapshot) -> list[Crowd]:
     """Return the objects that have many grantees before or after the changes, the fullest first."""
     planned: dict[_Key, list[Grant | Revoke]] = defaultdict(list)
     changed: dict[str | None, set[int]] = defaultdict(set)
@@ -88,7 +88,7 @@ def _list_keys(target: Target) -> list[_Key]:
     return [(target.kind, target.objects[0].oid, column) for column in target.columns or (None,)]
 
 
-def make_room(changes: Sequence[Change], state: State) -> tuple[list[Change], list[str], list[Problem]]:
+def make_room(changes: Sequence[Change], state: Snapshot) -> tuple[list[Change], list[str], list[Problem]]:
     """Return the changes with revokes first where grants might not fit before them.
 
     Also return a warning for each object that stays crowded, and a problem for each that would get more grantees than
@@ -113,7 +113,7 @@ def make_room(changes: Sequence[Change], state: State) -> tuple[list[Change], li
 
 
 @contextmanager
-def explain_acl_overflow(plan: Sequence[Change], state: State) -> Iterator[None]:
+def explain_acl_overflow(plan: Sequence[Change], state: Snapshot) -> Iterator[None]:
     """Name the object in a failure that says that an ACL has no room."""
     try:
         yield

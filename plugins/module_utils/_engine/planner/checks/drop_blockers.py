@@ -28,14 +28,14 @@ from ...model.dependencies import (
     INITIAL_ACL,
     OWNER,
     POLICY,
-    Belongings,
     DefaultAclKey,
     Dependency,
     ObjectAddress,
+    RoleDependencies,
     Row,
-    by_role,
+    group_by_role,
 )
-from ...model.state import RoleRef, State
+from ...model.snapshot import RoleRef, Snapshot
 from ...model.terminations import plan_terminations
 from ..diff.roles.retirements import Leaving
 from .permissions.hints import compose
@@ -50,7 +50,7 @@ _DESCRIPTIONS = {OWNER: "owner of", ACL: "privileges for", INITIAL_ACL: "initial
 REASSIGN, DROP_OWNED = "reassign_owned_to", "drop_owned: true"
 
 
-def find_drop_blockers(changes: Sequence[Change], state: State) -> list[Problem]:
+def find_drop_blockers(changes: Sequence[Change], state: Snapshot) -> list[Problem]:
     """Return everything that would make a DROP ROLE of the plan fail, and the drops that no run makes.
 
     ``state`` has the roles as the plan will have made them, and the dependencies as they were read.
@@ -62,11 +62,11 @@ def find_drop_blockers(changes: Sequence[Change], state: State) -> list[Problem]
     return [problem for drop in drops for problem in blockers.find(drop)]
 
 
-def assume_expired(state: State, changes: Sequence[Change]) -> State:
+def assume_expired(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
     """Return the state without the privileges and sessions of retired roles that an expiry plan removes first."""
     if not changes:
         return state
-    belongings = state.belongings
+    belongings = state.role_dependencies
     kept = {(item.object, item.entry) for item in remaining_entries(changes, belongings, Leaving.of(()))}
     acls = []
     for group in belongings.acls:
@@ -78,10 +78,10 @@ def assume_expired(state: State, changes: Sequence[Change]) -> State:
     for oid, termination in plan_terminations(changes, state.server.version).items():
         if not termination.only_in_transaction:
             sessions.pop(oid, None)
-    return replace(state, belongings=replace(belongings, acls=tuple(acls), sessions=sessions))
+    return replace(state, role_dependencies=replace(belongings, acls=tuple(acls), sessions=sessions))
 
 
-def never_dropped(role: RoleRef, state: State) -> bool:
+def never_dropped(role: RoleRef, state: Snapshot) -> bool:
     """Return whether the role is the bootstrap superuser or one that the run acts as."""
     return role.oid == BOOTSTRAP_OID or role.oid in state.running_as
 
@@ -89,10 +89,10 @@ def never_dropped(role: RoleRef, state: State) -> bool:
 class _DropBlockers:
     """Find what blocks the drops of a plan."""
 
-    def __init__(self, changes: Sequence[Change], state: State) -> None:
+    def __init__(self, changes: Sequence[Change], state: Snapshot) -> None:
         self._state = state
         self._emptied = Leaving.of(changes)
-        self._dependencies = by_role(state.belongings.dependencies)
+        self._dependencies = group_by_role(state.role_dependencies.dependencies)
         self._moved_schemas = {
             ("pg_namespace", change.oid, 0) for change in changes if isinstance(change, AlterSchemaOwner)
         }
@@ -101,7 +101,7 @@ class _DropBlockers:
         #: By role: the objects on which it keeps privileges, and the entries that it granted on objects of others.
         self._acls: dict[int, set[ObjectAddress]] = defaultdict(set)
         self._granted: dict[int, list[RemainingEntry]] = defaultdict(list)
-        for remaining in remaining_entries(changes, state.belongings, self._emptied):
+        for remaining in remaining_entries(changes, state.role_dependencies, self._emptied):
             grantee, grantor = remaining.entry.grantee, remaining.entry.grantor
             if grantee != remaining.owner and not (grantee in self._emptied.swept and grantor == remaining.owner):
                 self._acls[grantee].add(remaining.object)
@@ -123,14 +123,14 @@ class _DropBlockers:
         if heir is not None:
             yield from self._find_unsuitable_objects(drop, heir)
         elif role.oid in self._emptied.swept:
-            count, labels = state.belongings.dependents.get(role.oid, (0, ()))
+            count, labels = state.role_dependencies.dependents.get(role.oid, (0, ()))
             if count:
                 message = f"DROP OWNED BY {role.name} would fail because of other objects: {join_names(labels, count)}"
                 hint = "Give the retirement reassign_owned_to, or drop or detach the other objects first."
                 yield _blocked(drop, message, hint)
-        sessions = state.belongings.sessions.get(role.oid, 0)
-        if sessions and not drop.terminate:
-            labels = state.belongings.session_labels.get(role.oid, ())
+        sessions = state.role_dependencies.sessions.get(role.oid, 0)
+        if sessions and not drop.terminate_sessions:
+            labels = state.role_dependencies.session_labels.get(role.oid, ())
             message = f"role {role.name} has {_counted(sessions, 'open session')}: {join_names(labels, sessions)}"
             yield _blocked(drop, message, "Close them, or retire the role with terminate_sessions: true.")
 
@@ -182,10 +182,10 @@ class _DropBlockers:
             name = dependency.database
             if name is None or name == state.server.database:
                 continue
-            if not (drop.everywhere and (name in state.elsewhere or name in state.unread)):
+            if not (drop.in_all_databases and (name in state.other_databases or name in state.unreadable_databases)):
                 by_database[name].append(dependency)
         for database, dependencies in sorted(by_database.items()):
-            closed = database in state.belongings.closed_databases
+            closed = database in state.role_dependencies.closed_databases
             counts: dict[str, int] = defaultdict(int)
             for dependency in dependencies:
                 counts[_describe_kind(dependency)] += dependency.count
@@ -207,7 +207,7 @@ class _DropBlockers:
         hint = f"Retire the role with {REASSIGN if REASSIGN in options else DROP_OWNED}{alternative}."
         if destroyed:
             hint += f" Without {REASSIGN}, {DROP_OWNED} would destroy what it owns: {', '.join(destroyed)}."
-        policies = self._state.belongings.policies.get(role.oid, ())
+        policies = self._state.role_dependencies.policies.get(role.oid, ())
         if policies and DROP_OWNED in options:
             hint += f" {DROP_OWNED} also deletes policies: {join_names(policies)}."
         return hint
@@ -263,7 +263,7 @@ class _DropBlockers:
         if labels and heir.oid in self._state.roles and not self._state.roles[heir.oid].superuser:
             message = f"{heir.name} cannot own {join_names(labels)}: only a superuser can"
             yield _blocked(drop, message, "Drop it, or give it to a superuser, before you retire the role.")
-        for subscription in self._state.belongings.server_subscriptions:
+        for subscription in self._state.role_dependencies.server_subscriptions:
             if subscription.role == role.oid and not subscription.mapped & {heir.oid, PUBLIC_OID}:
                 name, foreign_server = f"subscription {subscription.name}", subscription.server
                 message = (
@@ -294,7 +294,7 @@ def _counted(count: int, noun: str) -> str:
     return f"1 {noun}" if count == 1 else f"{count} {noun}s"
 
 
-def remaining_memberships(changes: Sequence[Change], state: State) -> list[tuple[int, int, int]]:
+def remaining_memberships(changes: Sequence[Change], state: Snapshot) -> list[tuple[int, int, int]]:
     """Return the group, member and grantor of the memberships that the plan neither revokes nor drops with a role."""
     dropped = {change.role.oid for change in changes if isinstance(change, DropRole)}
     revoked = {
@@ -342,7 +342,9 @@ class RemainingEntry(NamedTuple):
     entry: Entry
 
 
-def remaining_entries(changes: Sequence[Change], belongings: Belongings, emptied: Leaving) -> Iterator[RemainingEntry]:
+def remaining_entries(
+    changes: Sequence[Change], belongings: RoleDependencies, emptied: Leaving
+) -> Iterator[RemainingEntry]:
     """Yield the ACL entries that are left to REASSIGN OWNED and DROP OWNED.
 
     Left out are an owner's own entries, and objects that the plan destroys.

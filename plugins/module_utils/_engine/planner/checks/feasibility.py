@@ -18,7 +18,7 @@ from ...common.problems import Problem, visible
 from ...model.changes import AddMember, Change, DropRole, Grant, RemoveMember, Revoke, SetConfig, Target
 from ...model.options import PolicyOptions
 from ...model.policy import Policy
-from ...model.state import RoleRef, State
+from ...model.snapshot import RoleRef, Snapshot
 from ..decision import Differences
 from ..diff.filters import Context, names_ignored_role
 from ..diff.privileges.columns import keep_columns, merge_columns
@@ -48,7 +48,7 @@ def judge(
     roles, after = found.roles, found.after
     drops = select(found.retired, DropRole)
     # The first problem gives the failure its code, and the others can follow from this one.
-    withheld = () if options.mode == "additive" else found.withheld
+    withheld = () if options.mode == "additive" else found.skipped
     arms = check_protected_roles(roles, withheld, found.before, found.with_roles, drops)
     problems = [*arms, *found.wrong_roles]
     authority = Authority(found.with_roles, first=found.before)
@@ -84,7 +84,7 @@ def judge(
     return changes, tuple(reconcile_hints(problems)), authority, _describe_left_out(left_out, after)
 
 
-def _describe_left_out(owners: Iterable[RoleRef], state: State) -> tuple[str, ...]:
+def _describe_left_out(owners: Iterable[RoleRef], state: Snapshot) -> tuple[str, ...]:
     """Return a warning for each role whose default privileges stay as they are."""
     login = state.ref(state.server.current_user).name
     texts = [f"{login} may not change default privileges of {owner.name}: its later objects wait" for owner in owners]

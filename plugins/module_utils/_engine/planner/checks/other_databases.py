@@ -17,9 +17,9 @@ from dataclasses import replace
 from ...common.privileges import SHARED_KINDS
 from ...common.problems import Problem, visible
 from ...model.changes import AddMember, Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
-from ...model.dependencies import Belongings, by_role, destroyed_objects
+from ...model.dependencies import RoleDependencies, find_destroyed_objects, group_by_role
 from ...model.policy import Policy
-from ...model.state import RoleRef, State
+from ...model.snapshot import RoleRef, Snapshot
 from ..diff.roles.retirements import Leaving
 from .drop_blockers import find_drop_blockers
 from .new_owners import add_code
@@ -31,25 +31,25 @@ _SHARED = frozenset({"pg_database", "pg_tablespace", "pg_parameter_acl", "pg_aut
 
 
 def find_databases_to_clean(
-    policy: Policy, state: State, candidates: Mapping[int, str]
+    policy: Policy, state: Snapshot, candidates: Mapping[int, str]
 ) -> Mapping[str, tuple[RoleRef, ...]]:
     """Return the other databases with dependencies on roles that are retired everywhere, with these roles.
 
     Databases that allow no connections are left out.
     """
     roles: dict[str, list[RoleRef]] = {}
-    dependencies = by_role(state.belongings.dependencies)
+    dependencies = group_by_role(state.role_dependencies.dependencies)
     for oid in candidates:
         ref = state.ref(oid)
         retirement = policy.retirements.get(ref.name)
-        if retirement is not None and retirement.emptied_everywhere:
+        if retirement is not None and retirement.in_all_databases:
             names = {dependency.database for dependency in dependencies[oid] if dependency.database is not None}
-            for name in names - {state.server.database} - state.belongings.closed_databases:
+            for name in names - {state.server.database} - state.role_dependencies.closed_databases:
                 roles.setdefault(name, []).append(ref)
     return {name: tuple(refs) for name, refs in sorted(roles.items())}
 
 
-def exclude_shared_objects(belongings: Belongings, database: str) -> Belongings:
+def exclude_shared_objects(belongings: RoleDependencies, database: str) -> RoleDependencies:
     """Return what was read in a database without what all databases share."""
     return replace(
         belongings,
@@ -61,11 +61,11 @@ def exclude_shared_objects(belongings: Belongings, database: str) -> Belongings:
     )
 
 
-def plan_database_cleanup(database: str, other: State, changes: Sequence[Change]) -> list[Change]:
+def plan_database_cleanup(database: str, other: Snapshot, changes: Sequence[Change]) -> list[Change]:
     """Return the changes that empty another database as the plan empties the connected one."""
     reassigned: list[Change] = []
     dropped: list[Change] = []
-    dependencies = by_role(other.belongings.dependencies)
+    dependencies = group_by_role(other.role_dependencies.dependencies)
     heirs = Leaving.of(changes).heirs
     for change in changes:
         if isinstance(change, ReassignOwned) and change.database is None:
@@ -74,20 +74,22 @@ def plan_database_cleanup(database: str, other: State, changes: Sequence[Change]
         elif isinstance(change, DropOwned) and change.database is None:
             role = change.role
             if dependencies[role.oid]:
-                destroyed = destroyed_objects(dependencies[role.oid], role.oid in heirs)
-                policies = other.belongings.policies.get(role.oid, ())
+                destroyed = find_destroyed_objects(dependencies[role.oid], role.oid in heirs)
+                policies = other.role_dependencies.policies.get(role.oid, ())
                 dropped.append(DropOwned(role, change.source, policies, *destroyed, database=database))
     return [*reassigned, *dropped]
 
 
-def add_other_databases(changes: Sequence[Change], state: State) -> tuple[Change, ...]:
+def add_other_databases(changes: Sequence[Change], state: Snapshot) -> tuple[Change, ...]:
     """Add the changes of other databases. ``state`` is as the plan will have made it.
 
     The first DROP OWNED of a role, in whichever database, also removes what the role has or granted on shared objects,
     and memberships that it granted (PostgreSQL 16). The plan's changes of these have to come first, so they move there.
     """
     added = [
-        change for name, other in state.elsewhere.items() for change in plan_database_cleanup(name, other, changes)
+        change
+        for name, other in state.other_databases.items()
+        for change in plan_database_cleanup(name, other, changes)
     ]
     emptying = [change for change in added if isinstance(change, (ReassignOwned, DropOwned))]
     if not emptying:
@@ -132,29 +134,35 @@ def _comes_first(
 
 
 def check_other_databases(
-    changes: Sequence[Change], state: State, first: State, known: Sequence[Problem]
+    changes: Sequence[Change], state: Snapshot, first: Snapshot, known: Sequence[Problem]
 ) -> list[Problem]:
     """Return everything that would fail in other databases, without problems that are ``known`` from the connected one.
 
     ``state`` is as the plan will have made it, ``first`` as it is: these databases come before the rest of the plan.
     """
     problems = []
-    for name, reason in state.unread.items():
-        dependent = {dependency.role for dependency in state.belongings.dependencies if dependency.database == name}
+    for name, reason in state.unreadable_databases.items():
+        dependent = {
+            dependency.role for dependency in state.role_dependencies.dependencies if dependency.database == name
+        }
         roles = ", ".join(c.role.name for c in changes if isinstance(c, DropRole) and c.role.oid in dependent)
         database = f"database {visible(name)}"
         message = f"{database} has objects that depend on {roles}, and cannot be read: {reason}"
         hint = "Let this login connect to it, or run REASSIGN OWNED and DROP OWNED there yourself."
         problems.append(Problem(object=database, message=message, hint=hint, code="drop_blocked"))
     for change in changes:
-        if isinstance(change, ReassignOwned) and change.database is not None and change.heir.oid < 0:
-            heir, database, path = change.heir.name, f"database {change.database}", f"{change.source}.reassign_owned_to"
+        if isinstance(change, ReassignOwned) and change.database is not None and change.new_owner.oid < 0:
+            heir, database, path = (
+                change.new_owner.name,
+                f"database {change.database}",
+                f"{change.source}.reassign_owned_to",
+            )
             message = f"{heir} does not exist yet, so it cannot take over what {change.role.name} owns in {database}"
             hint, code = "Create the role in a separate run first.", "object_missing"
             problems.append(Problem(path=path, role=heir, object=database, message=message, hint=hint, code=code))
     authority = Authority(first)
-    for name, other in state.elsewhere.items():
-        dependent = {dependency.role for dependency in other.belongings.dependencies}
+    for name, other in state.other_databases.items():
+        dependent = {dependency.role for dependency in other.role_dependencies.dependencies}
         emptying = [
             replace(change, database=None)
             for change in changes

@@ -15,7 +15,7 @@ from ...common.problems import MISSING_RIGHT, Problem
 from ...model.changes import Change, SetPassword, select_sent_passwords
 from ...model.options import PasswordOptions
 from ...model.policy import Policy
-from ...model.state import State
+from ...model.snapshot import Snapshot
 from ..diff.roles.passwords import declared
 
 #: A line that adds the missing key. Every play has a playbook_dir.
@@ -44,7 +44,9 @@ def check_fingerprint_key(policy: Policy, options: PasswordOptions, *, readable:
     )
 
 
-def check_passwords(changes: Sequence[Change], policy: Policy, state: State, options: PasswordOptions) -> list[Problem]:
+def check_passwords(
+    changes: Sequence[Change], policy: Policy, state: Snapshot, options: PasswordOptions
+) -> list[Problem]:
     """Return why the passwords of a plan cannot be sent."""
     passwords, sent = declared(policy), select_sent_passwords(changes)
     readable = options.update == "on_drift" and state.passwords.verifiers is not None

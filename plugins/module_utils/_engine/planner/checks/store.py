@@ -104,7 +104,7 @@ def find_publication_guards(plan: Plan) -> list[Problem]:
 
 def _check_retirements(plan: Plan, status: StoreStatus) -> list[Problem]:
     """Refuse a retirement that would drop the store, make it untrusted, or make an untrusted one trusted."""
-    new_owners = {change.role.name: change.heir.name for change in select(plan.changes, ReassignOwned)}
+    new_owners = {change.role.name: change.new_owner.name for change in select(plan.changes, ReassignOwned)}
     problems = []
     for change in select(plan.changes, DropRole):
         name = change.role.name

@@ -18,14 +18,14 @@ from collections.abc import Sequence
 from ...common.privileges import PUBLIC_OID
 from ...common.problems import join_names
 from ...model.changes import Change, DropRole
-from ...model.state import State
+from ...model.snapshot import Snapshot
 from ..diff.scope import Scope
 from .drop_blockers import Revoked
 from .new_owners import find_granted_rows
 from .permissions.authority import Authority
 
 
-def find_triggers_left(state: State, scope: Scope, changes: Sequence[Change]) -> list[str]:
+def find_triggers_left(state: Snapshot, scope: Scope, changes: Sequence[Change]) -> list[str]:
     """Return a warning for each function that runs on managed tables although its owner cannot create triggers there.
 
     Functions that no login can replace do not count.

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from ...common.problems import Problem
 from ...model.policy import Policy
-from ...model.state import State
+from ...model.snapshot import Snapshot
 
 
-def find_wrong_databases(policy: Policy, state: State) -> list[Problem]:
+def find_wrong_databases(policy: Policy, state: Snapshot) -> list[Problem]:
     """Return a problem for each manifest of another database, and for each missing database or wrong owner."""
     problems: dict[str, Problem] = {}
     owners = {database.name: state.ref(database.owner).name for database in state.databases.values()}

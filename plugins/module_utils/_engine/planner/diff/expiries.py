@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field, replace
 
-from ...model.policy import DesiredEdge, DesiredRole, Guarantee, Policy, Rule
-from ...model.state import State
+from ...model.policy import Assertion, DesiredMembership, DesiredRole, GrantEntry, Policy
+from ...model.snapshot import Snapshot
 
 
 @dataclass
@@ -40,7 +40,7 @@ class _Expiries:
         return True
 
 
-def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection[str] = ()) -> Policy:
+def apply_ends(policy: Policy, state: Snapshot, now: int, expired_roles: Collection[str] = ()) -> Policy:
     """Return the policy with each entry whose ``until`` has passed turned into an ordinary revocation.
 
     Args:
@@ -49,7 +49,7 @@ def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection
         now: The server's time, in microseconds since 1970 UTC.
         expired_roles: Undeclared roles that have expired. Entries that name them grant nothing.
     """
-    if policy.first_end is None and not expired_roles:
+    if policy.first_expiry is None and not expired_roles:
         return policy
     expiries = _Expiries(now)
 
@@ -62,12 +62,12 @@ def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection
             known = state.roles.get(state.role_oid(name) or 0)
             # It had this end, too.
             expiry = {"valid_until": known.valid_until} if known else {}
-            roles[name] = replace(role, attributes={**role.attributes, **expiry, "login": False}, ended=True)
+            roles[name] = replace(role, attributes={**role.attributes, **expiry, "login": False}, expired=True)
             member_of[name] = role.source
-    gone = {name for name, role in roles.items() if role.ended}.union(expired_roles)
-    edges: dict[tuple[str, str], DesiredEdge] = {}
+    gone = {name for name, role in roles.items() if role.expired}.union(expired_roles)
+    edges: dict[tuple[str, str], DesiredMembership] = {}
     ended_edges: set[tuple[str, str]] = set()
-    for key, edge in policy.edges.items():
+    for key, edge in policy.memberships.items():
         if expiries.check(edge.until, edge.source) or edge.member in gone:
             ended_edges.add(key)
         elif edge.until is not None and state.server.version >= 16:
@@ -76,8 +76,8 @@ def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection
         else:
             edges[key] = edge
 
-    rules = tuple(part for rule in policy.rules for part in _expire_rule(rule, gone, expiries))
-    guarantees = tuple(_expire_exceptions(guarantee, expiries) for guarantee in policy.guarantees)
+    rules = tuple(part for rule in policy.grants for part in _expire_rule(rule, gone, expiries))
+    guarantees = tuple(_expire_exceptions(guarantee, expiries) for guarantee in policy.assertions)
     warnings = [
         f'role "{name}" has expired, so the entries that name it grant nothing' for name in sorted(expired_roles)
     ]
@@ -85,31 +85,31 @@ def apply_ends(policy: Policy, state: State, now: int, expired_roles: Collection
         policy,
         roles=roles,
         member_of=member_of,
-        edges=edges,
-        rules=rules,
-        default_rules=tuple(rule for rule in policy.default_rules if rule.role not in gone),
-        guarantees=guarantees,
-        ended_edges=frozenset(ended_edges),
-        ended=tuple(dict.fromkeys(expiries.passed)),
+        memberships=edges,
+        grants=rules,
+        default_privileges=tuple(rule for rule in policy.default_privileges if rule.role not in gone),
+        assertions=guarantees,
+        expired_memberships=frozenset(ended_edges),
+        expired_entries=tuple(dict.fromkeys(expiries.passed)),
         warnings=(*policy.warnings, *warnings),
-        ends=expiries.upcoming,
+        upcoming_expiries=expiries.upcoming,
     )
 
 
-def _expire_rule(rule: Rule, gone: Collection[str], expiries: _Expiries) -> Iterator[Rule]:
+def _expire_rule(rule: GrantEntry, gone: Collection[str], expiries: _Expiries) -> Iterator[GrantEntry]:
     """Yield the rule, as a revocation if it has expired. The part for expired roles (``gone``) always is one."""
     if expiries.check(rule.until, rule.source):
-        yield replace(rule, ended=True, present=False)
+        yield replace(rule, expired=True, present=False)
         return
     leaving = tuple(role for role in rule.roles if role in gone and rule.present)
     staying = tuple(role for role in rule.roles if role not in leaving)
     if leaving:
-        yield replace(rule, roles=leaving, ended=True, present=False, with_grant_option=False)
+        yield replace(rule, roles=leaving, expired=True, present=False, with_grant_option=False)
     if staying or not rule.roles:
         yield replace(rule, roles=staying)
 
 
-def _expire_exceptions(guarantee: Guarantee, expiries: _Expiries) -> Guarantee:
+def _expire_exceptions(guarantee: Assertion, expiries: _Expiries) -> Assertion:
     """Return the assertion without the exceptions that have expired."""
-    over = {name for name, until in guarantee.ends if expiries.check(until, guarantee.source)}
+    over = {name for name, until in guarantee.expiries if expiries.check(until, guarantee.source)}
     return replace(guarantee, only=tuple(name for name in guarantee.only if name not in over))

@@ -29,12 +29,12 @@ from ...model.changes import (
     RoleChange,
     SetConfig,
     SetPassword,
+    SkippedChange,
     Target,
-    Withheld,
 )
 from ...model.options import EXPIRY_MODE, PolicyOptions
 from ...model.policy import Policy
-from ...model.state import RoleRef, State
+from ...model.snapshot import RoleRef, Snapshot
 
 UNMANAGED_PRIVILEGE = "unmanaged_privilege"
 
@@ -44,7 +44,7 @@ class Context:
     """What the reasons depend on. ``leaving``: the roles that the plan drops, by OID."""
 
     policy: Policy
-    state: State
+    state: Snapshot
     options: PolicyOptions
     leaving: Set[int] = frozenset()
 
@@ -52,7 +52,7 @@ class Context:
 def find_reason(change: Change, context: Context) -> str | None:
     """Return why the run does not make this change, or None if it makes it. The first reason that applies counts."""
     if context.options.mode == EXPIRY_MODE:
-        return _keep_own_login(change, context) if change.ended else "mode"
+        return _keep_own_login(change, context) if change.entry_expired else "mode"
     reason = None
     if isinstance(change, (Revoke, RevokeDefault)):
         reason = _keep_privileges(change, context)
@@ -116,9 +116,9 @@ def _keep_default_privileges(change: RevokeDefault) -> str | None:
     return None
 
 
-def skip_unmanaged(change: Revoke, database: str) -> Withheld:
+def skip_unmanaged(change: Revoke, database: str) -> SkippedChange:
     """Return an undeclared privilege on an unmanaged object as skipped. ``database``: the connected one."""
-    return Withheld(change, "shared_object" if _is_shared(change.target, database) else UNMANAGED_PRIVILEGE)
+    return SkippedChange(change, "shared_object" if _is_shared(change.target, database) else UNMANAGED_PRIVILEGE)
 
 
 def _is_shared(target: Target, database: str) -> bool:
@@ -156,7 +156,7 @@ def _keep_attributes(change: RoleChange, context: Context) -> str | None:
             or (isinstance(change, SetConfig) and change.value is None and change.name == "createrole_self_grant")
         ):
             return "self_protection"
-    return "password_not_ours" if isinstance(change, SetPassword) and not change.ours else None
+    return "password_not_ours" if isinstance(change, SetPassword) and not change.managed else None
 
 
 def _find_origin(role: RoleRef) -> str | None:
@@ -186,7 +186,7 @@ def names_ignored_role(change: Change, context: Context) -> bool:
     policy = context.policy
     if not policy.ignore_roles or (isinstance(change, Revoke) and change.exclusive):
         return False
-    if isinstance(change, RemoveMember) and change.member.name in policy.leaving:
+    if isinstance(change, RemoveMember) and change.member.name in policy.removed_users:
         return is_ignored(change.group.name, policy, leaving=True)
     # Who granted something does not count. Later objects of ignored roles get what lines give, and nothing is revoked
     # there.
@@ -196,31 +196,33 @@ def names_ignored_role(change: Change, context: Context) -> bool:
     return any(role and role.oid != PUBLIC_OID and is_ignored(role.name, policy) for role in roles)
 
 
-def apply_filters(changes: Iterable[Change], context: Context) -> tuple[list[Change], list[Withheld]]:
+def apply_filters(changes: Iterable[Change], context: Context) -> tuple[list[Change], list[SkippedChange]]:
     """Split changes into those that the run makes and those that it does not make, with the reason for each."""
     kept: list[Change] = []
-    withheld: list[Withheld] = []
+    withheld: list[SkippedChange] = []
     for change in changes:
         if names_ignored_role(change, context):
             continue
         reason = find_reason(change, context)
         if reason is not None:
-            withheld.append(Withheld(change, reason))
+            withheld.append(SkippedChange(change, reason))
         elif context.options.mode == EXPIRY_MODE and isinstance(change, (RemoveMember, Revoke)):
-            kept.append(replace(change, expired=True))
+            kept.append(replace(change, record_expired=True))
         else:
             kept.append(change)
     return kept, withheld
 
 
-def wait_for_owner(changes: Iterable[Change], moves: Iterable[Withheld]) -> tuple[list[Change], list[Withheld]]:
+def wait_for_owner(
+    changes: Iterable[Change], moves: Iterable[SkippedChange]
+) -> tuple[list[Change], list[SkippedChange]]:
     """Withhold default privileges of a schema's declared owner, if the mode leaves the schema to another owner."""
     pending = {(move.change.name, move.change.owner) for move in moves if isinstance(move.change, AlterSchemaOwner)}
     kept: list[Change] = []
-    withheld: list[Withheld] = []
+    withheld: list[SkippedChange] = []
     for change in changes:
         if isinstance(change, GrantDefault) and (change.schema, change.owner) in pending:
-            withheld.append(Withheld(change, "mode"))
+            withheld.append(SkippedChange(change, "mode"))
         else:
             kept.append(change)
     return kept, withheld

@@ -14,10 +14,10 @@ from dataclasses import replace
 from ...model.acl import Acl, change_owner, default_acl
 from ...model.changes import AlterSchemaOwner, Change, CreateSchema
 from ...model.policy import Policy
-from ...model.state import RoleRef, Schema, State
+from ...model.snapshot import RoleRef, Schema, Snapshot
 
 
-def find_schema_changes(policy: Policy, state: State) -> list[Change]:
+def find_schema_changes(policy: Policy, state: Snapshot) -> list[Change]:
     """Return the changes of schemas themselves. ``default_owner`` only counts for new schemas."""
 
     def find(name: str | None) -> RoleRef | None:
@@ -34,7 +34,7 @@ def find_schema_changes(policy: Policy, state: State) -> list[Change]:
     return changes
 
 
-def apply_schema_changes(state: State, changes: Iterable[Change]) -> State:
+def apply_schema_changes(state: Snapshot, changes: Iterable[Change]) -> Snapshot:
     """Return the state after these changes of schemas."""
     schemas: list[Schema] = []
     for change in changes:

@@ -17,8 +17,8 @@ from ...common.patterns import is_pattern, matches
 from ...common.privileges import is_system_schema
 from ...common.problems import Problem
 from ...common.text_checks import fill_pattern
-from ...model.policy import DefaultRule, DesiredRole, Policy, Rule, fill_settings
-from ...model.state import State
+from ...model.policy import DefaultPrivilegeEntry, DesiredRole, GrantEntry, Policy, fill_settings
+from ...model.snapshot import Snapshot
 
 
 @dataclass(frozen=True)
@@ -55,7 +55,7 @@ def scope_of(policy: Policy, database: str) -> Scope:
     return Scope(
         schemas={name: _shorten(sources) for name, sources in sorted(managed.items())},
         shared={key: _shorten(sources) for key, sources in sorted(shared.items())},
-        inspected=frozenset(managed) | {rule.schema for rule in policy.rules if rule.schema is not None},
+        inspected=frozenset(managed) | {rule.schema for rule in policy.grants if rule.schema is not None},
         spares_public=frozenset(
             name for name in managed if name not in policy.schemas or policy.schemas[name].spares_public
         ),
@@ -72,7 +72,7 @@ def _shorten(sources: list[str], most: int = 3) -> tuple[str, ...]:
 # ---- patterns for schemas -------------------------------------------------------------------------------------------
 
 
-def fill_schema_patterns(policy: Policy, state: State) -> Policy:
+def fill_schema_patterns(policy: Policy, state: Snapshot) -> Policy:
     """Return the policy with the schemas that its patterns match instead of the patterns.
 
     Raises Failure if two schemas would make the same role.
@@ -87,9 +87,9 @@ def fill_schema_patterns(policy: Policy, state: State) -> Policy:
 def _list_schemas(policy: Policy) -> Iterator[str | None]:
     """Return the names of schemas and the patterns for some, wherever the policy has them."""
     yield from policy.schemas
-    for rule in policy.rules:
+    for rule in policy.grants:
         yield rule.name if rule.kind == "schema" else rule.schema
-    for default in policy.default_rules:
+    for default in policy.default_privileges:
         yield default.schema
 
 
@@ -111,12 +111,12 @@ class _Filling:
         #: What the roles of profiles are called, by the name with the pattern in it, and by schema.
         self._made: dict[str, dict[str, str]] = {}
 
-    def fill(self, state: State) -> Policy:
+    def fill(self, state: Snapshot) -> Policy:
         """Return the policy without patterns."""
         policy = self._policy
         roles = self._fill_roles()
-        rules = tuple(filled for rule in policy.rules for filled in self._fill_rule(rule))
-        defaults = tuple(filled for rule in policy.default_rules for filled in self._fill_default(rule))
+        rules = tuple(filled for rule in policy.grants for filled in self._fill_rule(rule))
+        defaults = tuple(filled for rule in policy.default_privileges for filled in self._fill_default(rule))
         named = {name: path for name, path in policy.named_roles.items() if name not in self._made}
         named.update((name, roles[name].source) for names in self._made.values() for name in names.values())
         warnings = (*policy.warnings, *dict.fromkeys(self._warnings), *self._find_other_owners(state))
@@ -124,8 +124,8 @@ class _Filling:
             policy,
             roles=roles,
             schemas=self._schemas,
-            rules=rules,
-            default_rules=defaults,
+            grants=rules,
+            default_privileges=defaults,
             named_roles=named,
             warnings=warnings,
         )
@@ -138,7 +138,7 @@ class _Filling:
         for name, role in self._policy.roles.items():
             if name in roles:
                 continue
-            schema, profile, naming = str(role.schema), str(role.profile), str(role.naming)
+            schema, profile, naming = str(role.schema), str(role.profile), str(role.role_pattern)
             made = self._made[name] = {each: fill_pattern(naming, each, profile) for each in self._matched[schema]}
             for each, new in made.items():
                 if new in roles:
@@ -150,7 +150,7 @@ class _Filling:
                 roles[new] = replace(role, name=new, schema=each, config=config)
         return roles
 
-    def _fill_rule(self, rule: Rule) -> Iterator[Rule]:
+    def _fill_rule(self, rule: GrantEntry) -> Iterator[GrantEntry]:
         pattern = rule.name if rule.kind == "schema" else rule.schema
         if not is_pattern(pattern):
             yield rule
@@ -160,9 +160,9 @@ class _Filling:
             if rule.kind == "schema":
                 yield replace(rule, roles=roles, name=name)
             else:
-                yield replace(rule, roles=roles, schema=name, anywhere=True)
+                yield replace(rule, roles=roles, schema=name, from_schema_pattern=True)
 
-    def _fill_default(self, rule: DefaultRule) -> Iterable[DefaultRule]:
+    def _fill_default(self, rule: DefaultPrivilegeEntry) -> Iterable[DefaultPrivilegeEntry]:
         if not is_pattern(rule.schema):
             return [rule]
         return [replace(rule, schema=name) for name in self._find(str(rule.schema), rule.source)]
@@ -175,7 +175,7 @@ class _Filling:
             self._warnings.append(f"{source}: no schema under schemas matches {pattern}")
         return self._matched[pattern]
 
-    def _find_other_owners(self, state: State) -> Iterator[str]:
+    def _find_other_owners(self, state: Snapshot) -> Iterator[str]:
         """Return a warning for each pattern with an owner who does not own all of its schemas."""
         for pattern, desired in self._policy.schemas.items():
             if desired.owner is None or not is_pattern(pattern):

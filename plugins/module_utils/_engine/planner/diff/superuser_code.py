@@ -22,20 +22,20 @@ from ...common.privileges import is_predefined
 from ...common.problems import join_names
 from ...model.changes import Change, Grant, Revoke
 from ...model.policy import Policy
-from ...model.state import Object, State
+from ...model.snapshot import Object, Snapshot
 from .scope import Scope
 
 _KINDS = ("view", "function")
 
 
 def find_superuser_code(
-    policy: Policy, state: State, scope: Scope, changes: Sequence[Change]
+    policy: Policy, state: Snapshot, scope: Scope, changes: Sequence[Change]
 ) -> Mapping[SuperuserCode, Set[int]]:
     """Return the views and functions of superusers that other roles can use after the plan, with these roles."""
     superusers = {role.oid for role in state.roles.values() if role.superuser}
     named = {
         (kind, rule.schema, str(rule.name).partition("(")[0])
-        for rule in policy.rules
+        for rule in policy.grants
         for kind in rule.kinds
         if not is_pattern(rule.name)
     }
@@ -48,7 +48,7 @@ def find_superuser_code(
                 users[SuperuserCode(kind, item.oid, f"{schema}.{item.label}", owner)] |= others
 
     for change in changes:
-        if isinstance(change, Grant) and not (change.again or change.lent or change.target.extension):
+        if isinstance(change, Grant) and not (change.compensating or change.transient or change.target.extension):
             kind, schema, objects, owner = change.target[:4]
             if kind in _KINDS and owner.oid in superusers:
                 add(kind, str(schema), objects, owner.oid, {change.grantee.oid})
@@ -87,7 +87,7 @@ def granted_relations(changes: Iterable[Change]) -> Mapping[int, Set[int]]:
     return granted
 
 
-def superuser_code_warnings(users: Mapping[SuperuserCode, Set[int]], state: State) -> list[str]:
+def superuser_code_warnings(users: Mapping[SuperuserCode, Set[int]], state: Snapshot) -> list[str]:
     """Return one warning for each superuser."""
     by_owner: dict[str, list[str]] = defaultdict(list)
     for code, roles in sorted(users.items()):

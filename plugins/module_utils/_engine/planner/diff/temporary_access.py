@@ -15,13 +15,13 @@ from ...common.grouping import select
 from ...common.patterns import matches_any
 from ...common.privileges import is_predefined
 from ...common.problems import Problem, join_names
-from ...common.timestamps import HOUR, instant
+from ...common.timestamps import HOUR, format_timestamp
 from ...model.changes import Change, DropRole, Plan, RemoveMember
 from ...model.memberships import Memberships
 from ...model.options import LoanRequest
-from ...model.policy import Loan, Policy
+from ...model.policy import Policy, TemporaryMembership
 from ...model.records import TemporaryAccess
-from ...model.state import State
+from ...model.snapshot import Snapshot
 from ...model.state_changes import CloseTemporaryAccess, OpenTemporaryAccess, ShortenTemporaryAccess
 from .roles.memberships import RowKey, can_borrow
 
@@ -30,14 +30,14 @@ _TOO_STRONG = {"pg_execute_server_program", "pg_write_server_files", "pg_read_se
 
 
 def apply_loans(
-    policy: Policy, state: State, records: Sequence[TemporaryAccess], revoked_ids: Collection[str] = ()
+    policy: Policy, state: Snapshot, records: Sequence[TemporaryAccess], revoked_ids: Collection[str] = ()
 ) -> Policy:
     """Return the policy with the temporary memberships that exist.
 
     Those in ``revoked_ids`` are marked for revocation, and the others are protected from it. A membership that the
     manifest declares or no longer allows is left to the ordinary comparison.
     """
-    loans: dict[RowKey, Loan] = {}
+    loans: dict[RowKey, TemporaryMembership] = {}
     lent: set[RowKey] = set()
     # An interrupted renewal leaves two records, of which the earlier one applies.
     for record in sorted(records, key=lambda record: (record.id not in revoked_ids, record.until)):
@@ -48,25 +48,25 @@ def apply_loans(
             row = group, member, grantor if state.server.version >= 16 else None
             lent.add(row)
             if _remains_temporary(record, policy, state.server.clock or 0):
-                loans.setdefault(row, replace(_as_loan(record), over=record.id in revoked_ids))
-    return replace(policy, loans=loans, lent=frozenset(lent))
+                loans.setdefault(row, replace(_as_loan(record), expired=record.id in revoked_ids))
+    return replace(policy, temporary_memberships=loans, temporary_rows=frozenset(lent))
 
 
-def _as_loan(record: TemporaryAccess | OpenTemporaryAccess) -> Loan:
+def _as_loan(record: TemporaryAccess | OpenTemporaryAccess) -> TemporaryMembership:
     request = record.reason, record.requested_by, record.approved_by
-    return Loan(record.group, record.member, record.first_granted_at, record.until, *request)
+    return TemporaryMembership(record.group, record.member, record.first_granted_at, record.until, *request)
 
 
 def _remains_temporary(record: TemporaryAccess, policy: Policy, now: int) -> bool:
-    if (record.group, record.member) in policy.edges or record.member in policy.leaving:
+    if (record.group, record.member) in policy.memberships or record.member in policy.removed_users:
         return False
     if _is_declared(record.member, policy) and not policy.roles[record.member].attributes.get("login"):
         return False
     group = policy.roles.get(record.group)
-    if group is None or group.lend is None:
+    if group is None or group.temporary_access is None:
         # Only the manifest that declares a group says whether it can be granted temporarily.
         return not _is_declared(record.group, policy)
-    limit = group.lend.latest_expiry(record.first_granted_at)
+    limit = group.temporary_access.latest_expiry(record.first_granted_at)
     return limit >= record.until or limit > now
 
 
@@ -75,7 +75,7 @@ def close_revoked(changes: Sequence[Change], records: Sequence[TemporaryAccess])
     dropped = {change.role.name for change in select(changes, DropRole)}
     revoked = set()
     for change in select(changes, RemoveMember):
-        if change.lent and not change.option:
+        if change.temporary and not change.option:
             revoked.add((change.group.name, change.member.name))
     closed = []
     for record in records:
@@ -89,9 +89,9 @@ def _is_declared(name: str, policy: Policy) -> bool:
     return name in policy.roles and not policy.roles[name].external
 
 
-def list_lasting(policy: Policy, plan: Plan) -> tuple[Loan, ...]:
+def list_lasting(policy: Policy, plan: Plan) -> tuple[TemporaryMembership, ...]:
     """Return the temporary memberships that exist after a plan."""
-    lasting = {(loan.group, loan.member): loan for loan in policy.loans.values() if not loan.over}
+    lasting = {(loan.group, loan.member): loan for loan in policy.temporary_memberships.values() if not loan.expired}
     for grant in select(plan.state_changes, OpenTemporaryAccess):
         lasting[grant.group, grant.member] = _as_loan(grant)
     for shortened in select(plan.state_changes, ShortenTemporaryAccess):
@@ -105,7 +105,7 @@ def list_lasting(policy: Policy, plan: Plan) -> tuple[Loan, ...]:
 def judge_request(
     request: LoanRequest,
     policy: Policy,
-    state: State,
+    state: Snapshot,
     renewal: bool,
     first: int | None,
     owned: Mapping[int, int],
@@ -118,9 +118,9 @@ def judge_request(
     """
     group, member = state.role_oid(request.group), state.role_oid(request.to)
     role = policy.roles.get(request.group)
-    lending = role.lend if role is not None else None
+    lending = role.temporary_access if role is not None else None
     if lending is None:
-        known = sorted(name for name, other in policy.roles.items() if other.lend is not None)
+        known = sorted(name for name, other in policy.roles.items() if other.temporary_access is not None)
         hint = f"It lends {join_names(known)}." if known else "A role there needs lend: {to: [...], hours: ...}."
         message = f"the manifest does not lend it in {state.server.database}"
         yield Problem(path="lend.group", role=request.group, message=message, hint=hint)
@@ -135,7 +135,7 @@ def judge_request(
     if not state.roles[member].login:
         yield Problem(path="lend.to", role=request.to, message=f"{request.to} cannot log in")
     elif not can_borrow(reached, state, member, lending):
-        message = f"{request.to} is not in {join_names(lending.to)}, to which the manifest lends {request.group}"
+        message = f"{request.to} is not in {join_names(lending.eligible)}, to which the manifest lends {request.group}"
         yield Problem(path="lend.to", role=request.to, message=message)
     if not renewal and any((row.group, row.member) == (group, member) for row in state.memberships):
         message = f"{request.to} is a member of {request.group} already"
@@ -143,7 +143,7 @@ def judge_request(
     yield from _check_duration(request, lending.hours, first, state.server.clock or 0)
     yield from _check_justification(request)
     schemas = [schema.name for schema in state.schemas.values()]
-    if policy.guarantees and policy.schemas and not any(matches_any(name, [*policy.schemas]) for name in schemas):
+    if policy.assertions and policy.schemas and not any(matches_any(name, [*policy.schemas]) for name in schemas):
         message = f"{state.server.database} has none of the manifest's schemas, so its guarantees cannot be checked"
         yield Problem(path="login_db", message=message, hint="Name the database that the manifest is about.")
     yield from _find_ways_to_keep(request, state, reached.find_groups(group), owned, lasting)
@@ -156,7 +156,7 @@ def _check_duration(request: LoanRequest, max_hours: int, first: int | None, now
     if request.hours > left:
         message = f"{request.group} can be lent for {max_hours} hours at most"
         if first is not None:
-            message += f", and {request.to} has had it since {instant(first)[:16]} UTC"
+            message += f", and {request.to} has had it since {format_timestamp(first)[:16]} UTC"
         most = f"{left} hours or less" if left > 1 else "1 hour"
         hint = f"Ask for {most}." if left > 0 else "Lend it again an hour after it was taken back."
         yield Problem(path="lend.hours", role=request.to, message=message, hint=hint)
@@ -174,7 +174,11 @@ def _check_justification(request: LoanRequest) -> Iterator[Problem]:
 
 
 def _find_ways_to_keep(
-    request: LoanRequest, state: State, reached: Collection[int], owned: Mapping[int, int], lasting: Mapping[int, str]
+    request: LoanRequest,
+    state: Snapshot,
+    reached: Collection[int],
+    owned: Mapping[int, int],
+    lasting: Mapping[int, str],
 ) -> Iterator[Problem]:
     """Return problems with a group whose members can give themselves something that stays."""
     administered: set[int] = {row.member for row in state.memberships if row.admin}

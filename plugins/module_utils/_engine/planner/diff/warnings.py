@@ -16,10 +16,19 @@ from collections.abc import Iterable, Sequence
 
 from ...common.privileges import PUBLIC
 from ...common.problems import join_names
-from ...common.timestamps import instant
-from ...model.changes import AlterRole, Change, CreateRole, CreateSchema, DropOwned, DropRole, ReassignOwned, Withheld
+from ...common.timestamps import format_timestamp
+from ...model.changes import (
+    AlterRole,
+    Change,
+    CreateRole,
+    CreateSchema,
+    DropOwned,
+    DropRole,
+    ReassignOwned,
+    SkippedChange,
+)
 from ...model.policy import Policy
-from ...model.state import State
+from ...model.snapshot import Snapshot
 
 #: How long before its declared expiry a role is warned about, in microseconds.
 EXPIRY_NOTICE = 14 * 24 * 3600 * 1_000_000
@@ -37,19 +46,19 @@ def few(texts: Sequence[str], others: str) -> list[str]:
     return [*texts[:MOST], f"{rest} more {others}"] if rest > 0 else list(texts)
 
 
-def may_be_crowded(changes: Sequence[Change], state: State) -> bool:
+def may_be_crowded(changes: Sequence[Change], state: Snapshot) -> bool:
     """Return whether an object could have that many grantees. This is quick, and false for most databases."""
     groups = (*state.groups, *state.named)
     return len(changes) >= CROWDED // 2 or any(len(group.acl.entries) >= CROWDED // 2 for group in groups)
 
 
-def empty_handed(policy: Policy, changes: Sequence[Change], state: State) -> str | None:
+def empty_handed(policy: Policy, changes: Sequence[Change], state: Snapshot) -> str | None:
     """Return the first schema that the plan creates although no rule with ``*`` matches anything, as in a wrong
     database.
 
     A new application brings its own roles, so it does not count.
     """
-    rules = [rule for rule in policy.rules if rule.name == "*" and rule.schema is not None and rule.present]
+    rules = [rule for rule in policy.grants if rule.name == "*" and rule.schema is not None and rule.present]
     schemas = {rule.schema for rule in rules}
     made = next((item.name for item in changes if isinstance(item, CreateSchema) and item.name in schemas), None)
     if made is None or any(role != PUBLIC and state.role_oid(role) is None for rule in rules for role in rule.roles):
@@ -65,7 +74,7 @@ def login_lost(changes: Sequence[Change]) -> list[str]:
         if (
             isinstance(change, AlterRole)
             and change.attributes.get("login") is False
-            and not (change.ended or change.left)
+            and not (change.entry_expired or change.removed_user)
         ):
             why = "the manifest says login: false"
             if "login" in change.omitted and change.login_key != "login":
@@ -79,7 +88,7 @@ def login_lost(changes: Sequence[Change]) -> list[str]:
 def without_password(changes: Sequence[Change], policy: Policy) -> list[str]:
     """Return a warning for each new role whose file says where its password is."""
     created = {change.role.name for change in changes if isinstance(change, CreateRole)}
-    missing = [role.name for role in policy.roles.values() if role.named_password and role.password is None]
+    missing = [role.name for role in policy.roles.values() if role.has_password_source and role.password is None]
     return [f"role {name} gets no password: the option passwords has none" for name in missing if name in created]
 
 
@@ -103,17 +112,17 @@ def access_raised(changes: Sequence[Change]) -> list[str]:
     return warnings
 
 
-def expiring(policy: Policy, state: State) -> list[str]:
+def expiring(policy: Policy, state: Snapshot) -> list[str]:
     """Return a warning for each role whose declared expiry is over or near, by the server's clock."""
     now = state.server.clock
     warnings: list[str] = []
     for desired in policy.roles.values():
         # What ends by `until` is in `ended` and `next_end`.
-        until = desired.attributes.get("valid_until") if desired.until is None and not desired.ended else None
+        until = desired.attributes.get("valid_until") if desired.until is None and not desired.expired else None
         if now is None or isinstance(until, str) or until is None or until > now + EXPIRY_NOTICE:
             continue
         when = "is in the past" if until <= now else "is less than 14 days away"
-        warnings.append(f"role {desired.name}: password_valid_until {instant(until)} {when}")
+        warnings.append(f"role {desired.name}: password_valid_until {format_timestamp(until)} {when}")
     return warnings
 
 
@@ -133,14 +142,14 @@ def swept_away(changes: Iterable[object]) -> list[str]:
     return warnings
 
 
-def self_appointed(policy: Policy, state: State) -> list[str]:
+def self_appointed(policy: Policy, state: Snapshot) -> list[str]:
     """Return warnings about undeclared roles that can make themselves members of declared ones (PostgreSQL 16)."""
     found: dict[str, list[str]] = {}
     for row in state.memberships:
         group, member = state.roles.get(row.group), state.roles.get(row.member)
         if group is None or member is None or not row.automatic or not member.createrole or member.superuser:
             continue
-        declared = group.name in policy.exclusive or group.name in policy.roles
+        declared = group.name in policy.exclusive_groups or group.name in policy.roles
         if declared and member.name not in policy.roles and member.oid not in state.running_as:
             found.setdefault(member.name, []).append(group.name)
     return few(
@@ -153,7 +162,7 @@ def self_appointed(policy: Policy, state: State) -> list[str]:
     )
 
 
-def left_to_superusers(changes: Iterable[object], state: State) -> list[str]:
+def left_to_superusers(changes: Iterable[object], state: Snapshot) -> list[str]:
     """Return a warning if only a superuser can manage some roles after the plan, because it drops the last role with
     ADMIN OPTION on them (PostgreSQL 16).
     """
@@ -179,16 +188,20 @@ def code_handed_over(changes: Iterable[object]) -> list[str]:
     warnings: list[str] = []
     for change in changes:
         if isinstance(change, ReassignOwned):
-            code = [str(item) for item in change.code if item.users or (item.users is None and change.stronger)]
+            code = [str(item) for item in change.code if item.users or (item.users is None and change.escalation)]
             if code:
                 where = f" in database {change.database}" if change.database is not None else ""
-                who = f"{change.heir.name}, which {change.stronger}" if change.stronger else change.heir.name
+                who = (
+                    f"{change.new_owner.name}, which {change.escalation}"
+                    if change.escalation
+                    else change.new_owner.name
+                )
                 what = join_names(code, comma="; ")
                 warnings.append(f"code of {change.role.name}{where} can run with the rights of {who}: {what}")
     return warnings
 
 
-def held_retirements(held: Sequence[Withheld]) -> list[str]:
+def held_retirements(held: Sequence[SkippedChange]) -> list[str]:
     """Return a warning for each retired role that the mode does not drop."""
     names = sorted(item.change.role.name for item in held if isinstance(item.change, DropRole))
     return [f"role {name} is to be retired, and the reconciliation mode holds that back" for name in names]

@@ -11,7 +11,7 @@ from __future__ import annotations
 from ...access.changes import AccessChange
 from ...access.compare_access import compare_access
 from ...access.effective import EffectiveAccess
-from ...model.state import State
+from ...model.snapshot import Snapshot
 from ..decision import Decision
 from .state import apply_plan
 
@@ -22,7 +22,7 @@ class PlannedAccess:
     ``changes``: what everybody loses and gains.
     """
 
-    def __init__(self, everything: State, decision: Decision) -> None:
+    def __init__(self, everything: Snapshot, decision: Decision) -> None:
         self.before = EffectiveAccess(everything)
         self.after = self.before
         self.changes: list[AccessChange] = []

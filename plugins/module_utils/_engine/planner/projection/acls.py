@@ -16,9 +16,9 @@ from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
 from ...model import acl
 from ...model.acl import Acl, MutableEntries
-from ...model.acl_lookup import shared_groups
+from ...model.acl_lookup import list_shared_groups
 from ...model.changes import AlterSchemaOwner, Change, Grant, Revoke
-from ...model.state import Group, Object, State
+from ...model.snapshot import Object, ObjectGroup, Snapshot
 from ..checks.permissions.authority import Authority
 from ..diff.privileges.acl_changes import list_entries
 from ..diff.roles.retirements import Leaving
@@ -33,7 +33,7 @@ AclChange = Union[AlterSchemaOwner, Grant, Revoke]
 class EquivalentObjects(NamedTuple):
     """Objects with the same owner and equal ACLs, on their columns too, and the changes that are about each of them."""
 
-    group: Group
+    group: ObjectGroup
     schema: str | None
     acls: Mapping[str | None, Acl]
     changes: Sequence[AclChange]
@@ -60,7 +60,7 @@ def affects_connected_database(change: AclChange) -> bool:
 
 
 def group_equivalent_objects(
-    state: State, changes: Sequence[AclChange], *, unchanged: bool = False
+    state: Snapshot, changes: Sequence[AclChange], *, unchanged: bool = False
 ) -> Iterable[EquivalentObjects]:
     """Group the objects by their ACLs and by the changes that are about them, so that each group is looked at once.
 
@@ -68,7 +68,7 @@ def group_equivalent_objects(
     """
     numbers = _number_changes(changes)
     kinds = {kind for kind, _item in numbers}
-    groups = [g for g in (*shared_groups(state), *state.groups) if unchanged or g.kind in kinds]
+    groups = [g for g in (*list_shared_groups(state), *state.groups) if unchanged or g.kind in kinds]
     one_of_equal: dict[object, Acl] = {}
     acls = {id(g): one_of_equal.setdefault(frozenset(g.acl.entries.items()), g.acl) for g in groups}
     columns: dict[tuple[str, Object], dict[str | None, Acl]] = defaultdict(dict)
@@ -110,12 +110,12 @@ class AclProjector:
     ``after`` is the state with the plan's roles and schemas, ``authority`` who can act as whom when it grants.
     """
 
-    def __init__(self, changes: Sequence[Change], after: State, authority: Authority) -> None:
+    def __init__(self, changes: Sequence[Change], after: Snapshot, authority: Authority) -> None:
         self._leaving = Leaving.of(changes)
         self._current_user = after.server.current_user
         self._authority = authority
 
-    def is_affected(self, group: Group) -> bool:
+    def is_affected(self, group: ObjectGroup) -> bool:
         """Return whether dropped roles change a group that no statement is about."""
         if not self._leaving.roles and not self._leaving.heirs:
             return False

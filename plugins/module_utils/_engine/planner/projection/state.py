@@ -15,7 +15,7 @@ from ...common.privileges import SHARED_KINDS
 from ...model.acl import Acl, drop_roles
 from ...model.changes import AlterSchemaOwner, Change, CreateSchema, Grant, Plan, Revoke
 from ...model.policy import Policy
-from ...model.state import Database, DefaultAcl, Group, Members, Schema, State
+from ...model.snapshot import Database, DefaultAcl, ObjectGroup, ObjectList, Schema, Snapshot
 from ..checks.permissions.authority import Authority
 from ..decision import Decision
 from ..diff.privileges.defaults import change_layers, read_layers
@@ -25,7 +25,7 @@ from ..diff.roles.retirements import Leaving
 from .acls import AclProjector, affects_connected_database, group_equivalent_objects, order_as_statements
 
 
-def apply_plan(before: State, decision: Decision) -> State:
+def apply_plan(before: Snapshot, decision: Decision) -> Snapshot:
     """Return the state as the plan will leave it.
 
     ``before`` has all objects that matter. Groups that nothing changes stay as they are, so that their names are never
@@ -41,15 +41,15 @@ def apply_plan(before: State, decision: Decision) -> State:
         (change.target.kind, change.target.schema) for change in changes if not isinstance(change, AlterSchemaOwner)
     }
 
-    def is_changed(group: Group) -> bool:
+    def is_changed(group: ObjectGroup) -> bool:
         place = None if group.schema is None else before.schemas[group.schema].name
         return (group.kind, place) in touched or resulting.is_affected(group)
 
-    def work_out(start: State) -> Iterator[Group]:
+    def work_out(start: Snapshot) -> Iterator[ObjectGroup]:
         for alike in group_equivalent_objects(start, changes, unchanged=True):
             group = alike.group
             owner, acls = resulting.of(alike, alike.changes)
-            members = Members.of(alike.objects)
+            members = ObjectList.of(alike.objects)
             if owner not in leaving.destroyed or group.kind in SHARED_KINDS:
                 for column, entries in acls.items():
                     if column is None or entries:
@@ -78,11 +78,13 @@ def apply_plan(before: State, decision: Decision) -> State:
     )
 
 
-def _split_by_type(resulting: Iterable[Group]) -> tuple[dict[int, Schema], dict[int, Database], list[Group]]:
+def _split_by_type(
+    resulting: Iterable[ObjectGroup],
+) -> tuple[dict[int, Schema], dict[int, Database], list[ObjectGroup]]:
     """Return the schemas and the databases by OID, and the groups of all other objects."""
     schemas: dict[int, Schema] = {}
     databases: dict[int, Database] = {}
-    groups: list[Group] = []
+    groups: list[ObjectGroup] = []
     for group in resulting:
         if group.kind == "schema":
             for item in group.members.objects():
@@ -95,14 +97,14 @@ def _split_by_type(resulting: Iterable[Group]) -> tuple[dict[int, Schema], dict[
     return schemas, databases, groups
 
 
-def assume_role_changes(state: State, changes: Sequence[Change]) -> State:
+def assume_role_changes(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
     """Return the state with the role attributes and memberships that an expiry plan leaves."""
     if not changes:
         return state
     return with_membership_changes(apply_role_changes(state, changes), changes)
 
 
-def assume_privilege_changes(state: State, changes: Sequence[Change]) -> State:
+def assume_privilege_changes(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
     """Return the state with the ACLs that an expiry plan leaves. Objects that the state lacks are ignored."""
     on_objects = tuple(change for change in changes if isinstance(change, (Grant, Revoke)))
     if not on_objects:
@@ -123,7 +125,7 @@ def assume_privilege_changes(state: State, changes: Sequence[Change]) -> State:
     )
 
 
-def _apply_defaults(after: State, changes: Iterable[Change], leaving: Leaving) -> tuple[DefaultAcl, ...]:
+def _apply_defaults(after: Snapshot, changes: Iterable[Change], leaving: Leaving) -> tuple[DefaultAcl, ...]:
     """Return the default privileges that the plan leaves, without those of dropped roles and of dropped schemas."""
     layers = read_layers(after)
     for layer, (_was, entries) in change_layers(layers, changes, after.server.version).items():

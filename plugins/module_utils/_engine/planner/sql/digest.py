@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from ...model.changes import Grant, PrivilegeChange, Revoke, SetPassword
 from ...model.options import PolicyOptions
-from ...model.state import Server
+from ...model.snapshot import Server
 from ...model.state_changes import StateChange
 from ...model.statement import Statement
 
@@ -73,5 +73,5 @@ def _sets_passwords(statement: Statement) -> bool:
 def list_schema_wide_changes(statements: Iterable[Statement]) -> Iterator[PrivilegeChange]:
     """Return the changes that statements with ALL ... IN SCHEMA make."""
     for statement in statements:
-        if statement.whole:
+        if statement.all_in_schema:
             yield from (change for change in statement.changes if isinstance(change, (Grant, Revoke)))

@@ -27,9 +27,9 @@ from ...common.failure import Failure
 from ...common.grouping import group_by
 from ...common.privileges import PUBLIC_OID
 from ...common.problems import Problem
-from ...model.changes import Change, DropOwned, Grant, LendUsage, ReassignOwned, Revoke
-from ...model.dependencies import OWNER, POLICY, Belongings
-from ...model.state import LockTable, State
+from ...model.changes import Change, DropOwned, Grant, ReassignOwned, Revoke, TransientUsage
+from ...model.dependencies import OWNER, POLICY, RoleDependencies
+from ...model.snapshot import LockTable, Snapshot
 from ...model.statement import Statement
 from .privileges import LOCKS_NAMED_OBJECTS
 
@@ -66,12 +66,14 @@ class Locks(NamedTuple):
         return ", ".join(f"{count} for {what}" for count, what in parts if count)
 
 
-def count_locks(statements: Sequence[Statement], changes: Iterable[Change], state: State) -> Mapping[str | None, Locks]:
+def count_locks(
+    statements: Sequence[Statement], changes: Iterable[Change], state: Snapshot
+) -> Mapping[str | None, Locks]:
     """Count the locks that a plan takes in each database; None is the connected one."""
     counts = {}
     for database, here in group_by(changes, lambda change: change.database).items():
         named = _named_objects(statements, database) if state.server.version >= LOCKS_NAMED_OBJECTS else set()
-        belongings = state.belongings if database is None else state.elsewhere[database].belongings
+        belongings = state.role_dependencies if database is None else state.other_databases[database].role_dependencies
         counts[database] = _count(here, named, belongings, database or state.server.database, state.server.version)
     return counts
 
@@ -82,7 +84,7 @@ def _named_objects(statements: Iterable[Statement], database: str | None) -> set
     targets = {
         id(change.target.objects): change.target
         for statement in statements
-        if statement.database == database and not statement.whole
+        if statement.database == database and not statement.all_in_schema
         for change in statement.changes
         if isinstance(change, (Grant, Revoke)) and change.target.kind != "parameter"
     }
@@ -92,13 +94,13 @@ def _named_objects(statements: Iterable[Statement], database: str | None) -> set
 
 
 def _count(
-    changes: Sequence[Change], named: set[tuple[str, int]], belongings: Belongings, database: str, version: int
+    changes: Sequence[Change], named: set[tuple[str, int]], belongings: RoleDependencies, database: str, version: int
 ) -> Locks:
     roles = {getattr(change, name) for change in changes if version >= change.locks_since for name in change.locks}
     others = sum(role is not None and role.oid != PUBLIC_OID for role in roles)
     moved = destroyed = 0
     for change in changes:
-        if isinstance(change, LendUsage):
+        if isinstance(change, TransientUsage):
             others += version >= LOCKS_NAMED_OBJECTS  # the schema
         elif isinstance(change, ReassignOwned):
             moved += belongings.reassign_locks.get(change.role.oid, 0)
@@ -111,7 +113,7 @@ def _count(
     return Locks(len(named), moved, destroyed, others)
 
 
-def _count_dependent_locks(role: int, belongings: Belongings, database: str) -> int:
+def _count_dependent_locks(role: int, belongings: RoleDependencies, database: str) -> int:
     """Count the locks that DROP OWNED takes besides those on the role's objects. Revoking privileges takes none."""
     count = 0
     for entry in belongings.dependencies:
@@ -137,7 +139,7 @@ def find_lock_problems(counts: Mapping[str | None, Locks], table: LockTable) -> 
             code=CODE,
         )
         for database, locks in counts.items()
-        if locks.total > table.most
+        if locks.total > table.capacity
     ]
 
 
@@ -148,7 +150,7 @@ def find_lock_warnings(counts: Mapping[str | None, Locks], table: LockTable) -> 
         "they fail (out of shared memory). To prevent that, set max_locks_per_transaction to "
         f"{_propose(counts, table)} or more and restart the server"
         for database, locks in counts.items()
-        if table.locks < 2 * locks.total and locks.total <= table.most
+        if table.locks < 2 * locks.total and locks.total <= table.capacity
     ]
 
 
@@ -176,7 +178,7 @@ def _describe(database: str | None, locks: Locks) -> str:
 def _describe_table(table: LockTable) -> str:
     return (
         f"the server's lock table is made for {table.locks} of all sessions together (max_locks_per_transaction = "
-        f"{table.each}, times max_connections + max_prepared_transactions = {table.transactions})"
+        f"{table.per_transaction}, times max_connections + max_prepared_transactions = {table.transactions})"
     )
 
 
@@ -184,7 +186,7 @@ def _propose(counts: Mapping[str | None, Locks], table: LockTable) -> int:
     """Return a higher value for max_locks_per_transaction, with which the plan takes at most half of the table."""
     most = max((locks.total for locks in counts.values()), default=0)
     steps = -(-2 * most // (table.transactions * _STEP))
-    return max(steps, table.each // _STEP + 1) * _STEP
+    return max(steps, table.per_transaction // _STEP + 1) * _STEP
 
 
 def _hint(counts: Mapping[str | None, Locks], table: LockTable) -> str:

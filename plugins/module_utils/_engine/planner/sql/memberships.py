@@ -14,7 +14,7 @@ from typing import Any
 
 from ...model.changes import AddMember, RemoveMember
 from ...model.quoting import compose
-from ...model.state import RoleRef
+from ...model.snapshot import RoleRef
 from ...model.statement import Statement
 
 

@@ -18,7 +18,7 @@ from ...common.privileges import KINDS
 from ...model import changes as model
 from ...model.changes import Change
 from ...model.quoting import compose, make_database_comment, to_text
-from ...model.session_settings import set_role
+from ...model.session_settings import compose_set_role
 from ...model.statement import ByKind, Section, Statement, sort_by_role
 from .defaults import compose_defaults
 from .memberships import add_members, remove_member, sort_into_steps
@@ -85,7 +85,7 @@ def _compose_database(changes: Iterable[Change], inventory: Inventory, session_r
     statements: list[Statement] = []
     for step in ORDER:
         sections = _compose_each(step, by_kind[step]) if isinstance(step, type) else step(by_kind, inventory)
-        statements += switch_roles(sections, session_role, by_kind[model.LendUsage])
+        statements += switch_roles(sections, session_role, by_kind[model.TransientUsage])
     return statements
 
 
@@ -94,7 +94,7 @@ def _compose_each(kind: type[Change], changes: Sequence[Change]) -> list[Section
 
 
 def switch_roles(
-    sections: Iterable[Section], session_role: str | None, lends: Sequence[model.LendUsage] = ()
+    sections: Iterable[Section], session_role: str | None, lends: Sequence[model.TransientUsage] = ()
 ) -> Iterator[Statement]:
     """Return statements with the switches to the roles that run them, and back to that of the run."""
     for run_as, group in groupby(sections, key=lambda section: section.run_as):
@@ -113,9 +113,9 @@ def switch_roles(
             for template in ("GRANT USAGE ON SCHEMA {} TO {}", "REVOKE USAGE ON SCHEMA {} FROM {}")
         )
         yield from switch_roles(begin, session_role)
-        yield Statement(set_role(run_as.name))
+        yield Statement(compose_set_role(run_as.name))
         yield from statements
-        yield Statement(set_role(session_role))
+        yield Statement(compose_set_role(session_role))
         yield from switch_roles(end, session_role)
 
 
@@ -130,5 +130,5 @@ def write_sql(change: Change, *, brief: bool = False) -> str:
     text = "; ".join(statement.brief if brief else statement.text for statement in statements)
     if isinstance(change, model.Revoke) and change.grantor.oid != change.target.owner.oid:
         # An owner's REVOKE does not reach what another grantor gave.
-        return f"{set_role(change.grantor.name)}; {text}; {set_role(None)}"
+        return f"{compose_set_role(change.grantor.name)}; {text}; {compose_set_role(None)}"
     return text

@@ -18,7 +18,7 @@ from ...common.grouping import group_by
 from ...common.privileges import KINDS, sort_privileges
 from ...model.changes import BATCH, Grant, PrivilegeChange, Revoke
 from ...model.quoting import quote, quote_setting, to_text
-from ...model.state import Object, RoleRef, State
+from ...model.snapshot import Object, RoleRef, Snapshot
 from ...model.statement import SHOWN, ByKind, Section, Statement, sort_by_role, sort_roles
 
 #: From this version on, the server locks each named object until the transaction ends, but not with ALL ... IN SCHEMA.
@@ -34,7 +34,7 @@ FEW_OF = 4
 Inventory = Mapping[tuple[str, str], int]
 
 
-def count_inventory(state: State) -> Inventory:
+def count_inventory(state: Snapshot) -> Inventory:
     """Count what each form of ALL ... IN SCHEMA reaches, members of extensions included."""
     counts: dict[tuple[str, str], int] = {}
     for group in state.groups:
@@ -161,7 +161,7 @@ def _compose_schemas(whole: _Whole) -> Iterator[_Composed]:
         grantees = sort_roles(grantee for _form, _privileges, grantee in keys)
         changes = [c for ref in grantees for found in whole[form, privileges, ref].values() for c in found]
         names = f"ALL {_PLURALS[form.keyword]} IN SCHEMA {to_text(quote(schemas))}"
-        statement = Statement(_write(form, privileges, names, grantees), changes, whole=True)
+        statement = Statement(_write(form, privileges, names, grantees), changes, all_in_schema=True)
         position = (0, schemas, form.option, form.cascade, ((privileges, grantees),))
         yield form, position, Section(form.run_as, [statement], frozenset(schemas))
 

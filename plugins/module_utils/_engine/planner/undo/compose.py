@@ -20,7 +20,7 @@ from ...common.grouping import group_by, select
 from ...common.problems import Problem
 from ...model.changes import BATCH, AlterSchemaOwner, Change, CreateRole, CreateSchema, Plan, RemoveMember
 from ...model.quoting import compose
-from ...model.state import RoleRef, State
+from ...model.snapshot import RoleRef, Snapshot
 from ...model.statement import Section, Statement
 from ..checks.permissions.authority import Authority
 from ..checks.permissions.defaults import authorize_defaults
@@ -46,7 +46,7 @@ class Undo:
 
 
 def compose_undo(
-    plan: Plan, before: State, after: State, authority: Authority | None, *, session_role: str | None = None
+    plan: Plan, before: Snapshot, after: Snapshot, authority: Authority | None, *, session_role: str | None = None
 ) -> Undo:
     """Return what undoes a plan.
 
@@ -60,10 +60,10 @@ def compose_undo(
 
     authority = authority or Authority(after)
     # A role that the plan created is dropped with all that belongs to it.
-    lasting = [change.describe_rest() for change in plan.changes if not change.created]
+    lasting = [change.describe_irreversible() for change in plan.changes if not change.created]
     reversible = []
     for change in plan.changes:
-        if isinstance(change, RemoveMember) and change.lent:
+        if isinstance(change, RemoveMember) and change.temporary:
             # A script cannot record an expiry, so the membership would come back permanently.
             lasting.append(f"the temporary membership of {change.member.name} in {change.group.name} is not restored")
         elif change.database is None:
@@ -105,7 +105,7 @@ def _drop(keyword: str, names: Sequence[str]) -> list[Statement]:
     return [Statement.of(compose(f"DROP {keyword} {{}}", part)) for part in parts]
 
 
-def _drop_schemas(plan: Plan, before: State, authority: Authority) -> list[Section]:
+def _drop_schemas(plan: Plan, before: Snapshot, authority: Authority) -> list[Section]:
     """Drop the schemas that the plan created. If one is no longer empty, this fails, and with it the whole undo."""
     current_user = before.server.current_user
 
@@ -120,7 +120,7 @@ def _drop_schemas(plan: Plan, before: State, authority: Authority) -> list[Secti
     return [Section(role, _drop("SCHEMA", [change.name for change in same])) for role, same in by_role.items()]
 
 
-def _restore_schema_owners(plan: Plan, after: State, authority: Authority) -> tuple[list[Change], list[Problem]]:
+def _restore_schema_owners(plan: Plan, after: Snapshot, authority: Authority) -> tuple[list[Change], list[Problem]]:
     leaving = Leaving.of(plan.changes)
     restored: list[Change] = []
     for change in reversed(select(plan.changes, AlterSchemaOwner)):

@@ -11,13 +11,13 @@ from __future__ import annotations
 from ...common.grouping import select
 from ...model.acl import drop_roles, find_missing
 from ...model.changes import Change, CreateSchema, GrantDefault, Plan, RevokeDefault
-from ...model.state import State
+from ...model.snapshot import Snapshot
 from ..diff.privileges.acl_changes import group_by_grantee
 from ..diff.privileges.defaults import change_layers, read_layers
 from ..diff.roles.retirements import Leaving
 
 
-def restore_defaults(plan: Plan, before: State) -> list[Change]:
+def restore_defaults(plan: Plan, before: Snapshot) -> list[Change]:
     """Return the changes that make the default privileges what they were before the plan."""
     created = {change.name for change in select(plan.changes, CreateSchema)}
     dropped = Leaving.of(plan.changes).roles

@@ -13,13 +13,13 @@ from dataclasses import replace
 
 from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
 from ...model.memberships import Memberships, find_admins
-from ...model.state import MEMBERSHIP_OPTIONS, Membership, State
+from ...model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
 from ..diff.roles.membership_cycles import prevent_cycles
 from ..diff.roles.membership_grantors import in_order
 from ..diff.roles.memberships import RowKey, find_default_grantor, remove_row, with_membership_changes
 
 
-def restore_memberships(plan: Plan, before: State, after: State) -> tuple[list[Change], list[Change], list[str]]:
+def restore_memberships(plan: Plan, before: Snapshot, after: Snapshot) -> tuple[list[Change], list[Change], list[str]]:
     """Return the changes that restore memberships, those that remove new ones at the end, and what does not come back.
 
     ``after`` has the roles as the plan leaves them, and the memberships as they were.
@@ -67,7 +67,7 @@ def restore_memberships(plan: Plan, before: State, after: State) -> tuple[list[C
 
 
 def _restorable_rows(
-    before: State, after: State, changed: State, dropped: Set[int]
+    before: Snapshot, after: Snapshot, changed: Snapshot, dropped: Set[int]
 ) -> tuple[dict[RowKey, Membership], list[str]]:
     """Return the old rows as the admin login can restore them, and a note for each that gets another grantor."""
     rows = [row for row in before.memberships if dropped.isdisjoint((row.group, row.member))]

@@ -25,7 +25,7 @@ from ...common.problems import Problem
 from ...model import acl
 from ...model.acl import Acl, Entries, Entry, GrantOption, MutableEntries
 from ...model.changes import Change, Grant, Plan, Revoke, Target
-from ...model.state import RoleRef, State
+from ...model.snapshot import RoleRef, Snapshot
 from ..checks.permissions.authority import Authority
 from ..checks.permissions.privileges import authorize_privileges, describe_target
 from ..diff.privileges.acl_changes import make_grants, make_revokes
@@ -54,7 +54,7 @@ class _Step(NamedTuple):
 
 
 def restore_privileges(
-    plan: Plan, before: State, after: State, authority: Authority
+    plan: Plan, before: Snapshot, after: Snapshot, authority: Authority
 ) -> tuple[list[list[Change]], list[str], list[Problem]]:
     """Return the changes in stages, what comes back otherwise than it was, and what this login cannot do."""
     resulting = AclProjector(plan.changes, after, authority)
@@ -96,7 +96,7 @@ class _Undo:
     owner: RoleRef
     now: ObjectEntries
     dropped: Set[int]
-    after: State
+    after: Snapshot
     authority: Authority
     notes: list[tuple[tuple[str, ...], str]] = field(default_factory=list)
     steps: dict[_Step, MutableEntries] = field(default_factory=lambda: defaultdict(dict))

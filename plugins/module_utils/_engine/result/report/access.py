@@ -18,7 +18,7 @@ from ...explain.model import GAINED, LOST, ROLE, UNCHANGED, Explanation
 from ...explain.overview import MAX_CHAINS, AccessOverview, ComparedRole, RoleChain
 from ...model.options import PolicyOptions
 from ...model.policy import Policy
-from ...model.state import Role
+from ...model.snapshot import Role
 from ...summary.output import Row
 from ..backlog import list_backlog
 from ..reasons import list_reasons
@@ -59,7 +59,7 @@ def collect_report(
         raise ValueError("the run has no survey")
     held, number = _held(survey.privileges)
     kept = list_backlog(plan.suppressed, run.after or run.state, run.usage, brief=True)
-    withheld = list_skipped_changes(plan.withheld, brief=True)
+    withheld = list_skipped_changes(plan.skipped, brief=True)
     lists: dict[str, list[Any]] = {
         "held": held,
         "ways": [list(way) for way in _ways(survey.chains)],

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Callable
 
-from ...common.timestamps import instant
+from ...common.timestamps import format_timestamp
 from ...model.options import PolicyOptions
 from ...model.policy import Policy
 from ...planner.diff.filters import is_ignored
@@ -56,11 +56,11 @@ def build_report(
         "review": {
             "database": server.database,
             "system_identifier": server.system_identifier,
-            "time": instant(server.clock or 0),
+            "time": format_timestamp(server.clock or 0),
             "usage_since": run.usage.since if run.usage else None,
             "rows": list_review(run.survey, run.usage, state, changes, planned=check_mode),
-            "last_days": {entry: instant(end - 1)[:10] for entry, end in run.ends.items()},
-            "line_numbers": dict(policy.lines),
+            "last_days": {entry: format_timestamp(end - 1)[:10] for entry, end in run.ends.items()},
+            "line_numbers": dict(policy.line_numbers),
             "additive_roles": [name for name, role in policy.roles.items() if role.additive],
             "ignored_roles": [role.name for role in state.roles.values() if is_ignored(role.name, policy)],
         },

@@ -42,7 +42,7 @@ from ...explain.model import (
 )
 from ...explain.overview import AccessOverview, MembershipOption
 from ...model.changes import Change, RevokeDefault
-from ...model.state import State
+from ...model.snapshot import Snapshot
 from ...planner.checks.permissions.authority import Authority
 from ...usage.report import UsageReport, format_usage
 from ..grant_entries import MANIFEST_TYPES, order_privileges
@@ -93,7 +93,7 @@ class _Key(NamedTuple):
 
 
 def list_review(
-    survey: AccessOverview, usage: UsageReport | None, state: State, changes: Iterable[Change], *, planned: bool
+    survey: AccessOverview, usage: UsageReport | None, state: Snapshot, changes: Iterable[Change], *, planned: bool
 ) -> list[Item]:
     """Return who can do what, in as few lines as possible. What comes from a group is told once, at the group.
 
@@ -130,7 +130,7 @@ def list_review(
 
 
 def _describe_use(
-    state: State, usage: UsageReport | None, item: Explanation, names: Sequence[str]
+    state: Snapshot, usage: UsageReport | None, item: Explanation, names: Sequence[str]
 ) -> Mapping[str, str]:
     answer = item.held
     role = state.role_oid(answer.role)
@@ -151,7 +151,7 @@ def _join(by_name: Mapping[str, set[str]]) -> Mapping[frozenset[str], list[str]]
 Reach = Callable[[str, Optional[str]], bool]
 
 
-def find_reach(state: State) -> Reach:
+def find_reach(state: Snapshot) -> Reach:
     """Return what tells who can use which schema."""
     authority = Authority(state)
     return lambda role, schema: authority.can_use_schema(state.role_oid(role) or PUBLIC_OID, schema)
@@ -191,7 +191,7 @@ def _make_item(role: str, privileges: list[str], place: Item, way: str, because:
     }
 
 
-def _list_later(state: State, changes: Iterable[Change]) -> Iterator[Item]:
+def _list_later(state: Snapshot, changes: Iterable[Change]) -> Iterator[Item]:
     """Return one line for each default privilege that an owner gives to another role."""
     taken = {
         (change.owner.oid, change.schema, change.kind, change.grantee.oid)
@@ -213,7 +213,7 @@ def _list_later(state: State, changes: Iterable[Change]) -> Iterator[Item]:
             yield {**item, "with_grant_option": True} if option else item
 
 
-def _list_attributes(state: State, after: State) -> Iterator[Item]:
+def _list_attributes(state: Snapshot, after: Snapshot) -> Iterator[Item]:
     """Return one line for each role that can do more than use a database. Superusers have a line of their own.
 
     ``after``: the state with the roles as the plan leaves them.
@@ -239,7 +239,7 @@ def _list_members(edges: Iterable[MembershipOption]) -> Iterator[Item]:
         yield _make_item(member, held, place, _WAYS[ROLE], because, f"lent {rule}" if because == TEMPORARY else rule)
 
 
-def _list_logins(state: State) -> Mapping[str, list[str]]:
+def _list_logins(state: Snapshot) -> Mapping[str, list[str]]:
     """Return the logins that have what a role has, apart from superusers."""
     roles = RoleGraph(state)
     found = {}

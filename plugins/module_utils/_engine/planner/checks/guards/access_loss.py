@@ -61,9 +61,9 @@ class AccessLossGuard:
         self._connected, self._here = unite(sessions), unite(oid for oid, here in sessions.items() if here)
         self._undeclared = unite(role.oid for role in state.roles.values() if is_undeclared(role.ref, policy))
         # What ends by itself was given for a time, by a line or by a loan.
-        over = unite(change.member.oid for change in select(plan.changes, RemoveMember) if change.expired)
-        over |= unite(change.grantee.oid for change in select(plan.changes, Revoke) if change.expired)
-        over |= unite(state.role_oid(name) for name, role in policy.roles.items() if role.ended)
+        over = unite(change.member.oid for change in select(plan.changes, RemoveMember) if change.record_expired)
+        over |= unite(change.grantee.oid for change in select(plan.changes, Revoke) if change.record_expired)
+        over |= unite(state.role_oid(name) for name, role in policy.roles.items() if role.expired)
         retired = unite(change.role.oid for change in select(plan.changes, DropRole))
         self._undeclared &= ~(roles.unreported | over | retired)
         patterns = [pattern for pattern in policy.ignore_roles if "*" in pattern and pattern.strip("*")]
@@ -80,7 +80,7 @@ class AccessLossGuard:
         self._needing = _find_users(access.before) & roles.logins | self._owners
         #: Roles that go, and those that run the plan, which self-protection covers.
         going = [change.role.oid for change in select(plan.changes, DropRole)] + [*state.running_as]
-        self._going = unite([*going, *(state.role_oid(name) for name in policy.leaving)])
+        self._going = unite([*going, *(state.role_oid(name) for name in policy.removed_users)])
         #: For each role that logins reach by SET ROLE, these logins. It is a user in its own right, as with PostgREST.
         self._switching = _find_switching_logins(access, self._going)
         self._may_need = self._needing | self._here | sum(self._switching)
@@ -91,9 +91,9 @@ class AccessLossGuard:
             lambda: defaultdict(lambda: defaultdict(set))
         )
         self._record_intended_losses(plan)
-        self._past_until = {name for name, role in policy.roles.items() if role.ended}
-        self._past_until.update(member for _group, member in policy.ended_edges)
-        self._past_until.update(name for rule in policy.rules if rule.ended for name in rule.roles)
+        self._past_until = {name for name, role in policy.roles.items() if role.expired}
+        self._past_until.update(member for _group, member in policy.expired_memberships)
+        self._past_until.update(name for rule in policy.grants if rule.expired for name in rule.roles)
         #: What keeps LOGIN, by role.
         self._login_keys = {change.role.name: change.login_key for change in select(plan.changes, AlterRole)}
         self._used_by_sessions = sum(role for role, logins in self._switching.items() if logins & self._here)
@@ -101,7 +101,7 @@ class AccessLossGuard:
     def _record_intended_losses(self, plan: Plan) -> None:
         """Record the privileges and attributes that the manifest removes explicitly."""
         for change in plan.changes:
-            if change.ended:
+            if change.entry_expired:
                 continue  # A date can be mistyped, so it does not show that the loss is intended.
             if isinstance(change, Revoke) and change.explicit and not change.option_only:
                 grantee = _unite(self._access.before, [change.grantee.oid])
@@ -270,11 +270,11 @@ class AccessLossGuard:
 
 def _find_moving(plan: Plan, policy: Policy) -> list[int]:
     """Return the people who leave groups, unless they can also lose something by other changes."""
-    people = {name for name, role in policy.roles.items() if role.person}
+    people = {name for name, role in policy.roles.items() if role.login_only}
     members = [change.member for change in select(plan.changes, RemoveMember)]
     if (
         any(member.name not in people for member in members)
-        or any(change.grantee.name not in policy.leaving for change in select(plan.changes, Revoke))
+        or any(change.grantee.name not in policy.removed_users for change in select(plan.changes, Revoke))
         or any(isinstance(change, (AlterSchemaOwner, DropRole)) for change in plan.changes)
     ):
         return []

@@ -13,9 +13,9 @@ from collections.abc import Collection, Sequence
 
 from ....common.grouping import select
 from ....common.problems import Problem, join_names
-from ....model.changes import AddMember, AlterRole, Plan, RemoveMember, Revoke, RevokeDefault, weight
+from ....model.changes import AddMember, AlterRole, Plan, RemoveMember, Revoke, RevokeDefault, count_privileges
 from ....model.policy import Policy
-from ....model.state import Membership, Role, State
+from ....model.snapshot import Membership, Role, Snapshot
 
 #: How many members a group can lose in a run, if the task does not say it. So few can be all of its members.
 MOST_LEAVING, _FEW = 10, 2
@@ -24,8 +24,8 @@ MOST_LEAVING, _FEW = 10, 2
 def check_max_revokes(plan: Plan, max_revokes: int | None) -> list[Problem]:
     """Return a problem if the plan revokes too many privileges. A new or earlier expiry counts as a revoke."""
     changes = (*plan.changes, *plan.scheduled_revokes)
-    revoked = [change for change in changes if isinstance(change, (Revoke, RevokeDefault)) and not change.again]
-    count = sum(map(weight, revoked))
+    revoked = [change for change in changes if isinstance(change, (Revoke, RevokeDefault)) and not change.compensating]
+    count = sum(map(count_privileges, revoked))
     if max_revokes is None or count <= max_revokes:
         return []
     message = f"the plan revokes {count} privilege{'' if count == 1 else 's'}, and max_revokes is {max_revokes}"
@@ -35,7 +35,7 @@ def check_max_revokes(plan: Plan, max_revokes: int | None) -> list[Problem]:
     return [Problem(path="max_revokes", message=message, hint=hint, code="plan_too_large")]
 
 
-def check_member_removals(plan: Plan, state: State, policy: Policy, most: int | None) -> list[Problem]:
+def check_member_removals(plan: Plan, state: Snapshot, policy: Policy, most: int | None) -> list[Problem]:
     """Return a problem for each group that loses too many members.
 
     ``most``: the limit that the task gives. Without one, a group of three or more cannot lose all of them either, and
@@ -52,7 +52,7 @@ def check_member_removals(plan: Plan, state: State, policy: Policy, most: int | 
     ranked = sorted(lost.items(), key=lambda item: -len(item[1]))
     for group, members in ranked:
         count, total, name = len(members), max(totals[group], len(members)), state.ref(group).name
-        part, few = (total / 3, 0 if count == total else _FEW) if name in policy.people else (total, _FEW)
+        part, few = (total / 3, 0 if count == total else _FEW) if name in policy.directory_groups else (total, _FEW)
         if count > (MOST_LEAVING if most is None else most) or (most is None and count >= part and count > few):
             lost_part = f"{'all' if count == total else count} of its {total} members"
             message = f"{name} would lose {lost_part if total > 1 else 'its only member'}"
@@ -61,7 +61,7 @@ def check_member_removals(plan: Plan, state: State, policy: Policy, most: int | 
     return problems
 
 
-def _list_rows(state: State) -> list[Membership]:
+def _list_rows(state: Snapshot) -> list[Membership]:
     """Return the memberships without those that an admin login has because it has created the role."""
     created = {(row.group, row.member) for row in state.memberships if row.automatic}
     return [
@@ -71,15 +71,17 @@ def _list_rows(state: State) -> list[Membership]:
     ]
 
 
-def find_joining_roles(plan: Plan, state: State, policy: Policy) -> list[Role]:
+def find_joining_roles(plan: Plan, state: Snapshot, policy: Policy) -> list[Role]:
     """Return the roles that exist already, and become members of their first list of people."""
-    lists = {state.role_oid(name) for name in policy.people}
+    lists = {state.role_oid(name) for name in policy.directory_groups}
     known = {row.member for row in state.memberships if row.group in lists}
-    added = {change.member.oid for change in select(plan.changes, AddMember) if change.group.name in policy.people}
+    added = {
+        change.member.oid for change in select(plan.changes, AddMember) if change.group.name in policy.directory_groups
+    }
     return [state.roles[oid] for oid in sorted(added - known) if oid in state.roles]
 
 
-def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: State) -> list[Problem]:
+def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: Snapshot) -> list[Problem]:
     """Return a problem if the logins of people would be existing roles, which can belong to an application.
 
     A locked role that has nothing is that of a person who comes back. ``used``: roles with objects or privileges.
@@ -100,7 +102,7 @@ def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: St
 
 def find_unlisted_members(plan: Plan, policy: Policy) -> list[Problem]:
     """Return a problem if the plan locks members of a list of people who were never in it."""
-    strangers = policy.strangers & {change.role.name for change in select(plan.changes, AlterRole)}
+    strangers = policy.unrecorded_users & {change.role.name for change in select(plan.changes, AlterRole)}
     if not strangers:
         return []
     names = join_names(sorted(strangers), most=5)

@@ -20,8 +20,8 @@ from ....common.grouping import select
 from ....common.privileges import BOOTSTRAP_OID
 from ....common.problems import Problem
 from ....common.timestamps import Instant
-from ....model.changes import AlterRole, Change, DropRole, SetConfig, Withheld
-from ....model.state import RoleRef, State
+from ....model.changes import AlterRole, Change, DropRole, SetConfig, SkippedChange
+from ....model.snapshot import RoleRef, Snapshot
 from ...projection.access import PlannedAccess
 
 CODE = "self_protection"
@@ -42,7 +42,11 @@ _LAST = "without whom no superuser could log in any more"
 
 
 def check_protected_roles(
-    changes: Iterable[Change], withheld: Iterable[Withheld], before: State, after: State, drops: Sequence[DropRole] = ()
+    changes: Iterable[Change],
+    withheld: Iterable[SkippedChange],
+    before: Snapshot,
+    after: Snapshot,
+    drops: Sequence[DropRole] = (),
 ) -> list[Problem]:
     """Return a problem for each role that would be disarmed.
 
@@ -89,7 +93,7 @@ def check_protected_roles(
     return problems + [_problem(change, lost, who, hint) for change, lost in last.values() if lost]
 
 
-def find_unusable_settings(changes: Iterable[Change], state: State) -> list[Problem]:
+def find_unusable_settings(changes: Iterable[Change], state: Snapshot) -> list[Problem]:
     """Return a problem for each setting with which the server could refuse the next login of this run, or end it at
     once.
     """
@@ -121,7 +125,7 @@ def _ends_at_once(name: str, value: str) -> bool:
     return found is not None and 0 < float(found[1]) * _SECONDS.get(found[2], 1) < 1
 
 
-def _by_name(change: AlterRole, before: State, after: State) -> list[str]:
+def _by_name(change: AlterRole, before: Snapshot, after: Snapshot) -> list[str]:
     """Return what the manifest takes by name from the admin login or the bootstrap superuser."""
     oid = change.role.oid
     if oid != BOOTSTRAP_OID and oid not in before.running_as:
@@ -142,7 +146,7 @@ def _lost(change: AlterRole, clock: int | None) -> list[str]:
     return lost + (["valid_until"] if _is_over(change.attributes.get("valid_until"), clock) else [])
 
 
-def _able(state: State) -> Set[int]:
+def _able(state: Snapshot) -> Set[int]:
     """Return the superusers that can log in. The admin login just did, whatever its expiry says."""
     clock, login = state.server.clock, state.server.session_user
     return {
@@ -158,7 +162,7 @@ def _is_over(until: Instant | None, clock: int | None) -> bool:
     return isinstance(until, int) and clock is not None and until <= clock
 
 
-def _who(oid: int, state: State) -> str:
+def _who(oid: int, state: Snapshot) -> str:
     if oid == state.server.session_user:
         return "which this run logs in as"
     return "which is session_role" if oid in state.running_as else "the superuser that initdb made"
@@ -195,7 +199,7 @@ def find_lockout(access: PlannedAccess) -> list[Problem]:
     return problems
 
 
-def check_admin_authentication(moved: Mapping[str, AuthenticationChange], state: State) -> list[Problem]:
+def check_admin_authentication(moved: Mapping[str, AuthenticationChange], state: Snapshot) -> list[Problem]:
     """Return a problem if pg_hba.conf would treat the login differently. ``moved``: see ``find_authentication_changes``."""
     login = state.ref(state.server.session_user)
     if login.name not in moved:

@@ -13,9 +13,9 @@ from dataclasses import replace
 
 from ....access.grants import PREDEFINED_PRIVILEGES
 from ....common.privileges import PUBLIC_OID
-from ....model.changes import Change, Grant, LendUsage
+from ....model.changes import Change, Grant, TransientUsage
 from ....model.memberships import Memberships
-from ....model.state import RoleRef, State
+from ....model.snapshot import RoleRef, Snapshot
 from ...diff.roles.memberships import with_membership_changes
 
 #: Predefined roles that have USAGE on every schema (PostgreSQL documentation, "Predefined Roles").
@@ -31,10 +31,10 @@ class Authority(Memberships):
 
     def __init__(
         self,
-        state: State,
+        state: Snapshot,
         changes: Iterable[Change] = (),
         *,
-        first: State | None = None,
+        first: Snapshot | None = None,
         usage: Set[tuple[str, int]] = frozenset(),
     ) -> None:
         changes = list(changes)
@@ -47,7 +47,7 @@ class Authority(Memberships):
             for schema in change.target.objects
         }
 
-    def after(self, changes: Iterable[Change], state: State | None = None) -> Authority:
+    def after(self, changes: Iterable[Change], state: Snapshot | None = None) -> Authority:
         """Return the authority after more changes, and with the roles and schemas of another state."""
         state = replace(state or self._state, memberships=self._state.memberships)
         return Authority(state, changes, first=self._first, usage=self._usage)
@@ -103,13 +103,13 @@ class Authority(Memberships):
         # An owner can have revoked its own.
         return any("USAGE" in schema.acl.of(other) or (name, other) in self._usage for other in acting)
 
-    def lend_usage(self, role: RoleRef, name: str) -> LendUsage | None:
+    def lend_usage(self, role: RoleRef, name: str) -> TransientUsage | None:
         """Return how the admin login lets a role use a schema for a moment, or None if it cannot."""
         schema = self._state.schema_named(name)
         if schema is None:
             return None
         if self.has_privileges_of(self._state.server.current_user, schema.owner):
-            return LendUsage(role, name)
+            return TransientUsage(role, name)
         if self.can_become(schema.owner):
-            return LendUsage(role, name, self._state.ref(schema.owner))
+            return TransientUsage(role, name, self._state.ref(schema.owner))
         return None

@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from ....common.problems import Problem
 from ....model.changes import Change, GrantDefault, RevokeDefault
-from ....model.state import RoleRef, State
+from ....model.snapshot import RoleRef, Snapshot
 from . import hints
 from .authority import Authority
 
@@ -33,7 +33,7 @@ class Authorized(NamedTuple):
     left_out: list[RoleRef]
 
 
-def authorize_defaults(changes: Sequence[Change], state: State, authority: Authority) -> Authorized:
+def authorize_defaults(changes: Sequence[Change], state: Snapshot, authority: Authority) -> Authorized:
     """Find out whether the admin login may change the default privileges that a plan changes."""
     current_user = state.ref(state.server.current_user)
     result: list[Change] = []

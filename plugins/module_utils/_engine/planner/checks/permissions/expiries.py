@@ -13,7 +13,7 @@ from dataclasses import replace
 from ....common.grouping import select
 from ....common.problems import join_names
 from ....model.changes import Plan, RemoveMember, Revoke
-from ....model.state import State
+from ....model.snapshot import Snapshot
 from ....model.state_changes import SetExpiry
 from ...decision import Decision
 from ...diff.roles.memberships import with_membership_changes
@@ -38,7 +38,7 @@ def check_expiry_permissions(decision: Decision) -> Decision:
     return replace(decision, plan=plan, problems=(*decision.problems, *problems))
 
 
-def _warn_about_sessions(plan: Plan, state: State, authority: Authority) -> list[str]:
+def _warn_about_sessions(plan: Plan, state: Snapshot, authority: Authority) -> list[str]:
     admin = state.ref(state.server.current_user)
     signal_backend = state.role_oid("pg_signal_backend")
     if signal_backend is None or authority.has_privileges_of(admin.oid, signal_backend):

@@ -31,7 +31,7 @@ from ....model import acl
 from ....model.acl import Entries, Entry, GrantOption, MutableEntries
 from ....model.acl_lookup import AclLookup
 from ....model.changes import Change, Grant, Revoke, Target
-from ....model.state import RoleRef, State
+from ....model.snapshot import RoleRef, Snapshot
 from ...diff.privileges.acl_changes import apply_change, list_entries, make_grants, make_revokes
 from ...diff.privileges.columns import TableRevokes
 from ...diff.privileges.objects import Bucket
@@ -41,7 +41,7 @@ from .privileges import describe_target
 
 
 def settle(
-    changes: Sequence[Change], buckets: Sequence[Bucket], state: State, authority: Authority
+    changes: Sequence[Change], buckets: Sequence[Bucket], state: Snapshot, authority: Authority
 ) -> tuple[list[Change], list[Problem]]:
     """Return the changes so that they also work on what other roles than the owner granted.
 
@@ -85,7 +85,7 @@ class _Settlement:
         changes: Sequence[Grant | Revoke],
         table_revokes: TableRevokes,
         acls: AclLookup,
-        state: State,
+        state: Snapshot,
         authority: Authority,
     ) -> None:
         self.problems: list[Problem] = []
@@ -129,8 +129,8 @@ class _Settlement:
         of_others: list[Revoke] = []
         for change in (
             *self._changes,
-            *make_grants(self._target, regranted, self._state, again=True),
-            *make_revokes(self._target, revoked, self._state, again=True),
+            *make_grants(self._target, regranted, self._state, compensating=True),
+            *make_revokes(self._target, revoked, self._state, compensating=True),
         ):
             if isinstance(change, Revoke) and change.grantor.oid != self._owner:
                 depth = max(depths.get(entry.needs, 0) for entry in list_entries(change))
@@ -262,10 +262,10 @@ class _Settlement:
         # After what runs in the name of grantors further down, before the owner's own.
         flags = {"option_only": True, "depth": 1, "cascade": True, "again": True}
         changes: list[Change] = [
-            *make_grants(target, lent, state, again=True, lent=True),
+            *make_grants(target, lent, state, compensating=True, transient=True),
             *make_revokes(target, revoked, state, **flags),
-            *make_revokes(target, returned, state, again=True),
-            *make_grants(target, again, state, again=True, late=True),
+            *make_revokes(target, returned, state, compensating=True),
+            *make_grants(target, again, state, compensating=True, late=True),
         ]
         return changes, entries
 

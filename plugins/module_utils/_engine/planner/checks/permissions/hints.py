@@ -21,7 +21,7 @@ from ....model import quoting
 from ....model.memberships import DATABASE_OWNER
 from ....model.options import PolicyOptions
 from ....model.policy import Policy
-from ....model.state import RoleRef, State
+from ....model.snapshot import RoleRef, Snapshot
 from ...diff.roles.retirements import find_owners
 from .authority import Authority
 
@@ -75,7 +75,7 @@ def admin_option(current_user: RoleRef, group: RoleRef, version: int, authority:
     return compose("GRANT {} TO {}", group, current_user) + _WITH_ADMIN + ("" if is_member else _NOTHING_ELSE)
 
 
-def membership(current_user: RoleRef, group: RoleRef, option: str, state: State, authority: Authority) -> str:
+def membership(current_user: RoleRef, group: RoleRef, option: str, state: Snapshot, authority: Authority) -> str:
     """Return how the admin login becomes a member of a group with an option, ``inherit`` or ``set``.
 
     No hint makes it a member of a superuser, which would make it one as well.
@@ -118,7 +118,7 @@ def reconcile_hints(problems: Iterable[Problem]) -> list[Problem]:
 
 
 def add_declarations(
-    problems: Iterable[Problem], managed: Mapping[str, object], policy: Policy, options: PolicyOptions, state: State
+    problems: Iterable[Problem], managed: Mapping[str, object], policy: Policy, options: PolicyOptions, state: Snapshot
 ) -> list[Problem]:
     """Return the problems with what the manifest has to declare so that the next run does not undo their hints.
 

@@ -17,14 +17,14 @@ from collections.abc import Sequence
 from ....common.grouping import select
 from ....common.problems import Problem
 from ....model.changes import AddMember, Change, RemoveMember
-from ....model.state import State
+from ....model.snapshot import Snapshot
 from ...sql.memberships import sort_into_steps
 from . import hints
 from .authority import Authority
 
 
 def authorize_members(
-    changes: Sequence[Change], state: State, authority: Authority
+    changes: Sequence[Change], state: Snapshot, authority: Authority
 ) -> tuple[list[Change], list[Problem], Authority]:
     """Return the changes in an order in which the admin login can make them, and a problem for each that it cannot.
 
@@ -44,7 +44,7 @@ def authorize_members(
 
 
 def _add(
-    changes: list[AddMember], state: State, authority: Authority
+    changes: list[AddMember], state: Snapshot, authority: Authority
 ) -> tuple[list[AddMember], list[Problem], Authority]:
     """Put additions in order, because one can give the admin login the right to make another."""
     ordered: list[AddMember] = []
@@ -59,7 +59,7 @@ def _add(
     return ordered, [], authority
 
 
-def _remove(changes: Sequence[RemoveMember], state: State, authority: Authority) -> tuple[list[Problem], Authority]:
+def _remove(changes: Sequence[RemoveMember], state: Snapshot, authority: Authority) -> tuple[list[Problem], Authority]:
     """Check removals in their order, because one can cost the admin login the right to make another."""
     problems: list[Problem] = []
     allowed: list[RemoveMember] = []
@@ -74,7 +74,7 @@ def _remove(changes: Sequence[RemoveMember], state: State, authority: Authority)
     return problems, authority.after(allowed)
 
 
-def _find_problem(change: AddMember | RemoveMember, state: State, authority: Authority) -> Problem | None:
+def _find_problem(change: AddMember | RemoveMember, state: Snapshot, authority: Authority) -> Problem | None:
     """Return why the admin login cannot make the change, or None if it can."""
     group, member, grantor = change.group, change.member.name, change.grantor
     user, before_16 = state.ref(state.server.current_user), state.server.version < 16
@@ -97,8 +97,8 @@ def _find_problem(change: AddMember | RemoveMember, state: State, authority: Aut
         message = f"{user.name} cannot {verb} membership in {group.name} without {needed} on it"
     elif before_16 or isinstance(change, RemoveMember):
         return None
-    elif change.unfounded:
-        through = " and ".join(role.name for role in change.unfounded)
+    elif change.lost_admins:
+        through = " and ".join(role.name for role in change.lost_admins)
         message = (
             f"{user.name} has ADMIN OPTION on {group.name} only through {through} and the plan ends that, "
             f"so it cannot grant the membership of {member} again"
@@ -111,7 +111,7 @@ def _find_problem(change: AddMember | RemoveMember, state: State, authority: Aut
     return hints.problem(change.member, f"role {group.name}", message, hint, change.source)
 
 
-def _suggest_admin_option(change: AddMember | RemoveMember, state: State, authority: Authority) -> str:
+def _suggest_admin_option(change: AddMember | RemoveMember, state: Snapshot, authority: Authority) -> str:
     """Return a hint on how to let the admin login manage the group's members."""
     user = state.ref(state.server.current_user)
     hint = hints.admin_option(user, change.group, state.server.version, authority)

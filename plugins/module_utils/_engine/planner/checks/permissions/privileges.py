@@ -18,9 +18,9 @@ from dataclasses import replace
 
 from ....common.problems import Problem
 from ....model.acl import find_grant_options
-from ....model.acl_lookup import AclLookup, groups_of
+from ....model.acl_lookup import AclLookup, select_groups
 from ....model.changes import Change, Grant, Revoke, Target
-from ....model.state import RoleRef, State
+from ....model.snapshot import RoleRef, Snapshot
 from ....model.statement import Statement
 from ...diff.privileges.acl_changes import list_entries
 from .authority import Authority
@@ -33,7 +33,7 @@ _USAGE = "GRANT USAGE ON SCHEMA {} TO {}"
 
 
 def authorize_privileges(
-    changes: Sequence[Change], state: State, authority: Authority, *, given: Sequence[Change] = ()
+    changes: Sequence[Change], state: Snapshot, authority: Authority, *, given: Sequence[Change] = ()
 ) -> tuple[list[Change], list[Problem]]:
     """Return the changes, each with the role in whose name it runs, and a problem for each that cannot be made.
 
@@ -64,7 +64,9 @@ def authorize_privileges(
 class _Rights:
     """What the admin login can do. It may inherit the owner of an object, and roles that can grant something there."""
 
-    def __init__(self, state: State, authority: Authority, changes: Sequence[Change], given: Sequence[Change]) -> None:
+    def __init__(
+        self, state: Snapshot, authority: Authority, changes: Sequence[Change], given: Sequence[Change]
+    ) -> None:
         self._state = state
         self._authority = authority
         self._current_user = state.ref(state.server.current_user)
@@ -122,7 +124,7 @@ class _Rights:
         """Return the grant options of the inherited roles by object, on its columns too, and with those of the plan."""
         if kind not in self._options:
             options = self._options[kind] = defaultdict(set)
-            for group in groups_of(self._state, kind):
+            for group in select_groups(self._state, kind):
                 held = {option for option in find_grant_options(group.acl.entries) if option[0] in self._inherited}
                 for item in group.members.objects() if held else ():
                     options[item.oid] |= held
@@ -181,13 +183,13 @@ def _report_no_usage(role: RoleRef, schema: str, grantee: RoleRef, label: str) -
     return problem(grantee, label, message, compose(_USAGE, schema, role))
 
 
-def check_argument_types(statements: Iterable[Statement], state: State, authority: Authority) -> list[Problem]:
+def check_argument_types(statements: Iterable[Statement], state: Snapshot, authority: Authority) -> list[Problem]:
     """Return a problem for each overloaded routine that the role can only name by types of a schema it cannot use."""
     current_user = state.ref(state.server.current_user)
     if authority.is_superuser(current_user.oid):
         return []
     problems: dict[tuple[int, str], Problem] = {}
-    for change in (change for statement in statements if not statement.whole for change in statement.changes):
+    for change in (change for statement in statements if not statement.all_in_schema for change in statement.changes):
         if isinstance(change, (Grant, Revoke)) and change.target.kind == "function":
             role = change.run_as or current_user
             for item in change.target.objects:

@@ -25,8 +25,8 @@ from typing import Union
 from ....common.privileges import KINDS, PUBLIC_OID
 from ....common.problems import Problem, join_names
 from ....model.changes import Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
-from ....model.dependencies import OWNER, Wrapper, by_role
-from ....model.state import Database, RoleRef, Schema, State
+from ....model.dependencies import OWNER, Wrapper, group_by_role
+from ....model.snapshot import Database, RoleRef, Schema, Snapshot
 from ...diff.roles.retirements import Leaving
 from ..drop_blockers import never_dropped, remaining_entries
 from . import hints
@@ -41,7 +41,7 @@ _Target = Union[Schema, Database, Wrapper]
 _WITHOUT_CHECKS = ("pg_class", "pg_type", "pg_user_mapping", "pg_default_acl")
 
 
-def check_retirement_permissions(changes: Sequence[Change], state: State, authority: Authority) -> list[Problem]:
+def check_retirement_permissions(changes: Sequence[Change], state: Snapshot, authority: Authority) -> list[Problem]:
     """Return all rights that the admin login is missing for the plan's drops.
 
     ``state`` and ``authority`` are those with the plan's roles, schemas and memberships, but before its late removals of
@@ -69,16 +69,16 @@ class _DropRights:
     database.
     """
 
-    def __init__(self, changes: Sequence[Change], state: State, authority: Authority) -> None:
+    def __init__(self, changes: Sequence[Change], state: Snapshot, authority: Authority) -> None:
         self._changes = changes
         self._state = state
         self._authority = authority
         self._admin = state.ref(state.server.current_user)
-        self._dependencies = by_role(state.belongings.dependencies)
+        self._dependencies = group_by_role(state.role_dependencies.dependencies)
 
     def check_reassign_owned(self, change: ReassignOwned) -> Iterator[Problem]:
         """Yield the rights that are missing for REASSIGN OWNED."""
-        role, heir, admin = change.role, change.heir, self._admin
+        role, heir, admin = change.role, change.new_owner, self._admin
         action = f"{admin.name} cannot reassign what {role.name} owns to {heir.name}"
         for other in (role, heir):
             if not self._authority.has_privileges_of(admin.oid, other.oid):
@@ -103,7 +103,7 @@ class _DropRights:
             yield self._problem(change, admin, message, hints.attribute(admin, "createdb"))
         yield from self._check_privileges(change, owned)
         superuser_only = [*owned.get("pg_event_trigger", []), *owned.get("pg_foreign_data_wrapper", [])]
-        for label in self._state.belongings.superuser_objects.get(role.oid, ()):
+        for label in self._state.role_dependencies.superuser_objects.get(role.oid, ()):
             # The privileges of a superuser role are enough to give it publications of all tables.
             if not (label.startswith("publication ") and self._authority.is_superuser(heir.oid)):
                 superuser_only.append(label)
@@ -113,8 +113,8 @@ class _DropRights:
 
     def _check_privileges(self, change: ReassignOwned, owned: Mapping[str, Sequence[str]]) -> Iterator[Problem]:
         """Yield the privileges that are missing for single objects: mostly the heir's."""
-        role, heir, state = change.role, change.heir, self._state
-        for oid in sorted(state.belongings.schemas.get(role.oid, ())):
+        role, heir, state = change.role, change.new_owner, self._state
+        for oid in sorted(state.role_dependencies.schemas.get(role.oid, ())):
             if oid in state.schemas:
                 yield from self._check_privilege(change, heir, "CREATE", "schema", state.schemas[oid], "objects")
             else:  # Temporary schemas are not read, and cannot be granted.
@@ -127,7 +127,7 @@ class _DropRights:
         for catalog, (creator, objects) in creators.items():
             if catalog in owned and database is not None:
                 yield from self._check_privilege(change, creator, "CREATE", "database", database, objects)
-        for wrapper in state.belongings.wrappers:
+        for wrapper in state.role_dependencies.wrappers:
             if wrapper.role == role.oid:
                 kind = "foreign_data_wrapper"
                 yield from self._check_privilege(change, heir, "USAGE", kind, wrapper, "foreign servers")
@@ -158,7 +158,7 @@ class _DropRights:
 
     def check_drop_owned(self, change: DropOwned) -> Iterator[Problem]:
         """Yield the rights that are missing for DROP OWNED."""
-        role, belongings = change.role, self._state.belongings
+        role, belongings = change.role, self._state.role_dependencies
         if not self._authority.has_privileges_of(self._admin.oid, role.oid):
             message = f"{self._admin.name} cannot drop what {role.name} owns: it does not have that role's privileges"
             yield self._problem(change, role, message, self._advise_membership(role, "inherit"))
@@ -198,7 +198,7 @@ class _DropRights:
     def check_drop_role(self, change: DropRole) -> Iterator[Problem]:
         """Yield the rights that are missing for DROP ROLE, and for ending the role's sessions."""
         role, admin, version = change.role, self._admin, self._state.server.version
-        if change.terminate:
+        if change.terminate_sessions:
             signal = RoleRef(self._state.role_oid(SIGNAL) or -1, SIGNAL)
             if not self._authority.has_privileges_of(admin.oid, signal.oid):
                 message = f"{admin.name} cannot end sessions of {role.name}: that needs the privileges of {SIGNAL}"

@@ -16,7 +16,7 @@ from collections.abc import Iterable, Sequence
 
 from ....common.problems import Problem
 from ....model.changes import AlterRole, Change, CommentRole, CreateRole, SetConfig, SetPassword
-from ....model.state import State
+from ....model.snapshot import Snapshot
 from . import hints
 from .authority import Authority
 
@@ -27,7 +27,7 @@ _SUPERUSERS_ONLY = ("superuser", "replication", "bypassrls")
 _OWN_ONLY = ("createdb", "replication", "bypassrls")
 
 
-def check_roles(changes: Sequence[Change], state: State, authority: Authority) -> list[Problem]:
+def check_roles(changes: Sequence[Change], state: Snapshot, authority: Authority) -> list[Problem]:
     """Return a problem for each right that the admin login lacks to create or change a role.
 
     ``state`` is the one before the plan.
@@ -53,7 +53,7 @@ def check_roles(changes: Sequence[Change], state: State, authority: Authority) -
 
 
 def _rights_to_attributes(
-    change: CreateRole | AlterRole, state: State, authority: Authority
+    change: CreateRole | AlterRole, state: Snapshot, authority: Authority
 ) -> Iterable[tuple[str, str]]:
     """Yield a message and a hint for each attribute that the admin login cannot change."""
     name, user, before_16 = change.role.name, state.ref(state.server.current_user), state.server.version < 16
@@ -67,7 +67,7 @@ def _rights_to_attributes(
 
 def _rights_to_role(
     change: CreateRole | AlterRole | CommentRole | SetConfig | SetPassword,
-    state: State,
+    state: Snapshot,
     authority: Authority,
 ) -> Iterable[tuple[str, str]]:
     """Yield a message and a hint for each right to the role itself that the admin login lacks."""
@@ -94,7 +94,7 @@ def _rights_to_role(
         yield f"{user.name} cannot change role {name} without ADMIN OPTION on it", hint
 
 
-def _give_createrole(state: State, authority: Authority) -> str:
+def _give_createrole(state: Snapshot, authority: Authority) -> str:
     """Return how the admin login gets CREATEROLE: as an attribute, or by another session_role."""
     hint = hints.attribute(state.ref(state.server.current_user), "createrole")
     settable = authority.find_settable(state.server.session_user)

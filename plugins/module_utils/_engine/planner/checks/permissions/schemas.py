@@ -17,13 +17,13 @@ from dataclasses import replace
 
 from ....common.problems import Problem
 from ....model.changes import AlterSchemaOwner, Change, CreateSchema
-from ....model.state import RoleRef, State
+from ....model.snapshot import RoleRef, Snapshot
 from . import hints
 from .authority import Authority
 
 
 def authorize_schemas(
-    changes: Sequence[Change], state: State, authority: Authority
+    changes: Sequence[Change], state: Snapshot, authority: Authority
 ) -> tuple[list[Change], list[Problem]]:
     """Return the changes with the roles that run them, and a problem for each that no available role can run.
 
@@ -46,7 +46,7 @@ def authorize_schemas(
 
 
 def _missing_rights(
-    change: CreateSchema | AlterSchemaOwner, role: RoleRef, state: State, authority: Authority
+    change: CreateSchema | AlterSchemaOwner, role: RoleRef, state: Snapshot, authority: Authority
 ) -> list[tuple[str, str]]:
     """Return what keeps a role from making the change itself, each with a hint."""
     missing: list[tuple[str, str]] = []
@@ -65,7 +65,7 @@ def _missing_rights(
     return missing
 
 
-def _problem(change: CreateSchema | AlterSchemaOwner, state: State, authority: Authority) -> Problem:
+def _problem(change: CreateSchema | AlterSchemaOwner, state: Snapshot, authority: Authority) -> Problem:
     current_user = state.ref(state.server.current_user)
     reasons, remedies = zip(*_missing_rights(change, current_user, state, authority))
     what = f"create schema {change.name}"

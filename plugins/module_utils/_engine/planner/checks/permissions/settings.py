@@ -12,13 +12,13 @@ from collections.abc import Iterable
 
 from ....common.problems import Problem
 from ....model.changes import Change, SetConfig
-from ....model.settings import fold
-from ....model.state import State
+from ....model.settings import fold_name
+from ....model.snapshot import Snapshot
 from ...diff.roles.settings import can_be_set
 from . import hints
 
 
-def check_settings(changes: Iterable[Change], state: State) -> list[Problem]:
+def check_settings(changes: Iterable[Change], state: Snapshot) -> list[Problem]:
     """Return a problem for each parameter that the admin login cannot set or reset for any role.
 
     Parameters with the context ``user`` are free. Others take SET on the parameter, which superusers have and can grant
@@ -29,9 +29,9 @@ def check_settings(changes: Iterable[Change], state: State) -> list[Problem]:
         return []
     problems: list[Problem] = []
     for change in changes:
-        if not isinstance(change, SetConfig) or not can_be_set(fold(change.name), state):
+        if not isinstance(change, SetConfig) or not can_be_set(fold_name(change.name), state):
             continue
-        setting = state.settings.get(fold(change.name))
+        setting = state.settings.get(fold_name(change.name))
         if setting and (setting.context == "user" or setting.granted):
             continue
         hint = hints.SUPERUSER

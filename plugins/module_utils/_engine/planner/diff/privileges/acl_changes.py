@@ -14,7 +14,7 @@ from typing import Any
 
 from ....model.acl import Entries, Entry, MutableEntries, grant, revoke
 from ....model.changes import DefaultChange, Grant, GrantDefault, PrivilegeChange, Revoke, Target
-from ....model.state import State
+from ....model.snapshot import Snapshot
 
 
 def list_entries(change: PrivilegeChange | DefaultChange, grantor: int | None = None) -> list[Entry]:
@@ -44,12 +44,12 @@ def group_by_grantee(entries: Entries) -> list[tuple[int, frozenset[str], bool]]
     return [(grantee, frozenset(names), option) for (grantee, option), names in sorted(privileges.items())]
 
 
-def make_grants(target: Target, entries: Entries, state: State, **flags: Any) -> list[Grant]:
+def make_grants(target: Target, entries: Entries, state: Snapshot, **flags: Any) -> list[Grant]:
     """Compose the GRANTs for these entries."""
     return [Grant(target, state.ref(role), names, option, **flags) for role, names, option in group_by_grantee(entries)]
 
 
-def make_revokes(target: Target, entries: Iterable[Entry], state: State, **flags: Any) -> list[Revoke]:
+def make_revokes(target: Target, entries: Iterable[Entry], state: Snapshot, **flags: Any) -> list[Revoke]:
     """Compose the REVOKEs for these entries, one for each grantee and grantor."""
     privileges: dict[tuple[int, int], set[str]] = defaultdict(set)
     for entry in entries:

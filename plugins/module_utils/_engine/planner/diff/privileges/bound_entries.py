@@ -23,8 +23,8 @@ from ....common.patterns import is_pattern, matches, matches_any
 from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ....common.problems import Problem
 from ....common.signatures import split_signature
-from ....model.policy import Policy, Rule
-from ....model.state import Object, State
+from ....model.policy import GrantEntry, Policy
+from ....model.snapshot import Object, Snapshot
 
 #: Kind, schema (empty for kinds outside schemas), and the column, None for the objects themselves.
 Place = tuple[str, str, Optional[str]]
@@ -196,10 +196,10 @@ def version_problem(
     )
 
 
-def bind(policy: Policy, state: State, lookups: Lookups) -> tuple[BoundRules, list[Problem]]:
+def bind(policy: Policy, state: Snapshot, lookups: Lookups) -> tuple[BoundRules, list[Problem]]:
     """Return the rules for what exists, and a problem for each rule that names something else."""
     binding = _Binding(policy, state, lookups)
-    for rule in policy.rules:
+    for rule in policy.grants:
         binding.add(rule)
     binding.add_needed_usage()
     return binding.finish()
@@ -208,7 +208,7 @@ def bind(policy: Policy, state: State, lookups: Lookups) -> tuple[BoundRules, li
 class _Binding:
     """Collects lines by what they are about."""
 
-    def __init__(self, policy: Policy, state: State, lookups: Lookups) -> None:
+    def __init__(self, policy: Policy, state: Snapshot, lookups: Lookups) -> None:
         self._policy = policy
         self._state = state
         self._lookups = lookups
@@ -225,7 +225,7 @@ class _Binding:
         #: Who needs USAGE on each schema, and because of which lines.
         self._users: dict[str, dict[int, list[str]]] = defaultdict(dict)
 
-    def add(self, rule: Rule) -> None:
+    def add(self, rule: GrantEntry) -> None:
         """Add a rule."""
         version = self._state.server.version
         late = version_problem(rule.privileges, rule.kind, version, rule.source)
@@ -237,9 +237,9 @@ class _Binding:
             return  # The missing roles have their own problems.
         objects = self._finder.find(rule)
         if isinstance(objects, Problem):
-            if rule.ended:
+            if rule.expired:
                 return  # what is gone needs no end
-            if rule.anywhere:
+            if rule.from_schema_pattern:
                 self._missing.setdefault((rule.source, rule.name), objects)
             else:
                 self._problems.append(objects)
@@ -254,15 +254,15 @@ class _Binding:
                 rule.present,
                 rule.with_grant_option,
                 exclusive=rule.exclusive,
-                ended=rule.ended,
+                ended=rule.expired,
                 recorded=bool(rule.recorded_objects),
             )
         )
         self._index_entry(number, rule, objects)
-        if rule.schema is not None and rule.present and not rule.alone:
+        if rule.schema is not None and rule.present and not rule.without_implied:
             self._add_needs(rule, grantees, objects)
 
-    def _index_entry(self, number: int, rule: Rule, objects: Mapping[str, Collection[Key] | None]) -> None:
+    def _index_entry(self, number: int, rule: GrantEntry, objects: Mapping[str, Collection[Key] | None]) -> None:
         """Index an entry's number by each object and column that the entry applies to."""
         schema = rule.schema or ""
         by_pattern = KINDS[rule.kind].in_schema and is_pattern(rule.name)
@@ -283,7 +283,9 @@ class _Binding:
         self._lines.append(line)
         return len(self._lines) - 1
 
-    def _add_needs(self, rule: Rule, grantees: tuple[int, ...], objects: Mapping[str, Collection[Key] | None]) -> None:
+    def _add_needs(
+        self, rule: GrantEntry, grantees: tuple[int, ...], objects: Mapping[str, Collection[Key] | None]
+    ) -> None:
         """Add what a rule's privileges are of no use without."""
         if not is_system_schema(str(rule.schema)):
             for grantee in grantees:
@@ -299,8 +301,8 @@ class _Binding:
 
     def add_needed_usage(self) -> None:
         """Add USAGE on the schemas of all objects that a role may use, also of later ones."""
-        for default in self._policy.default_rules:
-            if default.schema is not None and default.present and not default.alone:
+        for default in self._policy.default_privileges:
+            if default.schema is not None and default.present and not default.without_implied:
                 grantee = self._find_grantee(default.role)
                 if grantee is not None and self._state.schema_named(default.schema) is not None:
                     self._users[default.schema].setdefault(grantee, []).append(default.source)
@@ -326,7 +328,7 @@ class _Binding:
 class _Finder:
     """Find the objects that rules name. Only groups in schemas that these rules need are decoded."""
 
-    def __init__(self, policy: Policy, state: State, lookups: Lookups) -> None:
+    def __init__(self, policy: Policy, state: Snapshot, lookups: Lookups) -> None:
         self._state = state
         self._lookups = lookups
         self._objects: dict[tuple[str, str], dict[str, list[Object]]] = defaultdict(lambda: defaultdict(list))
@@ -336,7 +338,7 @@ class _Finder:
         serials = {oid for oids in lookups.serials.values() for oid in oids}
         schemas = {
             rule.schema
-            for rule in policy.rules
+            for rule in policy.grants
             if KINDS[rule.kind].in_schema and (rule.name != "*" or rule.columns or rule.excepted or serials)
         }
         for group in (*state.groups, *state.named):
@@ -349,7 +351,7 @@ class _Finder:
                     if item.oid in serials:
                         self._sequences[item.oid] = schema, item.name
 
-    def find(self, rule: Rule) -> Mapping[str, Collection[Key] | None] | Problem:
+    def find(self, rule: GrantEntry) -> Mapping[str, Collection[Key] | None] | Problem:
         """Return the keys of a rule's objects by kind, None for all of them; or what is wrong with its names."""
         schema = str(rule.name) if rule.kind == "schema" else rule.schema
         if schema is None:
@@ -357,7 +359,7 @@ class _Finder:
         if self._state.schema_named(schema) is None:
             near = difflib.get_close_matches(schema, [s.name for s in self._state.schemas.values()], n=1)
             hint = f'Did you mean "{near[0]}"?' if near else "Create the schema, or declare it in schemas."
-            path = f"{rule.source}.object" if rule.place is None else f"{rule.source}.schema"
+            path = f"{rule.source}.object" if rule.object_path is None else f"{rule.source}.schema"
             message, code = f'schema "{schema}" does not exist', "object_missing"
             return Problem(path=path, role=rule.role, object=schema, message=message, hint=hint, code=code)
         if rule.kind == "schema":
@@ -379,13 +381,13 @@ class _Finder:
         """Return the schemas and names of sequences."""
         return [self._sequences[oid] for oid in oids if oid in self._sequences]
 
-    def _find_recorded(self, rule: Rule, schema: str) -> Collection[Key]:
+    def _find_recorded(self, rule: GrantEntry, schema: str) -> Collection[Key]:
         if rule.kind != "function":
             return rule.recorded_objects
         routines = [item for overloads in self._objects[rule.kind, schema].values() for item in overloads]
         return [item.oid for item in routines if item.label in rule.recorded_objects]
 
-    def _find_outside(self, rule: Rule) -> Mapping[str, Collection[Key]] | Problem:
+    def _find_outside(self, rule: GrantEntry) -> Mapping[str, Collection[Key]] | Problem:
         name = self._state.server.database if rule.name is None else rule.name
         if rule.kind == "database":
             exists = any(database.name == name for database in self._state.databases.values())
@@ -397,7 +399,7 @@ class _Finder:
             return self._problem(rule, f'{KINDS[rule.kind].keyword.lower()} "{name}" does not exist')
         return {rule.kind: (name,)}
 
-    def _find_matching(self, rule: Rule, schema: str) -> Mapping[str, Collection[Key] | None] | Problem:
+    def _find_matching(self, rule: GrantEntry, schema: str) -> Mapping[str, Collection[Key] | None] | Problem:
         """Find what a pattern matches. That can be nothing."""
         if rule.columns:
             relations = {item.oid for kind in rule.kinds for item in self._match(rule, kind, schema)}
@@ -414,7 +416,7 @@ class _Finder:
             for kind in rule.kinds
         }
 
-    def _match(self, rule: Rule, kind: str, schema: str) -> Iterable[Object]:
+    def _match(self, rule: GrantEntry, kind: str, schema: str) -> Iterable[Object]:
         found = self._objects[kind, schema].items()
         return [
             item
@@ -424,7 +426,7 @@ class _Finder:
             if item.oid not in self._extension
         ]
 
-    def _find_named(self, rule: Rule, schema: str) -> Mapping[str, Collection[Key]] | Problem:
+    def _find_named(self, rule: GrantEntry, schema: str) -> Mapping[str, Collection[Key]] | Problem:
         """Find a relation or type."""
         name, word = str(rule.name), rule.kind.replace("_", " ")
         kind = next((kind for kind in rule.kinds if name in self._objects[kind, schema]), None)
@@ -433,7 +435,7 @@ class _Finder:
             for (other, place), names in self._objects.items():
                 if place == schema and other != "function" and name in names:
                     message = f"{label} is a {other.replace('_', ' ')}, not a {word}"
-                    return self._problem(rule, message, f"Write type: {other}." if rule.place is None else None)
+                    return self._problem(rule, message, f"Write type: {other}." if rule.object_path is None else None)
             known = [name for kind in rule.kinds for name in self._objects[kind, schema]]
             near = difflib.get_close_matches(name, known, n=1)
             return self._problem(rule, f"{word} {label} does not exist", f'Did you mean "{near[0]}"?' if near else None)
@@ -443,7 +445,7 @@ class _Finder:
             return self._problem(rule, f"{label} has no column {', '.join(absent)}", field="columns")
         return {kind: (name,)}
 
-    def _find_routine(self, rule: Rule, schema: str) -> Mapping[str, Collection[Key]] | Problem:
+    def _find_routine(self, rule: GrantEntry, schema: str) -> Mapping[str, Collection[Key]] | Problem:
         routines = self._objects["function", schema]
         name = str(rule.name)
         same_name = routines.get(name, [])
@@ -470,8 +472,10 @@ class _Finder:
         oid = self._lookups.types.get(name)
         return oid if oid is not None else self._lookups.types.get(qualify_type(name, schema) or "")
 
-    def _problem(self, rule: Rule, message: str, hint: str | None = None, *, field: str = "object.name") -> Problem:
-        path = f"{rule.source}.{field}" if rule.place is None else rule.place
+    def _problem(
+        self, rule: GrantEntry, message: str, hint: str | None = None, *, field: str = "object.name"
+    ) -> Problem:
+        path = f"{rule.source}.{field}" if rule.object_path is None else rule.object_path
         name = f"{rule.schema}.{rule.name}" if rule.schema else str(rule.name)
         return Problem(path=path, role=rule.role, object=name, message=message, hint=hint, code="object_missing")
 

@@ -19,7 +19,7 @@ from typing import Any, TypeVar
 
 from ....model.acl import Entry, MutableEntries, find_missing
 from ....model.changes import Change, Grant, Revoke, Target
-from ....model.state import Group, Object, State
+from ....model.snapshot import Object, ObjectGroup, Snapshot
 from .acl_changes import apply_change, list_entries, make_grants
 
 _Change = TypeVar("_Change", bound=Change)
@@ -43,7 +43,7 @@ class TableRevokes:
         return not self._tables.get((entry, option), set()).isdisjoint(tables)
 
 
-def keep_columns(changes: Sequence[Change], state: State) -> list[Change]:
+def keep_columns(changes: Sequence[Change], state: Snapshot) -> list[Change]:
     """Return the changes so that columns keep what a REVOKE on their table would take.
 
     It is granted again after the revokes, and new grants that would be lost wait for them too.
@@ -55,7 +55,7 @@ def keep_columns(changes: Sequence[Change], state: State) -> list[Change]:
 
 
 def _delay_grant(change: Change, revokes: TableRevokes) -> Change:
-    if isinstance(change, Grant) and change.target.columns and not change.lent:
+    if isinstance(change, Grant) and change.target.columns and not change.transient:
         tables = [item.oid for item in change.target.objects]
         entries = list_entries(change)
         if any(revokes.reach(entry, change.with_grant_option, tables) for entry in entries):
@@ -63,7 +63,7 @@ def _delay_grant(change: Change, revokes: TableRevokes) -> Change:
     return change
 
 
-def _compose_regrants(changes: Sequence[Change], revokes: TableRevokes, state: State) -> Iterator[Grant]:
+def _compose_regrants(changes: Sequence[Change], revokes: TableRevokes, state: Snapshot) -> Iterator[Grant]:
     """Compose the GRANTs for what only the revokes on tables take from columns."""
     planned: dict[tuple[str, int], list[Grant | Revoke]] = defaultdict(list)
     for change in changes:
@@ -82,17 +82,19 @@ def _compose_regrants(changes: Sequence[Change], revokes: TableRevokes, state: S
         schema, owner = state.schemas[group.schema].name, state.ref(group.owner)
         target = Target(group.kind, schema, (), owner, (group.column,), group.extension)
         for lost, objects in tables.items():
-            yield from make_grants(target._replace(objects=tuple(objects)), dict(lost), state, again=True, late=True)
+            yield from make_grants(
+                target._replace(objects=tuple(objects)), dict(lost), state, compensating=True, late=True
+            )
 
 
 def _find_lost_entries(
-    group: Group, table: int, planned: Iterable[Grant | Revoke], revokes: TableRevokes
+    group: ObjectGroup, table: int, planned: Iterable[Grant | Revoke], revokes: TableRevokes
 ) -> Iterator[tuple[Entry, bool]]:
     """Return a column's entries that the plan keeps, and that only the revokes on its table take."""
     kept = dict(group.acl.entries)
     granted: MutableEntries = {}
     for change in planned:
-        if isinstance(change, Grant) and not change.lent:
+        if isinstance(change, Grant) and not change.transient:
             apply_change(granted, change)
         elif isinstance(change, Revoke) and not change.cascade:  # that is only for a moment
             apply_change(kept, change)

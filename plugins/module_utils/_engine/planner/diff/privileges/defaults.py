@@ -22,7 +22,7 @@ from ....common.problems import Problem
 from ....model.acl import Acl, MutableEntries, default_acl
 from ....model.changes import Change, GrantDefault, RevokeDefault
 from ....model.policy import Policy
-from ....model.state import State
+from ....model.snapshot import Snapshot
 from ..roles.attributes import find_declared_roles
 from ..scope import Scope
 from .acl_changes import apply_change
@@ -36,7 +36,7 @@ Layer = tuple[int, Optional[str], str]
 _COVERED_BY = {kind: default for default, kinds in DEFAULT_COVERS.items() for kind in kinds}
 
 
-def read_layers(state: State) -> dict[Layer, Acl]:
+def read_layers(state: Snapshot) -> dict[Layer, Acl]:
     """Return the layers that have a row in the catalog."""
     layers: dict[Layer, Acl] = {}
     for row in state.default_acls:
@@ -86,14 +86,14 @@ class BoundDefaults(NamedTuple):
     required: Set[int]
 
 
-def bind_defaults(policy: Policy, state: State) -> tuple[BoundDefaults, list[Problem]]:
+def bind_defaults(policy: Policy, state: Snapshot) -> tuple[BoundDefaults, list[Problem]]:
     """Return the default rules for what exists, and what is wrong with them."""
     lines: dict[Layer, list[Line]] = defaultdict(list)
     permitted: dict[Layer, list[Line]] = defaultdict(list)
     claimed: set[Layer] = set()
     required: set[int] = set()
     problems: list[Problem] = []
-    for rule in policy.default_rules:
+    for rule in policy.default_privileges:
         problem = version_problem(rule.privileges, rule.kind, state.server.version, rule.source, default=True)
         if problem:
             problems.append(problem)
@@ -115,13 +115,13 @@ def bind_defaults(policy: Policy, state: State) -> tuple[BoundDefaults, list[Pro
             continue
         layer = (owner, rule.schema, rule.kind)
         privileges = privileges_of(rule.privileges, rule.kind, state.server.version)
-        line = Line((grantee,), privileges, rule.source, rule.present, rule.with_grant_option, ended=rule.ended)
+        line = Line((grantee,), privileges, rule.source, rule.present, rule.with_grant_option, ended=rule.expired)
         lines[layer].append(line)
-        if rule.permits or not rule.later:
+        if rule.allows_existing or not rule.implied:
             permitted[layer].append(line)
-        if not rule.later:
+        if not rule.implied:
             required.add(owner)
-        if rule.present and rule.role != PUBLIC and rule.alone:
+        if rule.present and rule.role != PUBLIC and rule.without_implied:
             claimed.add(layer)
     wanted, allowed = ({layer: combine(found) for layer, found in part.items()} for part in (lines, permitted))
     return BoundDefaults(wanted, allowed, claimed, required), problems
@@ -134,7 +134,7 @@ def find_allowed(rules: BoundDefaults, owner: int, schema: str | None, kind: str
 
 
 def default_changes(
-    policy: Policy, state: State, scope: Scope
+    policy: Policy, state: Snapshot, scope: Scope
 ) -> tuple[list[GrantDefault | RevokeDefault], list[Problem]]:
     """Return all differences of default privileges; those with ``claimed=False`` are only reported.
 

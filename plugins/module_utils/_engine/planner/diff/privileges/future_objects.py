@@ -13,8 +13,8 @@ from dataclasses import replace
 
 from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ....model.memberships import DATABASE_OWNER, find_inheriting
-from ....model.policy import DefaultRule, Policy, Rule
-from ....model.state import State
+from ....model.policy import DefaultPrivilegeEntry, GrantEntry, Policy
+from ....model.snapshot import Snapshot
 from ..roles.retirements import NONE_LEAVING, Leaving, find_owners
 
 
@@ -28,39 +28,43 @@ def add_later_rules(policy: Policy, creators: Creators) -> Policy:
         for made in _make_rules(rule, creator)
     ]
     warnings = [*policy.warnings, *creators.warn_about_public(policy)]
-    return replace(policy, default_rules=(*policy.default_rules, *rules), warnings=tuple(warnings))
+    return replace(policy, default_privileges=(*policy.default_privileges, *rules), warnings=tuple(warnings))
 
 
-def list_future_rules(policy: Policy) -> list[Rule]:
+def list_future_rules(policy: Policy) -> list[GrantEntry]:
     """Return the rules that grant or revoke privileges on future objects.
 
     An entry or a group with an expiry has its default privileges revoked, because they would go on granting privileges
     for which no expiry is recorded. A login without members is exempt, since it cannot use them once it has expired.
     """
-    groups = {group for group, _member in policy.edges}
+    groups = {group for group, _member in policy.memberships}
     groups.update(name for name, role in policy.roles.items() if not role.attributes.get("login"))
     groups &= {name for name, role in policy.roles.items() if role.until is not None}
     rules = []
-    for rule in policy.rules:
+    for rule in policy.grants:
         expiring = set(rule.roles) if rule.until is not None else groups.intersection(rule.roles)
         if not expiring or not rule.present:
             rules.append(rule)
             continue
-        rules.append(replace(rule, roles=tuple(sorted(expiring)), ended=True, present=False, with_grant_option=False))
+        rules.append(replace(rule, roles=tuple(sorted(expiring)), expired=True, present=False, with_grant_option=False))
         rules.append(replace(rule, roles=tuple(role for role in rule.roles if role not in expiring)))
-    return [rule for rule in rules if rule.reaches_later]
+    return [rule for rule in rules if rule.covers_future]
 
 
-def _make_rules(rule: Rule, creator: str) -> Iterator[DefaultRule]:
+def _make_rules(rule: GrantEntry, creator: str) -> Iterator[DefaultPrivilegeEntry]:
     for role in rule.roles:
         if role == creator or (role == PUBLIC and not rule.present and KINDS[rule.kind].public):
             continue  # in one schema PostgreSQL only adds to what PUBLIC has by default
         made = (rule.source, rule.present, rule.with_grant_option)
-        yield DefaultRule(creator, rule.schema, rule.kind, role, rule.privileges, *made, later=True, ended=rule.ended)
+        yield DefaultPrivilegeEntry(
+            creator, rule.schema, rule.kind, role, rule.privileges, *made, implied=True, expired=rule.expired
+        )
         if rule.present and rule.kind == "table" and rule.privileges & {"INSERT", ALL}:
             # For serial columns. Which sequences will be behind one is not known.
             usage = frozenset({"USAGE"})
-            yield DefaultRule(creator, rule.schema, "sequence", role, usage, rule.source, later=True, permits=True)
+            yield DefaultPrivilegeEntry(
+                creator, rule.schema, "sequence", role, usage, rule.source, implied=True, allows_existing=True
+            )
 
 
 class Creators:
@@ -70,7 +74,7 @@ class Creators:
     ``state`` has the plan's roles, memberships and schemas, with the privileges on schemas after it.
     """
 
-    def __init__(self, policy: Policy, state: State, leaving: Leaving = NONE_LEAVING) -> None:
+    def __init__(self, policy: Policy, state: Snapshot, leaving: Leaving = NONE_LEAVING) -> None:
         self._policy = policy
         self._state = state
         self._leaving = leaving
@@ -108,13 +112,13 @@ class Creators:
         }
         closed |= {
             (self._state.role_oid(rule.owner), rule.kind)
-            for rule in policy.default_rules
+            for rule in policy.default_privileges
             if rule.schema is None and rule.role == PUBLIC and not rule.present
         }
-        for rule in policy.rules:
+        for rule in policy.grants:
             usual = KINDS[rule.kind].public
             closes = rule.exclusive if rule.present else PUBLIC in rule.roles
-            if not closes or not usual or not rule.reaches_later:
+            if not closes or not usual or not rule.covers_future:
                 continue
             names = [
                 name for name in self.find(str(rule.schema)) if (self._state.role_oid(name), rule.kind) not in closed

@@ -20,11 +20,11 @@ from typing import (
 
 from ....common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID
 from ....model.acl import Acl
-from ....model.acl_lookup import AclLookup, groups_of, shared_groups
+from ....model.acl_lookup import AclLookup, list_shared_groups, select_groups
 from ....model.changes import Grant, Revoke, Target
 from ....model.memberships import Memberships
 from ....model.policy import Policy
-from ....model.state import Group, Members, Object, State
+from ....model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from ..roles.retirements import Leaving, find_owners
 from ..scope import Scope
 from .bound_entries import BoundRules, Grantees, Lookups, Wanted
@@ -38,7 +38,7 @@ _NOTHING = Wanted()
 class Bucket:
     """Objects with equal ACLs and the same rules. ``managed``: privileges that no rule mentions are revoked."""
 
-    group: Group
+    group: ObjectGroup
     target: Target
     wanted: Grantees
     managed: bool
@@ -55,7 +55,7 @@ class Compared(NamedTuple):
     idle: list[str]
 
 
-def find_columns_without_acl(state: State, rules: BoundRules, lookups: Lookups) -> Iterator[Group]:
+def find_columns_without_acl(state: Snapshot, rules: BoundRules, lookups: Lookups) -> Iterator[ObjectGroup]:
     """Return columns that rules mention and that have no ACL yet, in the groups of their tables."""
     if not rules.columns:
         return
@@ -70,12 +70,14 @@ def find_columns_without_acl(state: State, rules: BoundRules, lookups: Lookups) 
             oids = lookups.columns.get(column, frozenset()) - with_acl[group.schema, column]
             tables = [item for item in group.members.objects() if item.oid in oids]
             if tables:
-                yield Group(group.kind, group.schema, group.owner, Acl(), Members.of(tables), group.extension, column)
+                yield ObjectGroup(
+                    group.kind, group.schema, group.owner, Acl(), ObjectList.of(tables), group.extension, column
+                )
 
 
 def privilege_changes(
     policy: Policy,
-    state: State,
+    state: Snapshot,
     scope: Scope,
     rules: BoundRules,
     lookups: Lookups,
@@ -99,9 +101,9 @@ def privilege_changes(
     idle: set[str] = set()
     #: What roles keep by other ways, although a line takes it or lets it end.
     still_open: set[str] = set()
-    ending = {rule.source for rule in policy.rules if rule.until is not None and not rule.ended}
-    groups = (*shared_groups(state), *state.groups, *find_columns_without_acl(state, rules, lookups))
-    for group in groups_of(state, "schema") if only_schemas else groups:
+    ending = {rule.source for rule in policy.grants if rule.until is not None and not rule.expired}
+    groups = (*list_shared_groups(state), *state.groups, *find_columns_without_acl(state, rules, lookups))
+    for group in select_groups(state, "schema") if only_schemas else groups:
         schema = None if group.schema is None else state.schemas[group.schema].name
         columns = () if group.column is None else (group.column,)
         has_other_grantors = any(entry.grantor != group.owner for entry in group.acl.entries)
@@ -143,7 +145,7 @@ def privilege_changes(
     return Compared(changes, granted_by_others, sorted(warnings), sorted(still_open))
 
 
-def _exempt_extension(group: Group, named: Grantees, differences: list[Difference]) -> list[Difference]:
+def _exempt_extension(group: ObjectGroup, named: Grantees, differences: list[Difference]) -> list[Difference]:
     """Return the differences. An extension member keeps its privileges, unless an entry names it."""
     if not group.extension:
         return differences
@@ -152,7 +154,7 @@ def _exempt_extension(group: Group, named: Grantees, differences: list[Differenc
 
 
 def _warn_about_owner(
-    state: State, group: Group, schema: str | None, objects: Sequence[Object] | None, named: Grantees
+    state: Snapshot, group: ObjectGroup, schema: str | None, objects: Sequence[Object] | None, named: Grantees
 ) -> Iterator[str]:
     """Yield a warning if an entry names the objects and revokes privileges from their owner."""
     if objects and named.get(group.owner, _NOTHING).absent:
@@ -171,7 +173,7 @@ def _attribute_to_exclusive(difference: Difference, exclusive: Mapping[str, str]
     return difference._replace(rules=tuple(sources))
 
 
-def _hold_after(group: Group, differences: Iterable[Difference]) -> Mapping[int, set[str]]:
+def _hold_after(group: ObjectGroup, differences: Iterable[Difference]) -> Mapping[int, set[str]]:
     """Return what each grantee holds after a plan."""
     held: dict[int, set[str]] = defaultdict(set)
     held.update((grantee, set(names)) for grantee, names in group.acl.grantees().items())
@@ -183,7 +185,7 @@ def _hold_after(group: Group, differences: Iterable[Difference]) -> Mapping[int,
     return held
 
 
-def _find_idle(group: Group, grantees: Grantees, held: Mapping[int, set[str]]) -> Iterator[tuple[str, bool]]:
+def _find_idle(group: ObjectGroup, grantees: Grantees, held: Mapping[int, set[str]]) -> Iterator[tuple[str, bool]]:
     """Return the lines that give something, and whether everybody has it already."""
     by_public = held.get(PUBLIC_OID, ())
     for grantee, wanted in grantees.items():
@@ -193,9 +195,9 @@ def _find_idle(group: Group, grantees: Grantees, held: Mapping[int, set[str]]) -
 
 
 def _find_others_with(
-    state: State,
+    state: Snapshot,
     memberships: Memberships,
-    group: Group,
+    group: ObjectGroup,
     grantees: Grantees,
     held: Mapping[int, set[str]],
     ending: Set[str],
@@ -223,14 +225,14 @@ def _find_others_with(
 class _Spared:
     """Finds what roles and PUBLIC keep on managed objects although no rule gives it."""
 
-    def __init__(self, state: State, scope: Scope, leaving: Leaving) -> None:
+    def __init__(self, state: Snapshot, scope: Scope, leaving: Leaving) -> None:
         self._state = state
         self._scope = scope
         #: Who owns something in each schema. Without USAGE of the owner, foreign keys fail for everybody.
         self._owners = find_owners(state.groups, state, leaving)
 
     def keep_for_owners(
-        self, group: Group, differences: Iterable[Difference], grantees: Grantees
+        self, group: ObjectGroup, differences: Iterable[Difference], grantees: Grantees
     ) -> Iterator[Difference]:
         """Return USAGE for roles that own something in a schema, and had it only through PUBLIC. ``grantees``: what
         the rules say.
@@ -243,7 +245,9 @@ class _Spared:
                 if not self._state.roles[owner].superuser:
                     yield Difference(owner, frozenset({"USAGE"}), rules=self._scope.schemas.get(schema, ()))
 
-    def find(self, group: Group, schema: str | None, objects: list[Object] | None) -> Mapping[int, Set[str] | None]:
+    def find(
+        self, group: ObjectGroup, schema: str | None, objects: list[Object] | None
+    ) -> Mapping[int, Set[str] | None]:
         """Return the privileges by grantee, None for all that it has."""
         name = (objects or group.members.objects())[0].name if schema is None else schema
         if (schema is None and group.kind != "schema") or name in self._scope.spares_public:
@@ -257,7 +261,7 @@ class _Spared:
         return {**dict.fromkeys(self._owners[name], KINDS["schema"].privileges.keys()), PUBLIC_OID: by_public}
 
 
-def find_usual(state: State, group: Group, schema: str) -> Set[str]:
+def find_usual(state: Snapshot, group: ObjectGroup, schema: str) -> Set[str]:
     """Return what PostgreSQL gives to PUBLIC on a schema. ``group``: the schema's.
 
     Before PostgreSQL 15 that was also CREATE on ``public``, which then belonged to the bootstrap superuser.
@@ -269,7 +273,7 @@ def find_usual(state: State, group: Group, schema: str) -> Set[str]:
 
 
 def _compose_changes(
-    difference: Difference, target: Target, claims: tuple[str, ...] | None, state: State, acls: AclLookup
+    difference: Difference, target: Target, claims: tuple[str, ...] | None, state: Snapshot, acls: AclLookup
 ) -> Iterator[Grant | Revoke]:
     grantee, privileges, grantor, option, explicit, upgrade, rules, extension, exclusive, ended = difference
     ref = state.ref(grantee)
@@ -277,7 +281,7 @@ def _compose_changes(
     if grantor is not None:
         sources = rules if explicit or exclusive or not claims else claims
         change = Revoke(target, ref, privileges, state.ref(grantor), option, explicit, sources=sources)
-        yield replace(change, exclusive=exclusive, ended=ended) if exclusive or ended else change
+        yield replace(change, exclusive=exclusive, entry_expired=ended) if exclusive or ended else change
     elif target.columns and grantee == target.owner.oid:
         # What an owner holds on its table reaches every column.
         for privilege in sorted(privileges):
@@ -288,7 +292,9 @@ def _compose_changes(
         yield Grant(target, ref, privileges, option, upgrade, sources=rules)
 
 
-def _take_from_grantors(group: Group, grantees: Grantees, leaving: Leaving, policy: Policy, state: State) -> Grantees:
+def _take_from_grantors(
+    group: ObjectGroup, grantees: Grantees, leaving: Leaving, policy: Policy, state: Snapshot
+) -> Grantees:
     """Return the rules, and a revoke for each dropped role that granted what a rule gives. Otherwise DROP OWNED would
     take it from its grantee, too.
     """
@@ -312,7 +318,9 @@ def _leave_to_extension(differences: Iterable[Difference], by_name: Iterable[Dif
             yield found._replace(privileges=others, explicit=False, extension=True)
 
 
-def find_claims(group: Group, schema: str | None, objects: list[Object] | None, scope: Scope) -> tuple[str, ...] | None:
+def find_claims(
+    group: ObjectGroup, schema: str | None, objects: list[Object] | None, scope: Scope
+) -> tuple[str, ...] | None:
     """Return what makes the objects managed, or None if nothing does."""
     if schema is not None:
         return scope.schemas.get(schema)
@@ -336,7 +344,7 @@ class Part(NamedTuple):
     exclusive: Mapping[str, str]
 
 
-def split_by_rules(group: Group, schema: str | None, rules: BoundRules) -> Iterator[Part]:
+def split_by_rules(group: ObjectGroup, schema: str | None, rules: BoundRules) -> Iterator[Part]:
     """Split a group into objects with the same rules."""
     place = (group.kind, schema or "", group.column)
     table_place = None if group.column is None else (group.kind, schema or "", None)

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from ....model.acl_lookup import shared_groups
-from ....model.changes import Revoke, Target, Withheld
+from ....model.acl_lookup import list_shared_groups
+from ....model.changes import Revoke, SkippedChange, Target
 from ....model.policy import Policy
-from ....model.state import Group, State, Uninspected
+from ....model.snapshot import ObjectGroup, Snapshot, Uninspected
 from ..filters import skip_unmanaged
 from ..roles.attributes import find_declared_roles
 from ..roles.retirements import Leaving, find_owners
@@ -25,8 +25,8 @@ from .objects import find_claims, split_by_rules
 
 
 def find_unmanaged_privileges(
-    policy: Policy, state: State, scope: Scope, rules: BoundRules, leaving: Leaving
-) -> list[Withheld]:
+    policy: Policy, state: Snapshot, scope: Scope, rules: BoundRules, leaving: Leaving
+) -> list[SkippedChange]:
     """Return the revokes for declared roles that a plan would have if all objects were managed.
 
     The list is empty if the state was read without ``uninspected``.
@@ -37,7 +37,7 @@ def find_unmanaged_privileges(
     defaults = bind_defaults(policy, state)[0]
     owners = _find_object_owners(state, state.uninspected, leaving)
     skipped = []
-    for group in (*shared_groups(state), *state.groups, *state.uninspected.groups):
+    for group in (*list_shared_groups(state), *state.groups, *state.uninspected.groups):
         if group.owner in leaving.destroyed:
             continue
         grantees = declared.intersection(group.acl.grantees()) - {group.owner, leaving.owner(group.owner)}
@@ -53,7 +53,7 @@ def find_unmanaged_privileges(
     return skipped
 
 
-def _find_object_owners(state: State, uninspected: Uninspected, leaving: Leaving) -> dict[str, set[int]]:
+def _find_object_owners(state: Snapshot, uninspected: Uninspected, leaving: Leaving) -> dict[str, set[int]]:
     """Return the roles that own an object in each schema, by the name of the schema."""
     owners = find_owners(state.groups, state, leaving)
     for schema, owner in uninspected.owners:
@@ -63,7 +63,12 @@ def _find_object_owners(state: State, uninspected: Uninspected, leaving: Leaving
 
 
 def _compare_group(
-    group: Group, grantees: Collection[int], state: State, scope: Scope, rules: BoundRules, defaults: BoundDefaults
+    group: ObjectGroup,
+    grantees: Collection[int],
+    state: Snapshot,
+    scope: Scope,
+    rules: BoundRules,
+    defaults: BoundDefaults,
 ) -> Iterator[Revoke]:
     """Yield a revoke for the privileges of these grantees that no entry mentions, on the group's unmanaged objects."""
     schema = None if group.schema is None else state.schemas[group.schema].name

@@ -18,8 +18,8 @@ from ....common.privileges import BOOTSTRAP_OID, is_predefined
 from ....common.problems import Problem
 from ....model.changes import AlterRole, Change, CommentRole, CreateRole, SetConfig
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
-from ....model.settings import fold, holds
-from ....model.state import Membership, Role, RoleRef, State
+from ....model.settings import fold_name, matches_stored_value
+from ....model.snapshot import Membership, Role, RoleRef, Snapshot
 from .settings import can_be_reset
 
 #: For so many missing roles, the nearest name is looked for.
@@ -30,7 +30,7 @@ _SUGGESTED = 20
 _NAMES_ON_ONE_LINE = 19
 
 
-def find_missing_roles(policy: Policy, state: State) -> list[Problem]:
+def find_missing_roles(policy: Policy, state: Snapshot) -> list[Problem]:
     """Return a problem for each role that the manifest names but does not create, and that does not exist."""
     problems: list[Problem] = []
     known = [role.name for role in state.roles.values()]
@@ -46,7 +46,7 @@ def find_missing_roles(policy: Policy, state: State) -> list[Problem]:
     return problems
 
 
-def find_refused_names(policy: Policy, state: State) -> list[Problem]:
+def find_refused_names(policy: Policy, state: Snapshot) -> list[Problem]:
     """Return a problem for each new role whose name the server does not allow."""
     version = state.server.version
     return [
@@ -68,13 +68,13 @@ def is_external(desired: DesiredRole, oid: int | None) -> bool:
     return desired.external or is_predefined(desired.name) or oid == BOOTSTRAP_OID
 
 
-def find_declared_roles(policy: Policy, state: State) -> set[int]:
+def find_declared_roles(policy: Policy, state: Snapshot) -> set[int]:
     """Return the OIDs of the declared roles that exist, including external ones but not PostgreSQL's own."""
     oids = (state.role_oid(name) for name in policy.roles if not is_predefined(name))
     return {oid for oid in oids if oid is not None and oid != BOOTSTRAP_OID}
 
 
-def find_role_changes(policy: Policy, state: State) -> list[Change]:
+def find_role_changes(policy: Policy, state: Snapshot) -> list[Change]:
     """Return the changes of roles themselves, without their passwords.
 
     Attributes that the manifest does not name are in a change of their own, because filters treat them differently.
@@ -91,7 +91,7 @@ def find_role_changes(policy: Policy, state: State) -> list[Change]:
     return changes
 
 
-def _create(desired: DesiredRole, ref: RoleRef, state: State) -> Iterator[Change]:
+def _create(desired: DesiredRole, ref: RoleRef, state: Snapshot) -> Iterator[Change]:
     attributes = {name: value for name, value in desired.attributes.items() if value != ATTRIBUTE_DEFAULTS[name]}
     yield CreateRole(ref, attributes, desired.source)
     for change in _set_config(desired, ref, {}, state):
@@ -100,19 +100,19 @@ def _create(desired: DesiredRole, ref: RoleRef, state: State) -> Iterator[Change
         yield CommentRole(ref, desired.comment, None, desired.source, created=True)
 
 
-def _alter(desired: DesiredRole, role: Role, state: State) -> Iterator[Change]:
+def _alter(desired: DesiredRole, role: Role, state: Snapshot) -> Iterator[Change]:
     external = is_external(desired, role.oid)
     wanted = {**ATTRIBUTE_DEFAULTS, **desired.attributes}
     changed = {name: value for name, value in wanted.items() if value != getattr(role, name)}
-    if desired.ended and "login" in changed:
+    if desired.expired and "login" in changed:
         yield AlterRole(
             role.ref,
             {"login": changed.pop("login")},
             {"login": True},
             frozenset(),
             desired.source,
-            ended=True,
-            ends_sessions=True,
+            entry_expired=True,
+            terminate_sessions=True,
         )
     named = {name: value for name, value in changed.items() if name in desired.attributes}
     omitted = {} if external else {name: value for name, value in changed.items() if name not in named}
@@ -123,7 +123,12 @@ def _alter(desired: DesiredRole, role: Role, state: State) -> Iterator[Change]:
             before = {name: getattr(role, name) for name in attributes}
             altered = AlterRole(role.ref, attributes, before, names, desired.source, external, desired.login_key)
             only_adds = attributes is end and _is_later(end["valid_until"], role.valid_until)
-            yield replace(altered, left=desired.person, ends_sessions=desired.ends_sessions, only_adds=only_adds)
+            yield replace(
+                altered,
+                removed_user=desired.login_only,
+                terminate_sessions=desired.terminate_sessions,
+                only_adds=only_adds,
+            )
     for change in _set_config(desired, role.ref, role.config, state):
         yield replace(change, external=external)
     if desired.comment is not None and desired.comment != (role.comment or ""):
@@ -134,23 +139,23 @@ def _is_later(new: object, current: object) -> bool:
     return isinstance(new, int) and isinstance(current, int) and new > current
 
 
-def _set_config(desired: DesiredRole, ref: RoleRef, stored: Mapping[str, str], state: State) -> Iterator[SetConfig]:
+def _set_config(desired: DesiredRole, ref: RoleRef, stored: Mapping[str, str], state: Snapshot) -> Iterator[SetConfig]:
     """Set declared settings and reset others, one by one: without superuser, RESET ALL silently leaves some."""
     if desired.config is None:
         return
-    names = {fold(name): name for name in stored}
+    names = {fold_name(name): name for name in stored}
     for name, value in desired.config.items():
         known = state.settings.get(name)
         spelled = names.get(name) or (known.name if known else name)
         before = stored.get(spelled)
-        if before is None or not holds(name, before, value):
+        if before is None or not matches_stored_value(name, before, value):
             yield SetConfig(ref, spelled, value, before, desired.source)
     for name, spelled in sorted(names.items()):
         if name not in desired.config:
             yield SetConfig(ref, spelled, None, stored[spelled], desired.source, known=can_be_reset(name, state))
 
 
-def apply_role_changes(state: State, changes: Iterable[Change]) -> State:
+def apply_role_changes(state: Snapshot, changes: Iterable[Change]) -> Snapshot:
     """Return the state after these changes of roles, with the memberships that the creator of a role gets."""
     roles: dict[int, Role] = {}
     created: list[int] = []
@@ -166,7 +171,7 @@ def apply_role_changes(state: State, changes: Iterable[Change]) -> State:
     return state.with_roles(roles.values(), [row for oid in created for row in _automatic_rows(oid, state)])
 
 
-def _automatic_rows(role: int, state: State) -> Iterator[Membership]:
+def _automatic_rows(role: int, state: Snapshot) -> Iterator[Membership]:
     """Return what the creator of a role gets unless it is a superuser: ADMIN, and what createrole_self_grant says."""
     creator, options = state.server.current_user, state.server.self_grant
     if state.server.version >= 16 and not state.roles[creator].superuser:

@@ -17,7 +17,7 @@ from ....common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
 from ....model.changes import Change
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
 from ....model.records import DirectoryUser
-from ....model.state import Role, State
+from ....model.snapshot import Role, Snapshot
 from ....model.state_changes import AddDirectoryUser, RemoveDirectoryUser, StateChange
 from ..filters import is_ignored
 from .memberships import with_membership_changes
@@ -29,19 +29,21 @@ def leave_out_expired(policy: Policy, now: int) -> Policy:
     So they leave like all others, within ``max_leaving``. Their other memberships with the same end count as a part of
     the list. ``now``: the server's time, in microseconds since 1970 UTC.
     """
-    ends = {(edge.member, edge.until) for edge in policy.edges.values() if edge.group in policy.people}
+    ends = {(edge.member, edge.until) for edge in policy.memberships.values() if edge.group in policy.directory_groups}
     edges = {}
-    for key, edge in policy.edges.items():
+    for key, edge in policy.memberships.items():
         if edge.until is None or (edge.member, edge.until) not in ends:
             edges[key] = edge
         elif edge.until > now:
             edges[key] = replace(edge, until=None)
-    unnamed = {name for name, _end in ends} - {name for _group, name in edges} - policy.named_apart - {*policy.roles}
+    unnamed = (
+        {name for name, _end in ends} - {name for _group, name in edges} - policy.named_as_nonmember - {*policy.roles}
+    )
     named = {name: path for name, path in policy.named_roles.items() if name not in unnamed}
-    return replace(policy, edges=edges, named_roles=named)
+    return replace(policy, memberships=edges, named_roles=named)
 
 
-def manage_people(policy: Policy, state: State, users: Sequence[DirectoryUser]) -> Policy:
+def manage_people(policy: Policy, state: Snapshot, users: Sequence[DirectoryUser]) -> Policy:
     """Return the policy with the logins of these people, and without LOGIN and groups for those who have left.
 
     All else about these roles stays as it is. A role that the manifest declares or retires is left to that entry.
@@ -56,14 +58,19 @@ def manage_people(policy: Policy, state: State, users: Sequence[DirectoryUser]) 
     members = {(row.group, row.member) for row in state.memberships if not row.automatic}
     for key in sorted(members | known_people):
         group, role, listed = state.ref(key[0]).name, state.roles.get(key[1]), key in known_people
-        if group not in policy.people or role is None or role.name in people:
+        if group not in policy.directory_groups or role is None or role.name in people:
             continue
         if role.name in others:
             declared = policy.roles.get(role.name)
-            if declared and declared.attributes.get("login") and listed and (group, role.name) not in policy.edges:
+            if (
+                declared
+                and declared.attributes.get("login")
+                and listed
+                and (group, role.name) not in policy.memberships
+            ):
                 warnings.append(f"{role.name} has left {group}, but keeps LOGIN because of {declared.source}")
             continue
-        if role.name in policy.people[group].excepted or not (role.login or listed):
+        if role.name in policy.directory_groups[group].excepted or not (role.login or listed):
             continue
         if role.oid in state.running_as or role.oid == BOOTSTRAP_OID or is_provider(role.name):
             continue
@@ -72,33 +79,33 @@ def manage_people(policy: Policy, state: State, users: Sequence[DirectoryUser]) 
             if not listed:
                 strangers.add(role.name)
             people[role.name] = replace(
-                _make_person(role.name, policy.stanzas[group], role, login=False),
-                ends_sessions=policy.people[group].ends_sessions,
+                _make_person(role.name, policy.member_lists[group], role, login=False),
+                terminate_sessions=policy.directory_groups[group].terminate_sessions,
             )
     return replace(
         policy,
         roles={**policy.roles, **people},
-        edges={key: edge for key, edge in policy.edges.items() if edge.member not in leaving},
+        memberships={key: edge for key, edge in policy.memberships.items() if edge.member not in leaving},
         member_of={**{name: people[name].source for name in leaving}, **policy.member_of},
         named_roles={**{name: people[name].source for name in leaving}, **policy.named_roles},
         # When the run looks again after the plan, they have left.
-        leaving=policy.leaving | leaving,
-        strangers=policy.strangers | strangers,
+        removed_users=policy.removed_users | leaving,
+        unrecorded_users=policy.unrecorded_users | strangers,
         warnings=tuple(warnings),
     )
 
 
-def _find_listed_users(policy: Policy, state: State, others: Set[str]) -> dict[str, DesiredRole]:
+def _find_listed_users(policy: Policy, state: Snapshot, others: Set[str]) -> dict[str, DesiredRole]:
     """Return a login for each listed directory user, except the declared and retired roles (``others``)."""
     people: dict[str, DesiredRole] = {}
-    for (group, name), edge in policy.edges.items():
-        if group in policy.people and name not in others and not (is_predefined(name) or is_provider(name)):
+    for (group, name), edge in policy.memberships.items():
+        if group in policy.directory_groups and name not in others and not (is_predefined(name) or is_provider(name)):
             known = state.roles.get(state.role_oid(name) or 0)
             people[name] = _make_person(name, edge.source, known, login=True)
     return people
 
 
-def _find_recorded(state: State, users: Sequence[DirectoryUser]) -> set[tuple[int, int]]:
+def _find_recorded(state: Snapshot, users: Sequence[DirectoryUser]) -> set[tuple[int, int]]:
     """Return the group and member OIDs of the recorded users.
 
     A removed user still counts, so that the runs for other databases recognize it, until its login is enabled again.
@@ -114,7 +121,7 @@ def _find_recorded(state: State, users: Sequence[DirectoryUser]) -> set[tuple[in
 
 
 def plan_directory_users(
-    policy: Policy, state: State, changes: Sequence[Change], users: Sequence[DirectoryUser]
+    policy: Policy, state: Snapshot, changes: Sequence[Change], users: Sequence[DirectoryUser]
 ) -> list[StateChange]:
     """Return the state changes that record who has joined or left the groups with ``manage_logins``.
 
@@ -124,13 +131,13 @@ def plan_directory_users(
         changes: The plan's changes.
         users: The recorded users.
     """
-    if not policy.people:
+    if not policy.directory_groups:
         return []
     planned: list[StateChange] = []
     recorded = group_by(users, lambda user: (user.group, user.member))
-    for group, member in sorted(policy.edges):
+    for group, member in sorted(policy.memberships):
         rows = recorded.get((group, member), [])
-        if group in policy.people and all(user.removed for user in rows):
+        if group in policy.directory_groups and all(user.removed for user in rows):
             planned.append(AddDirectoryUser(group, member, tuple(user.id for user in rows)))
 
     after = with_membership_changes(state, changes)
@@ -138,9 +145,9 @@ def plan_directory_users(
     logins = {role.name for role in state.roles.values() if role.login}
     for user in users:
         edge = user.group, user.member
-        if user.removed or user.group not in policy.people or edge in policy.edges or edge in remaining:
+        if user.removed or user.group not in policy.directory_groups or edge in policy.memberships or edge in remaining:
             continue
-        if user.member not in policy.leaving:
+        if user.member not in policy.removed_users:
             planned.append(RemoveDirectoryUser(user, disabled=False))
         elif user.member not in logins:
             planned.append(RemoveDirectoryUser(user, disabled=True))
@@ -149,4 +156,4 @@ def plan_directory_users(
 
 def _make_person(name: str, source: str, role: Role | None, *, login: bool) -> DesiredRole:
     attributes: dict[str, Any] = {key: getattr(role, key) for key in ATTRIBUTE_DEFAULTS} if role else {}
-    return DesiredRole(name, source, attributes={**attributes, "login": login}, person=True)
+    return DesiredRole(name, source, attributes={**attributes, "login": login}, login_only=True)

@@ -14,11 +14,11 @@ from dataclasses import replace
 from ....common.problems import Problem
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.memberships import Memberships
-from ....model.state import State
+from ....model.snapshot import Snapshot
 from .memberships import with_membership_changes
 
 
-def prevent_cycles(changes: Sequence[Change], state: State) -> tuple[list[Change], list[Problem]]:
+def prevent_cycles(changes: Sequence[Change], state: Snapshot) -> tuple[list[Change], list[Problem]]:
     """Return the changes with removals marked that have to go first, and a problem for each cycle that would remain.
 
     With one removal all others from the same group are marked: some of them may have to go before it.

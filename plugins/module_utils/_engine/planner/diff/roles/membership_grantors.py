@@ -20,11 +20,11 @@ from ....common.grouping import select
 from ....common.privileges import BOOTSTRAP_OID
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.memberships import Memberships, find_admins
-from ....model.state import MEMBERSHIP_OPTIONS, Membership, State
+from ....model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
 from .memberships import Edge, find_default_grantor, granted_options, key_of, remove_row, with_membership_changes
 
 
-def choose_grantors(changes: Sequence[Change], state: State, leaving: Set[int] = frozenset()) -> list[Change]:
+def choose_grantors(changes: Sequence[Change], state: Snapshot, leaving: Set[int] = frozenset()) -> list[Change]:
     """Return the changes with the grantor of each new membership, and with replacements for those that lose theirs.
 
     A role that loses ADMIN OPTION on a group, or that is ``leaving`` because the plan drops it, cannot remain grantor.
@@ -65,7 +65,7 @@ def choose_grantors(changes: Sequence[Change], state: State, leaving: Set[int] =
 
 
 def _split_rows(
-    removals: Sequence[RemoveMember], additions: Mapping[Edge, AddMember], state: State, leaving: Set[int]
+    removals: Sequence[RemoveMember], additions: Mapping[Edge, AddMember], state: Snapshot, leaving: Set[int]
 ) -> tuple[Mapping[Edge, Sequence[Membership]], Mapping[Edge, Sequence[Membership]]]:
     """Return the rows that are left after the removals: those that keep their grantor, and those that lose it."""
     groups = {change.group.oid for change in removals} | {group for group, _member in additions}
@@ -87,7 +87,7 @@ def _split_rows(
 
 
 def _with_grantor(
-    change: AddMember, rows: Sequence[Membership], able: Container[Edge], memberships: Memberships, state: State
+    change: AddMember, rows: Sequence[Membership], able: Container[Edge], memberships: Memberships, state: Snapshot
 ) -> AddMember:
     """Return the change with its grantor, and with the options that the grantor's row needs.
 
@@ -117,11 +117,11 @@ def _with_grantor(
         change,
         options=options,
         grantor=None if grantor == default else state.ref(grantor),
-        unfounded=tuple(state.ref(role) for role in sorted(unfounded)),
+        lost_admins=tuple(state.ref(role) for role in sorted(unfounded)),
     )
 
 
-def in_order(removals: Iterable[RemoveMember], state: State) -> list[RemoveMember]:
+def in_order(removals: Iterable[RemoveMember], state: Snapshot) -> list[RemoveMember]:
     """Return the removals with the numbers that ``planner/sql/memberships.py`` sorts them by.
 
     ``depth``: what a grantor granted goes before the grantor's own membership. ``late``: the admin login may need the

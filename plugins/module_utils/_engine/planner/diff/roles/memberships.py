@@ -21,8 +21,8 @@ from ....common.privileges import BOOTSTRAP_OID, is_predefined
 from ....common.problems import Problem
 from ....model.changes import AddMember, Change, DropRole, MemberChange, RemoveMember
 from ....model.memberships import Memberships
-from ....model.policy import DesiredEdge, Lending, Policy
-from ....model.state import Membership, Role, State
+from ....model.policy import DesiredMembership, Policy, TemporaryAccessPolicy
+from ....model.snapshot import Membership, Role, Snapshot
 from .attributes import is_external
 
 #: Group and member.
@@ -33,19 +33,19 @@ LENT = "lent"
 RowKey = tuple[int, int, Optional[int]]
 
 
-def check_options(policy: Policy, state: State) -> list[Problem]:
+def check_options(policy: Policy, state: Snapshot) -> list[Problem]:
     """Return a problem for each declared option that a server before PostgreSQL 16 does not have.
 
     ``state`` has the roles' declared attributes already.
     """
     problems: list[Problem] = []
-    for edge in policy.edges.values() if state.server.version < 16 else ():
+    for edge in policy.memberships.values() if state.server.version < 16 else ():
         oid = state.role_oid(edge.member)
         inherits = oid is None or state.roles[oid].inherit
         if edge.set is False:
             message = "set: false needs PostgreSQL 16; before, every member can SET ROLE to the group"
             hint = "Remove the option, or the membership."
-        elif edge.inherit is not None and not edge.unsaid and edge.inherit != inherits:
+        elif edge.inherit is not None and not edge.inherit_omitted and edge.inherit != inherits:
             wanted = f"inherit: {str(edge.inherit).lower()}"
             message = (
                 f"{wanted} needs PostgreSQL 16; before, a role inherits {'all' if inherits else 'none'} of its groups"
@@ -65,13 +65,13 @@ def check_options(policy: Policy, state: State) -> list[Problem]:
     return problems
 
 
-def compare_memberships(policy: Policy, state: State) -> list[MemberChange]:
+def compare_memberships(policy: Policy, state: Snapshot) -> list[MemberChange]:
     """Return every difference of memberships. Those with ``claimed=False`` are only reported."""
     rows: dict[Edge, list[Membership]] = defaultdict(list)
     for row in state.memberships:
         rows[row.group, row.member].append(row)
     changes: list[MemberChange] = []
-    for desired in policy.edges.values():
+    for desired in policy.memberships.values():
         group, member = state.role_oid(desired.group), state.role_oid(desired.member)
         # Missing roles are reported elsewhere.
         if group is not None and member is not None:
@@ -79,29 +79,41 @@ def compare_memberships(policy: Policy, state: State) -> list[MemberChange]:
     for surplus in rows.values():
         changes.extend(_remove(surplus, policy, state))
     return [
-        replace(change, lent=True) if isinstance(change, RemoveMember) and key_of(change) in policy.lent else change
+        replace(change, temporary=True)
+        if isinstance(change, RemoveMember) and key_of(change) in policy.temporary_rows
+        else change
         for change in (*changes, *_end_loans(changes, policy, state))
     ]
 
 
-def _end_loans(changes: Iterable[MemberChange], policy: Policy, state: State) -> Iterable[MemberChange]:
+def _end_loans(changes: Iterable[MemberChange], policy: Policy, state: Snapshot) -> Iterable[MemberChange]:
     """Yield the removal of lent memberships whose members can no longer borrow the group after the other changes."""
-    lent = [row for row in state.memberships if row.key in policy.loans and not policy.loans[row.key].over]
+    lent = [
+        row
+        for row in state.memberships
+        if row.key in policy.temporary_memberships and not policy.temporary_memberships[row.key].expired
+    ]
     if not lent:
         return
     reached = Memberships(with_membership_changes(state, changes))
     for row in lent:
         role = policy.roles.get(state.ref(row.group).name)
-        if role is not None and role.lend is not None and not can_borrow(reached, state, row.member, role.lend):
+        if (
+            role is not None
+            and role.temporary_access is not None
+            and not can_borrow(reached, state, row.member, role.temporary_access)
+        ):
             yield remove_row(row, state, source=role.source)
 
 
-def can_borrow(reached: Memberships, state: State, member: int, lending: Lending) -> bool:
+def can_borrow(reached: Memberships, state: Snapshot, member: int, lending: TemporaryAccessPolicy) -> bool:
     """Return whether a manifest lends a group to a role, or to a group of which it is a member."""
-    return any(state.ref(role).name in lending.to for role in reached.find_groups(member))
+    return any(state.ref(role).name in lending.eligible for role in reached.find_groups(member))
 
 
-def _compare(desired: DesiredEdge, edge: Edge, rows: Sequence[Membership], state: State) -> Iterable[MemberChange]:
+def _compare(
+    desired: DesiredMembership, edge: Edge, rows: Sequence[Membership], state: Snapshot
+) -> Iterable[MemberChange]:
     """Yield the changes that give one declared membership its options."""
     group, member = state.ref(edge[0]), state.roles[edge[1]]
     before_16 = state.server.version < 16
@@ -111,7 +123,9 @@ def _compare(desired: DesiredEdge, edge: Edge, rows: Sequence[Membership], state
     granted = granted_options(rows)
     new = {
         "admin": desired.admin and "admin" not in granted,
-        "inherit": desired.inherit if desired.inherit is not None else member.inherit or not desired.by_attribute,
+        "inherit": desired.inherit
+        if desired.inherit is not None
+        else member.inherit or not desired.inherit_by_attribute,
         "set": desired.set is not False,
     }
     if not others:
@@ -137,44 +151,44 @@ def _compare(desired: DesiredEdge, edge: Edge, rows: Sequence[Membership], state
                 yield remove_row(row, state, option=name, automatic=own, source=desired.source)
 
 
-def _remove(rows: Sequence[Membership], policy: Policy, state: State) -> Iterable[MemberChange]:
+def _remove(rows: Sequence[Membership], policy: Policy, state: Snapshot) -> Iterable[MemberChange]:
     """Yield the removal of each row of an undeclared membership, unless the manifest has nothing to do with it."""
     group, member = state.roles.get(rows[0].group), state.roles.get(rows[0].member)
     if group is None or member is None or (is_predefined(group.name) and is_predefined(member.name)):
         return
     for row in rows:
-        loan = policy.loans.get(row.key)
-        if loan is not None and loan.over:
-            yield remove_row(row, state, ended=True, source=LENT)
-    rows = [row for row in rows if row.key not in policy.loans]
+        loan = policy.temporary_memberships.get(row.key)
+        if loan is not None and loan.expired:
+            yield remove_row(row, state, entry_expired=True, source=LENT)
+    rows = [row for row in rows if row.key not in policy.temporary_memberships]
     if not rows:
         return
     role = policy.roles.get(member.name)
-    loses_all = role is not None and role.ended and member.name in policy.member_of
-    if (group.name, member.name) in policy.ended_edges or loses_all:
-        source = role.source if role is not None and role.ended else policy.stanzas.get(group.name, "")
+    loses_all = role is not None and role.expired and member.name in policy.member_of
+    if (group.name, member.name) in policy.expired_memberships or loses_all:
+        source = role.source if role is not None and role.expired else policy.member_lists.get(group.name, "")
         for row in rows:
-            yield remove_row(row, state, ended=True, source=source)
+            yield remove_row(row, state, entry_expired=True, source=source)
         return
     yield from _remove_undeclared(rows, group, member, policy, state)
 
 
 def _remove_undeclared(
-    rows: Sequence[Membership], group: Role, member: Role, policy: Policy, state: State
+    rows: Sequence[Membership], group: Role, member: Role, policy: Policy, state: Snapshot
 ) -> Iterable[MemberChange]:
     """Yield the removal of a membership that has no expiry, if the manifest mentions the group or the member."""
     declared = policy.roles.get(group.name)
-    by_group = group.name in policy.exclusive or (
-        declared is not None and not (declared.person or is_external(declared, group.oid))
+    by_group = group.name in policy.exclusive_groups or (
+        declared is not None and not (declared.login_only or is_external(declared, group.oid))
     )
     claimed = by_group or member.name in policy.member_of
-    if not claimed and group.name not in policy.stanzas and member.name not in policy.roles:
+    if not claimed and group.name not in policy.member_lists and member.name not in policy.roles:
         return
     if claimed and not by_group:
         source = policy.member_of[member.name]
     else:
         declared = declared or policy.roles.get(member.name)
-        source = policy.stanzas.get(group.name) or (declared.source if declared else "")
+        source = policy.member_lists.get(group.name) or (declared.source if declared else "")
     for row in rows:
         # A member that cannot create roles did not get such a row by creating the group. It can take the group.
         if not (member.createrole and comes_with_group(row, rows)):
@@ -195,13 +209,13 @@ def granted_options(rows: Iterable[Membership]) -> set[str]:
     return {name for row in rows for name in row.options}
 
 
-def remove_row(row: Membership, state: State, **fields: Any) -> RemoveMember:
+def remove_row(row: Membership, state: Snapshot, **fields: Any) -> RemoveMember:
     """Return the change that removes a row, or with ``option`` only that option of it."""
     grantor = None if row.key[2] is None else state.ref(row.grantor)
     return RemoveMember(state.ref(row.group), state.ref(row.member), grantor, settable=bool(row.set), **fields)
 
 
-def find_default_grantor(state: State) -> int:
+def find_default_grantor(state: Snapshot) -> int:
     """Return the role that a GRANT without GRANTED BY is recorded for, if the admin login itself may grant the group.
 
     For every superuser that is the bootstrap superuser from PostgreSQL 16 on.
@@ -215,7 +229,7 @@ def key_of(change: RemoveMember) -> RowKey:
     return change.group.oid, change.member.oid, change.grantor.oid if change.grantor else None
 
 
-def with_membership_changes(state: State, changes: Iterable[Change]) -> State:
+def with_membership_changes(state: Snapshot, changes: Iterable[Change]) -> Snapshot:
     """Return the state with the memberships that these changes leave (AddRoleMems and DelRoleMems in user.c)."""
     rows = {row.key: row for row in state.memberships}
     dropped: set[int] = set()

@@ -17,7 +17,7 @@ from ....model.changes import Change, DropRole, SetPassword
 from ....model.options import PasswordOptions
 from ....model.policy import DesiredRole, Password, Policy
 from ....model.records import Records
-from ....model.state import Role, RoleRef, State
+from ....model.snapshot import Role, RoleRef, Snapshot
 from ....model.state_changes import DeleteFingerprint, SetFingerprint, StateChange
 from .attributes import is_external
 
@@ -28,7 +28,7 @@ def declared(policy: Policy) -> dict[str, Password]:
 
 
 def find_password_changes(
-    policy: Policy, state: State, options: PasswordOptions, created: Iterable[RoleRef]
+    policy: Policy, state: Snapshot, options: PasswordOptions, created: Iterable[RoleRef]
 ) -> list[Change]:
     """Return the passwords to send or to remove. ``created``: the roles that the plan creates."""
     new = {role.name: role for role in created}
@@ -38,7 +38,7 @@ def find_password_changes(
         if oid is None:
             if password is not None and desired.name in new:
                 changes.append(SetPassword(new[desired.name], password.source, created=True))
-        elif desired.ended:
+        elif desired.expired:
             continue  # it can no longer log in
         elif password is None:
             changes += _remove(desired, state.roles[oid], state)
@@ -47,7 +47,7 @@ def find_password_changes(
     return changes
 
 
-def _remove(desired: DesiredRole, role: Role, state: State) -> Iterator[SetPassword]:
+def _remove(desired: DesiredRole, role: Role, state: Snapshot) -> Iterator[SetPassword]:
     """Yield the removal of the password of a role that is not to be a login.
 
     A password is removed if the manifest disables the login, or if a fingerprint shows that this collection set it.
@@ -66,10 +66,12 @@ def _remove(desired: DesiredRole, role: Role, state: State) -> Iterator[SetPassw
     else:
         stored = role.login if facts.verifiers is None else facts.verifiers.get(role.oid) is not None
         if stored:
-            yield SetPassword(role.ref, desired.source, clear=True, ours=False)
+            yield SetPassword(role.ref, desired.source, clear=True, managed=False)
 
 
-def _must_be_sent(desired: DesiredRole, password: Password, role: Role, state: State, options: PasswordOptions) -> bool:
+def _must_be_sent(
+    desired: DesiredRole, password: Password, role: Role, state: Snapshot, options: PasswordOptions
+) -> bool:
     if options.update in ("always", "on_create"):
         return options.update == "always"
     if desired.attributes.get("login") and not role.login:
@@ -102,7 +104,7 @@ def is_hashed_by_server(password: Password) -> bool:
     return password.encryption == "server" and not password.verifier
 
 
-def compute_fingerprint(password: Password, role: RoleRef, state: State, key: bytes) -> bytes:
+def compute_fingerprint(password: Password, role: RoleRef, state: Snapshot, key: bytes) -> bytes:
     """Return the fingerprint of the declared password of a role that exists."""
     return fingerprint(
         key,

@@ -16,9 +16,9 @@ from typing import Callable
 from ....common.grouping import select
 from ....common.problems import Problem
 from ....model.changes import Change, DropOwned, DropRole, ReassignOwned, RoleChange
-from ....model.dependencies import by_role, destroyed_objects
+from ....model.dependencies import find_destroyed_objects, group_by_role
 from ....model.policy import Policy
-from ....model.state import Group, RoleRef, State
+from ....model.snapshot import ObjectGroup, RoleRef, Snapshot
 
 
 @dataclass(frozen=True)
@@ -38,7 +38,7 @@ class Leaving:
         here = [change for change in changes if change.database == database]
         return cls(
             frozenset(change.role.oid for change in select(changes, DropRole)),
-            {change.role.oid: change.heir for change in select(here, ReassignOwned)},
+            {change.role.oid: change.new_owner for change in select(here, ReassignOwned)},
             frozenset(change.role.oid for change in select(here, DropOwned)),
         )
 
@@ -55,7 +55,7 @@ class Leaving:
 NONE_LEAVING = Leaving()
 
 
-def find_owners(groups: Iterable[Group], state: State, leaving: Leaving = NONE_LEAVING) -> dict[str, set[int]]:
+def find_owners(groups: Iterable[ObjectGroup], state: Snapshot, leaving: Leaving = NONE_LEAVING) -> dict[str, set[int]]:
     """Return by schema who owns some of these objects after a plan, apart from those of extensions and ranges."""
     owners: dict[str, set[int]] = defaultdict(set)
     for group in groups:
@@ -64,7 +64,7 @@ def find_owners(groups: Iterable[Group], state: State, leaving: Leaving = NONE_L
     return owners
 
 
-def candidates(policy: Policy, state: State) -> Mapping[int, str]:
+def candidates(policy: Policy, state: Snapshot) -> Mapping[int, str]:
     """Return the OIDs of existing roles that the manifest wants to drop, each with the path that says so.
 
     This includes retired roles that cannot be dropped, such as the admin login, so that the run can refuse it.
@@ -77,35 +77,37 @@ def candidates(policy: Policy, state: State) -> Mapping[int, str]:
     return found
 
 
-def leave_out_other_databases(state: State) -> State:
+def leave_out_other_databases(state: Snapshot) -> Snapshot:
     """Return the state without what roles have in other databases."""
     here = (None, state.server.database)
-    kept = tuple(entry for entry in state.belongings.dependencies if entry.database in here)
-    return replace(state, belongings=replace(state.belongings, dependencies=kept))
+    kept = tuple(entry for entry in state.role_dependencies.dependencies if entry.database in here)
+    return replace(state, role_dependencies=replace(state.role_dependencies, dependencies=kept))
 
 
-def find_retirement_changes(policy: Policy, state: State) -> list[RoleChange]:
+def find_retirement_changes(policy: Policy, state: Snapshot) -> list[RoleChange]:
     """Return the changes that drop roles: reassign what they own, drop what is left, then drop the role.
 
     ``state`` has the roles that the plan creates, because they can be heirs.
     """
     changes: list[RoleChange] = []
-    dependencies = by_role(entry for entry in state.belongings.dependencies if entry.database == state.server.database)
+    dependencies = group_by_role(
+        entry for entry in state.role_dependencies.dependencies if entry.database == state.server.database
+    )
     for oid, source in candidates(policy, state).items():
         role = state.ref(oid)
         retirement = policy.retirements[role.name]
-        heir = None if retirement.heir is None else state.role_oid(retirement.heir)
+        heir = None if retirement.new_owner is None else state.role_oid(retirement.new_owner)
         if heir is not None:
             changes.append(ReassignOwned(role, state.ref(heir), source))
         if retirement.drop_owned:
-            destroyed = destroyed_objects(dependencies[oid], heir is not None)
-            changes.append(DropOwned(role, source, state.belongings.policies.get(oid, ()), *destroyed))
-        terminate, everywhere = retirement.terminate_sessions, retirement.emptied_everywhere
-        changes.append(DropRole(role, source, terminate=terminate, everywhere=everywhere))
+            destroyed = find_destroyed_objects(dependencies[oid], heir is not None)
+            changes.append(DropOwned(role, source, state.role_dependencies.policies.get(oid, ()), *destroyed))
+        terminate, everywhere = retirement.terminate_sessions, retirement.in_all_databases
+        changes.append(DropRole(role, source, terminate_sessions=terminate, in_all_databases=everywhere))
     return changes
 
 
-def leave_out_destroyed(policy: Policy, state: State, leaving: Leaving) -> tuple[State, list[Problem]]:
+def leave_out_destroyed(policy: Policy, state: Snapshot, leaving: Leaving) -> tuple[Snapshot, list[Problem]]:
     """Return the state without the schemas, objects and default privileges that the plan destroys, and a problem for
     each declared schema among them.
     """
@@ -145,7 +147,7 @@ def leave_out_destroyed(policy: Policy, state: State, leaving: Leaving) -> tuple
 
 
 def explain_missing(
-    missing: Sequence[Problem], before: Callable[[], Sequence[Problem]], state: State, leaving: Leaving
+    missing: Sequence[Problem], before: Callable[[], Sequence[Problem]], state: Snapshot, leaving: Leaving
 ) -> list[Problem]:
     """Return the problems of missing objects, with another text if the plan itself destroys the object. ``before``:
     finds what is missing without that.

@@ -14,8 +14,8 @@ from typing import Optional
 from ....common.problems import Problem
 from ....common.suggestions import Suggester
 from ....model.policy import Policy
-from ....model.settings import Value, fold, holds, is_custom
-from ....model.state import State
+from ....model.settings import Value, fold_name, is_custom, matches_stored_value
+from ....model.snapshot import Snapshot
 
 #: The contexts in pg_settings of settings that a role can have. Others belong to the server or to a connection.
 _ROLE_CONTEXTS = frozenset({"user", "superuser", "custom"})
@@ -32,16 +32,16 @@ _OFF = ("off", "false", "no", "0")
 _OF_TRANSACTIONS = frozenset({"transaction_isolation", "transaction_read_only", "transaction_deferrable", "seed"})
 
 
-def list_needed_settings(policy: Policy, state: State) -> set[str]:
+def list_needed_settings(policy: Policy, state: Snapshot) -> set[str]:
     """Return the settings to look up, with folded names: declared ones, and all of roles that have declared ones."""
     names: set[str] = set()
     for desired in policy.roles.values():
         if desired.config is not None:
-            names.update(desired.config, map(fold, _stored(desired.name, state)))
+            names.update(desired.config, map(fold_name, _stored(desired.name, state)))
     return names
 
 
-def can_be_set(name: str, state: State) -> bool:
+def can_be_set(name: str, state: Snapshot) -> bool:
     """Return whether a role can have this setting, by its folded name. Any role can have one with a prefix."""
     known = state.settings.get(name)
     if known is None:
@@ -49,19 +49,19 @@ def can_be_set(name: str, state: State) -> bool:
     return known.context in _ROLE_CONTEXTS and name not in _OF_TRANSACTIONS
 
 
-def can_be_reset(name: str, state: State) -> bool:
+def can_be_reset(name: str, state: Snapshot) -> bool:
     """Return whether the server resets this setting if a role has it."""
     return can_be_set(name, state) or (name in _OF_TRANSACTIONS and state.server.version < 16)
 
 
-def find_wrong_settings(policy: Policy, state: State) -> list[Problem]:
+def find_wrong_settings(policy: Policy, state: Snapshot) -> list[Problem]:
     """Return a problem for each declared setting that a role cannot have, or not with this value."""
     problems: list[Problem] = []
     for desired in policy.roles.values():
-        stored = {fold(name): value for name, value in _stored(desired.name, state).items()}
+        stored = {fold_name(name): value for name, value in _stored(desired.name, state).items()}
         for name, value in (desired.config or {}).items():
             fault = _find_fault(name, state)
-            if fault is None and not (name in stored and holds(name, stored[name], value)):
+            if fault is None and not (name in stored and matches_stored_value(name, stored[name], value)):
                 fault = _find_fault_in_value(name, value, state.server.version)
             if fault is not None:
                 path = desired.source if desired.generated else f"{desired.source}.config.{name}"
@@ -72,7 +72,7 @@ def find_wrong_settings(policy: Policy, state: State) -> list[Problem]:
     return problems
 
 
-def _stored(role: str, state: State) -> Mapping[str, str]:
+def _stored(role: str, state: Snapshot) -> Mapping[str, str]:
     oid = state.role_oid(role)
     return {} if oid is None else state.roles[oid].config
 
@@ -81,7 +81,7 @@ def _stored(role: str, state: State) -> Mapping[str, str]:
 _Fault = Optional[tuple[str, str, str]]
 
 
-def _find_fault(name: str, state: State) -> _Fault:
+def _find_fault(name: str, state: Snapshot) -> _Fault:
     if can_be_set(name, state):
         return None
     code = "object_missing"

@@ -53,7 +53,7 @@ def test_an_expiry_on_existing_access_counts_as_a_revoke() -> None:
 def test_additive_mode_adds_no_expiry_to_existing_access() -> None:
     plan = plan_expiry_of_existing_grant("additive")
     assert not plan.state_changes
-    assert [item.reason for item in plan.withheld] == ["mode"]
+    assert [item.reason for item in plan.skipped] == ["mode"]
 
 
 def test_only_the_approved_expiry_is_accepted() -> None:

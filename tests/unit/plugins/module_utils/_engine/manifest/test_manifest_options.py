@@ -18,10 +18,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest import spec
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import (
-    DefaultRule,
-    DesiredEdge,
+    DefaultPrivilegeEntry,
+    DesiredMembership,
     DesiredRole,
-    Rule,
+    GrantEntry,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.reconcile import (
     MANIFEST_OPTIONS,
@@ -571,20 +571,20 @@ def one_role(**keys: Any) -> DesiredRole:
     return found
 
 
-def one_rule(raw: dict[str, Any]) -> Rule:
+def one_rule(raw: dict[str, Any]) -> GrantEntry:
     (found,) = read(raw).rules
     return found
 
 
-def one_grant(**changes: Any) -> Rule:
+def one_grant(**changes: Any) -> GrantEntry:
     return one_rule(grant(**changes))
 
 
-def target_of(rule: Rule) -> tuple[Any, ...]:
+def target_of(rule: GrantEntry) -> tuple[Any, ...]:
     return rule.kind, rule.schema, rule.name
 
 
-def one_default(raw: dict[str, Any]) -> DefaultRule:
+def one_default(raw: dict[str, Any]) -> DefaultPrivilegeEntry:
     (found,) = read(raw).default_rules
     return found
 
@@ -767,7 +767,7 @@ def test_default_privileges_of_every_kind() -> None:
 
 
 def test_default_privileges_keep_owner_and_place() -> None:
-    assert one_default(default({"owner": "o"}, on_type="function", privileges="EXECUTE")) == DefaultRule(
+    assert one_default(default({"owner": "o"}, on_type="function", privileges="EXECUTE")) == DefaultPrivilegeEntry(
         "o", None, "function", "app", frozenset({"EXECUTE"}), "default_privileges[0].grant[0]"
     )
 
@@ -785,7 +785,7 @@ def test_membership_keeps_options_and_places() -> None:
     found = read(raw)
     path = "memberships[0].members[0]"
     assert found.exclusive == {"g"}
-    assert found.edges == {("g", "m"): DesiredEdge("g", "m", path, admin=True, inherit=None, set=False)}
+    assert found.edges == {("g", "m"): DesiredMembership("g", "m", path, admin=True, inherit=None, set=False)}
     assert found.named_roles == [("g", "memberships[0].role"), ("m", f"{path}.name")]
 
 
@@ -793,8 +793,8 @@ def test_a_member_says_its_groups() -> None:
     found = read(role(member_of=["x", {"name": "y", "admin": True, "inherit": "false", "set": None}]))
     path = "roles[0].member_of"
     assert found.edges == {
-        ("x", "app"): DesiredEdge("x", "app", f"{path}[0]"),
-        ("y", "app"): DesiredEdge("y", "app", f"{path}[1]", admin=True, inherit=False),
+        ("x", "app"): DesiredMembership("x", "app", f"{path}[0]"),
+        ("y", "app"): DesiredMembership("y", "app", f"{path}[1]", admin=True, inherit=False),
     }
     assert found.named_roles == [("x", f"{path}[0]"), ("y", f"{path}[1].name")]
     assert read(role(member_of="x", external=True)).edges

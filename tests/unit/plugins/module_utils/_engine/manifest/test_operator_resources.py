@@ -177,14 +177,14 @@ def test_memberships_are_exactly_what_both_lists_say(tmp_path: Path) -> None:
     readers = role("readers", "readers", flags={"role": ["app"]})
     app = role(flags={"inRole": ["readers", "pg_monitor"]})
     found = policy(tmp_path, [readers, app])
-    assert set(found.edges) == {("readers", "app"), ("pg_monitor", "app")}
+    assert set(found.memberships) == {("readers", "app"), ("pg_monitor", "app")}
     # Also where the resource names none: the operator takes every other membership away.
     assert found.member_of == {
         "readers": "a.yml: document 1 (Role readers): spec.flags.inRole",
         "app": "a.yml: document 2 (Role app): spec.flags.inRole",
     }
-    assert set(found.stanzas) == set(found.exclusive) == {"readers", "app"}
-    assert found.stanzas["readers"] == "a.yml: document 1 (Role readers): spec.flags.role"
+    assert set(found.member_lists) == set(found.exclusive_groups) == {"readers", "app"}
+    assert found.member_lists["readers"] == "a.yml: document 1 (Role readers): spec.flags.role"
 
 
 # ---- Grant, DefaultPrivilege, Schema -------------------------------------------------------------------------------
@@ -192,7 +192,7 @@ def test_memberships_are_exactly_what_both_lists_say(tmp_path: Path) -> None:
 
 def rules(found: Policy) -> list[tuple[Any, ...]]:
     return sorted(
-        (rule.role, rule.kinds, rule.schema or "", rule.name, tuple(sorted(rule.privileges))) for rule in found.rules
+        (rule.role, rule.kinds, rule.schema or "", rule.name, tuple(sorted(rule.privileges))) for rule in found.grants
     )
 
 
@@ -247,9 +247,11 @@ def test_grants_for_one_role_add_up(tmp_path: Path) -> None:
 def test_default_privileges_carry_over(tmp_path: Path) -> None:
     everywhere = {**default(objectType="schema", schema=..., privileges=["usage"]), "metadata": {"name": "e"}}
     found = policy(tmp_path, [APP, OWNER, default(), everywhere])
-    told = [(rule.owner, rule.schema, rule.kind, rule.role, sorted(rule.privileges)) for rule in found.default_rules]
+    told = [
+        (rule.owner, rule.schema, rule.kind, rule.role, sorted(rule.privileges)) for rule in found.default_privileges
+    ]
     assert told == [("own", "s", "table", "app", ["SELECT"]), ("own", None, "schema", "app", ["USAGE"])]
-    assert found.default_rules[0].source == "a.yml: document 3 (DefaultPrivilege d): spec"
+    assert found.default_privileges[0].source == "a.yml: document 3 (DefaultPrivilege d): spec"
 
 
 def test_schemas_get_their_owners(tmp_path: Path) -> None:
@@ -590,8 +592,8 @@ memberships:
 def test_resources_and_a_native_file_are_one_manifest(tmp_path: Path) -> None:
     found = policy(tmp_path, [APP, role("b", "b", flags={"inRole": ["old"]})], NATIVE)
     assert set(found.roles) == {"app", "b", "old"}
-    assert set(found.edges) == {("app", "old"), ("old", "b")}
-    assert [(rule.roles, rule.present) for rule in found.rules] == [(("public",), False)]
+    assert set(found.memberships) == {("app", "old"), ("old", "b")}
+    assert [(rule.roles, rule.present) for rule in found.grants] == [(("public",), False)]
 
 
 def test_what_two_files_declare_is_declared_twice(tmp_path: Path) -> None:
@@ -600,12 +602,12 @@ def test_what_two_files_declare_is_declared_twice(tmp_path: Path) -> None:
 
 
 def test_a_group_that_somebody_else_looks_after(tmp_path: Path) -> None:
-    assert ("dba", "app") in policy(tmp_path, [role(flags={"inRole": ["dba"]})]).edges
+    assert ("dba", "app") in policy(tmp_path, [role(flags={"inRole": ["dba"]})]).memberships
 
 
 def test_both_sides_of_a_membership_may_stand_in_two_files(tmp_path: Path) -> None:
     readers, app = role("readers", "readers", flags={"role": ["app"]}), role(flags={"inRole": ["readers"]})
-    assert set(policy(tmp_path, [readers], [app]).edges) == {("readers", "app")}
+    assert set(policy(tmp_path, [readers], [app]).memberships) == {("readers", "app")}
     native = "memberships: [{role: readers, members: [{name: app}]}]"
     found = only(tmp_path, [readers, role()], native)
     assert (

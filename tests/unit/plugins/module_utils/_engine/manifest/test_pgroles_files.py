@@ -149,7 +149,7 @@ def test_an_omitted_inherit_of_a_member_is_true(tmp_path: Path) -> None:
         """
     found_edges = marked(tmp_path, text)
     # Before PostgreSQL 16 the member's own attribute decides where the file says nothing.
-    assert [(edge.member, edge.inherit, edge.admin, edge.unsaid) for edge in found_edges.edges.values()] == [
+    assert [(edge.member, edge.inherit, edge.admin, edge.inherit_omitted) for edge in found_edges.edges.values()] == [
         ("a", True, False, True),
         ("b", False, True, False),
     ]
@@ -162,7 +162,7 @@ def test_what_is_said_of_a_membership_once_is_said(tmp_path: Path) -> None:
     for first, second, whole in ((said, unsaid, False), (unsaid, said, False), (unsaid, unsaid, True)):
         one, two = (line[len("memberships: [") : -1] for line in (first, second))
         text = f"{MARK}roles: [{{name: g}}, {{name: a}}]\nmemberships: [{one}, {two}]"
-        assert policy(tmp_path, text).edges["g", "a"].unsaid is whole
+        assert policy(tmp_path, text).memberships["g", "a"].inherit_omitted is whole
 
 
 def test_a_merge_key_stands_for_nothing_there_and_is_refused(tmp_path: Path) -> None:
@@ -252,7 +252,7 @@ def test_retirement_carries_over(tmp_path: Path) -> None:
         retirements: [{role: a, reassign_owned_to: b, drop_owned: true, terminate_sessions: true}]
         """,
     ).retirements["a"]
-    assert (entry.heir, entry.drop_owned, entry.terminate_sessions) == ("b", True, True)
+    assert (entry.new_owner, entry.drop_owned, entry.terminate_sessions) == ("b", True, True)
 
 
 # ---- passwords -------------------------------------------------------------------------------------------------------
@@ -278,7 +278,7 @@ def test_password_comes_from_the_option(tmp_path: Path, source: str) -> None:
     text = f"{MARK}roles: [{{name: app, login: true, password: {{{source}}}}}]"
     assert policy(tmp_path, text, passwords={"app": "un-guess-able"}).roles["app"].password is not None
     role = policy(tmp_path, text).roles["app"]
-    assert (role.password, role.named_password) == (None, True)
+    assert (role.password, role.has_password_source) == (None, True)
 
 
 def test_public_is_no_role_that_has_a_problem(tmp_path: Path) -> None:

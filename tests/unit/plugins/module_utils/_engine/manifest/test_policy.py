@@ -18,12 +18,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.expand import expand
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import (
-    DefaultRule,
-    DesiredEdge,
+    DefaultPrivilegeEntry,
+    DesiredMembership,
     DesiredRole,
     DesiredSchema,
+    GrantEntry,
     Policy,
-    Rule,
 )
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
@@ -81,15 +81,15 @@ def test_a_profile_makes_a_role_for_each_schema() -> None:
         attributes={"login": False, "inherit": True},
         profile="reader",
         schema="a",
-        naming="{schema}_{profile}",
+        role_pattern="{schema}_{profile}",
     )
     usage, select = frozenset({"USAGE"}), frozenset({"SELECT"})
     path = "profiles.reader.grants"
-    assert policy.rules == (
-        Rule(("a_reader",), usage, ("schema",), None, "a", f"{path}[0] for a_reader"),
-        Rule(("a_reader",), select, TABLES, "a", "*", f"{path}[1] for a_reader"),
-        Rule(("b_reader",), usage, ("schema",), None, "b", f"{path}[0] for b_reader"),
-        Rule(("b_reader",), select, TABLES, "b", "*", f"{path}[1] for b_reader"),
+    assert policy.grants == (
+        GrantEntry(("a_reader",), usage, ("schema",), None, "a", f"{path}[0] for a_reader"),
+        GrantEntry(("a_reader",), select, TABLES, "a", "*", f"{path}[1] for a_reader"),
+        GrantEntry(("b_reader",), usage, ("schema",), None, "b", f"{path}[0] for b_reader"),
+        GrantEntry(("b_reader",), select, TABLES, "b", "*", f"{path}[1] for b_reader"),
     )
     assert policy.schemas == {
         name: DesiredSchema(name, "schemas[0]", owner="o", create_owner="o") for name in ("a", "b")
@@ -105,14 +105,14 @@ def test_direct_rules_keep_their_order_before_those_of_profiles() -> None:
             "grants": [rule(), rule(privileges=("INSERT",), state="absent"), rule("PUBLIC")],
         }
     )
-    assert [found.source for found in policy.rules] == [
+    assert [found.source for found in policy.grants] == [
         "grants[0]",
         "grants[1]",
         "grants[2]",
         "profiles.r.grants[0] for s_r",
     ]
-    assert [found.present for found in policy.rules] == [True, False, True, True]
-    assert policy.rules[2].roles == ("public",)
+    assert [found.present for found in policy.grants] == [True, False, True, True]
+    assert policy.grants[2].roles == ("public",)
 
 
 @pytest.mark.parametrize(
@@ -164,13 +164,13 @@ def test_memberships_of_one_group_are_united() -> None:
             ],
         }
     )
-    assert policy.edges == {
-        ("g", "m"): DesiredEdge("g", "m", "memberships[0].members[0]"),
-        ("g", "n"): DesiredEdge("g", "n", "memberships[0].members[1]", set=False),
-        ("pg_monitor", "m"): DesiredEdge("pg_monitor", "m", "memberships[2].members[0]"),
+    assert policy.memberships == {
+        ("g", "m"): DesiredMembership("g", "m", "memberships[0].members[0]"),
+        ("g", "n"): DesiredMembership("g", "n", "memberships[0].members[1]", set=False),
+        ("pg_monitor", "m"): DesiredMembership("pg_monitor", "m", "memberships[2].members[0]"),
     }
-    assert policy.stanzas == {"g": "memberships[0]", "pg_monitor": "memberships[2]"}
-    assert policy.exclusive == {"g"}
+    assert policy.member_lists == {"g": "memberships[0]", "pg_monitor": "memberships[2]"}
+    assert policy.exclusive_groups == {"g"}
 
 
 def test_named_roles_have_the_first_place_that_names_them() -> None:
@@ -293,14 +293,14 @@ def test_two_spellings_are_one_set_of_memberships() -> None:
             "memberships": [{"role": "g", "members": ["a", "c"]}, {"role": "e", "exclusive": True}],
         }
     )
-    assert policy.edges == {
-        ("g", "a"): DesiredEdge("g", "a", "memberships[0].members[0]"),
-        ("g", "c"): DesiredEdge("g", "c", "memberships[0].members[1]"),
-        ("pg_monitor", "a"): DesiredEdge("pg_monitor", "a", "roles[0].member_of[1]", admin=True),
+    assert policy.memberships == {
+        ("g", "a"): DesiredMembership("g", "a", "memberships[0].members[0]"),
+        ("g", "c"): DesiredMembership("g", "c", "memberships[0].members[1]"),
+        ("pg_monitor", "a"): DesiredMembership("pg_monitor", "a", "roles[0].member_of[1]", admin=True),
     }
-    assert policy.exclusive == {"e"}
+    assert policy.exclusive_groups == {"e"}
     assert policy.member_of == {"a": "roles[0].member_of", "e": "roles[1].member_of"}
-    assert policy.stanzas == {"g": "memberships[0]", "e": "memberships[1]"}
+    assert policy.member_lists == {"g": "memberships[0]", "e": "memberships[1]"}
 
 
 # ---- memberships -----------------------------------------------------------------------------------------------------
@@ -337,7 +337,7 @@ def test_two_ways_to_a_group_are_no_cycle() -> None:
         "roles": roles("a", "b", "c", "d"),
         "memberships": [member("a", "b"), member("a", "c"), member("b", "d"), member("c", "d")],
     }
-    assert len(read_policy(raw).edges) == 4
+    assert len(read_policy(raw).memberships) == 4
 
 
 @pytest.mark.parametrize(
@@ -418,13 +418,15 @@ def test_rules_carry_columns_and_the_grant_option() -> None:
     )
     four = frozenset({"SELECT", "INSERT", "UPDATE", "REFERENCES"})
     path, option = "profiles.p.grants[0] for s_p", {"with_grant_option": True}
-    assert policy.rules == (
-        Rule(("app",), four, TABLES, "s", "t", "grants[0]", columns=("a", "z")),
-        Rule(("app",), frozenset({"SET"}), ("parameter",), None, "work_mem", "grants[1]", **option),
-        Rule(("s_p",), frozenset({"SELECT"}), TABLES, "s", "*", path, columns=("a", "b"), **option),
+    assert policy.grants == (
+        GrantEntry(("app",), four, TABLES, "s", "t", "grants[0]", columns=("a", "z")),
+        GrantEntry(("app",), frozenset({"SET"}), ("parameter",), None, "work_mem", "grants[1]", **option),
+        GrantEntry(("s_p",), frozenset({"SELECT"}), TABLES, "s", "*", path, columns=("a", "b"), **option),
     )
-    assert policy.default_rules == (
-        DefaultRule("o", None, "large_object", "app", frozenset({"ALL"}), "default_privileges[0].grant[0]", **option),
+    assert policy.default_privileges == (
+        DefaultPrivilegeEntry(
+            "o", None, "large_object", "app", frozenset({"ALL"}), "default_privileges[0].grant[0]", **option
+        ),
     )
 
 
@@ -482,7 +484,7 @@ def test_three_hundred_profile_roles_expand_at_once() -> None:
     start = time.process_time()
     policy = read_policy(raw)
     assert time.process_time() - start < 5
-    assert (len(policy.roles), len(policy.rules)) == (300, 600)
+    assert (len(policy.roles), len(policy.grants)) == (300, 600)
 
 
 def test_load_and_expand_say_the_same_as_both_at_once() -> None:

@@ -9,10 +9,10 @@ from __future__ import annotations
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import PUBLIC_OID
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import Acl
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
-    Members,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
     Membership,
     Object,
+    ObjectList,
     Role,
     RoleRef,
     Schema,
@@ -21,23 +21,23 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.world import Wor
 
 
 def test_members_are_decoded_in_the_order_of_their_oids() -> None:
-    members = Members(2, '[[9, "b"], [5, "f", "integer"]]')
+    members = ObjectList(2, '[[9, "b"], [5, "f", "integer"]]')
     assert members.objects() == [Object(5, "f", "integer"), Object(9, "b")]
     assert members.objects()[0].label == "f(integer)"
     assert members.objects()[1].label == "b"
 
 
 def test_members_may_be_names_by_oid() -> None:
-    members = Members(2, '{ "10" : "b", "9" : "\\"1\\" : \\u00e4" }')
+    members = ObjectList(2, '{ "10" : "b", "9" : "\\"1\\" : \\u00e4" }')
     assert members.objects() == [Object(9, '"1" : \u00e4'), Object(10, "b")]
 
 
 def test_members_without_objects_decode_nothing() -> None:
-    assert Members(0, "no JSON at all").objects() == []
+    assert ObjectList(0, "no JSON at all").objects() == []
 
 
 def test_known_members_are_sorted_and_counted() -> None:
-    members = Members.of([Object(9, "b"), Object(5, "a")])
+    members = ObjectList.of([Object(9, "b"), Object(5, "a")])
     assert (members.count, [item.oid for item in members.objects()]) == (2, [5, 9])
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import RemoveMember
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.terminations import (
     find_terminable_blockers,
 )
@@ -17,7 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 
 def test_a_blocker_is_terminated_only_for_its_own_temporary_access() -> None:
     ordinary = RemoveMember(RoleRef(1, "editors"), RoleRef(2, "alice"), None)
-    temporary = replace(ordinary, lent=True)
+    temporary = replace(ordinary, temporary=True)
     assert list(find_terminable_blockers([temporary])) == [2]
     assert not find_terminable_blockers([ordinary])
     assert not find_terminable_blockers([temporary, replace(temporary, member=RoleRef(3, "bob"))])

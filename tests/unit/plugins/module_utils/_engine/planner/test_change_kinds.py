@@ -10,8 +10,12 @@ from typing import NamedTuple
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import changes as model
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Change, Plan, Withheld
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
+    Change,
+    Plan,
+    SkippedChange,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.attributes import (
     apply_role_changes,
 )
@@ -131,7 +135,7 @@ EXAMPLES = (
         ("- {role: b, privileges: [SELECT], object: table s.t}",),
     ),
     # It has no statement without those that run as this role, and they undo it.
-    Example(model.LendUsage(A, "s"), "", "only for the statements that need it", ""),
+    Example(model.TransientUsage(A, "s"), "", "only for the statements that need it", ""),
     Example(
         model.GrantDefault(O, "s", "table", A, SELECT, sources=("default_privileges[0]",)),
         'ALTER DEFAULT PRIVILEGES FOR ROLE "o" IN SCHEMA "s" GRANT SELECT ON TABLES TO "a"',
@@ -199,6 +203,6 @@ def test_a_kind_defines_what_others_need(example: Example) -> None:
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: type(example.change).__name__)
 def test_a_kind_that_can_be_withheld_says_what_it_is_about(example: Example) -> None:
     if example.change.result_name:
-        (item,) = list_skipped_changes([Withheld(example.change, "mode")], brief=False).first()
+        (item,) = list_skipped_changes([SkippedChange(example.change, "mode")], brief=False).first()
         assert item["change"] == example.change.result_name
         assert item["role"] and item["object"]["type"] and item["sql"] == example.sql

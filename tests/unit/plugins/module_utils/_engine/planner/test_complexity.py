@@ -17,11 +17,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Grant,
     Plan,
     Revoke,
+    SkippedChange,
     Target,
-    Withheld,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Object, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object, RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.feasibility import (
     _find_invalid_names,
 )
@@ -57,11 +57,11 @@ def grants(number: int) -> tuple[Grant, ...]:
 
 
 def run_of(
-    suppressed: Sequence[Revoke] = (), withheld: Sequence[Withheld] = (), changes: Sequence[Change] = ()
+    suppressed: Sequence[Revoke] = (), withheld: Sequence[SkippedChange] = (), changes: Sequence[Change] = ()
 ) -> RunResult:
     state = World().state
     behind = tuple(compose_statements(changes, {}, 17))
-    plan = Plan(tuple(changes), suppressed=tuple(suppressed), withheld=tuple(withheld))
+    plan = Plan(tuple(changes), suppressed=tuple(suppressed), skipped=tuple(withheld))
     return RunResult(plan, tuple(item.text for item in behind), state.server, state, behind=behind)
 
 
@@ -97,8 +97,8 @@ def result_with(number: int, **what: Any) -> Callable[[], object]:
     return lambda: result(run)
 
 
-def held(number: int) -> list[Withheld]:
-    return [Withheld(change, "mode") for change in revokes(number)]
+def held(number: int) -> list[SkippedChange]:
+    return [SkippedChange(change, "mode") for change in revokes(number)]
 
 
 def composed(number: int, make: Callable[[int], Sequence[Change]]) -> Callable[[], object]:

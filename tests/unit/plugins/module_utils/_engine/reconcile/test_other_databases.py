@@ -33,17 +33,17 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.dependencies import (
     ACL,
     OWNER,
-    Belongings,
     Dependency,
+    RoleDependencies,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
     Database,
     Membership,
     Object,
     Role,
     RoleRef,
     Server,
-    State,
+    Snapshot,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.other_databases import (
     add_other_databases,
@@ -76,15 +76,17 @@ HOLDS = Dependency(OLD.oid, ACL, "pg_class", "b", 1, ((102, 0),), ("table v",))
 DEFAULTS = Dependency(OLD.oid, OWNER, "pg_default_acl", "b", 1, ((103, 0),), ("default privileges",))
 
 
-def state(name: str = "app", **parts: Any) -> State:
+def state(name: str = "app", **parts: Any) -> Snapshot:
     server = Server(17, "17.0", name, 1, "", False, BOSS.oid, BOSS.oid)
     whole: dict[str, Any] = {"roles": ROLES, "memberships": (), "schemas": {}, "databases": {}, **parts}
-    return State(server, **whole)
+    return Snapshot(server, **whole)
 
 
-def elsewhere(*dependencies: Dependency, **parts: Any) -> State:
+def elsewhere(*dependencies: Dependency, **parts: Any) -> Snapshot:
     """The connected database, beside one called b that holds these."""
-    return state(elsewhere={"b": state("b", belongings=Belongings(dependencies=dependencies))}, **parts)
+    return state(
+        other_databases={"b": state("b", role_dependencies=RoleDependencies(dependencies=dependencies))}, **parts
+    )
 
 
 def there(changes: Sequence[Change]) -> list[str]:
@@ -96,23 +98,27 @@ def there(changes: Sequence[Change]) -> list[str]:
 
 def test_a_database_that_allows_no_connections_is_left_out() -> None:
     retired = {"role": "old", "drop_owned": True}
-    belongings = Belongings(dependencies=(OWNS, replace(OWNS, database="shut")), closed_databases=frozenset({"shut"}))
+    belongings = RoleDependencies(
+        dependencies=(OWNS, replace(OWNS, database="shut")), closed_databases=frozenset({"shut"})
+    )
     found = find_databases_to_clean(
-        read_policy({"retirements": [retired]}), state(belongings=belongings), {OLD.oid: "retirements[0]"}
+        read_policy({"retirements": [retired]}), state(role_dependencies=belongings), {OLD.oid: "retirements[0]"}
     )
     assert found == {"b": (OLD,)}
 
 
 def test_a_role_is_emptied_as_in_the_connected_database() -> None:
-    found = Belongings(dependencies=(OWNS, HOLDS, DEFAULTS), policies={OLD.oid: ("p on t",)})
-    reassign, drop = plan_database_cleanup("b", state("b", belongings=found), RETIRED)
+    found = RoleDependencies(dependencies=(OWNS, HOLDS, DEFAULTS), policies={OLD.oid: ("p on t",)})
+    reassign, drop = plan_database_cleanup("b", state("b", role_dependencies=found), RETIRED)
     assert reassign == ReassignOwned(OLD, HEIR, "retirements[0]", database="b")
     assert drop == DropOwned(OLD, "retirements[0]", policies=("p on t",), database="b")
 
 
 def test_nothing_is_reassigned_where_nothing_is_owned() -> None:
     def sorts(*dependencies: Dependency) -> list[type]:
-        found = plan_database_cleanup("b", state("b", belongings=Belongings(dependencies=dependencies)), RETIRED)
+        found = plan_database_cleanup(
+            "b", state("b", role_dependencies=RoleDependencies(dependencies=dependencies)), RETIRED
+        )
         return [type(change) for change in found]
 
     assert sorts(HOLDS, DEFAULTS) == [DropOwned]
@@ -121,7 +127,9 @@ def test_nothing_is_reassigned_where_nothing_is_owned() -> None:
 
 
 def test_what_nobody_inherits_is_named_without_default_privileges() -> None:
-    (drop,) = plan_database_cleanup("b", state("b", belongings=Belongings(dependencies=(OWNS, DEFAULTS))), RETIRED[1:])
+    (drop,) = plan_database_cleanup(
+        "b", state("b", role_dependencies=RoleDependencies(dependencies=(OWNS, DEFAULTS))), RETIRED[1:]
+    )
     assert isinstance(drop, DropOwned)
     assert (drop.destroyed, drop.destroyed_count) == (("table t", "table u"), 2)
 
@@ -140,7 +148,9 @@ def test_the_changes_of_other_databases_come_first() -> None:
 
 
 def test_a_database_that_was_not_read_stops_the_plan() -> None:
-    tied = state(belongings=Belongings(dependencies=(OWNS,)), unread={"b": "permission denied"})
+    tied = state(
+        role_dependencies=RoleDependencies(dependencies=(OWNS,)), unreadable_databases={"b": "permission denied"}
+    )
     changes = add_other_databases(RETIRED, tied)
     (problem,) = check_other_databases(changes, tied, tied, ())
     assert problem.code == "drop_blocked"
@@ -161,8 +171,8 @@ def test_what_the_executor_lacks_everywhere_is_told_once() -> None:
     weak = RoleRef(60, "weak")
     roles = {**ROLES, weak.oid: Role(weak.oid, weak.name)}
     server = Server(17, "17.0", "b", 2, "", False, weak.oid, weak.oid)
-    there_ = replace(state("b", roles=roles, belongings=Belongings(dependencies=(OWNS,))), server=server)
-    world = replace(state(roles=roles, elsewhere={"b": there_}), server=replace(server, database="app"))
+    there_ = replace(state("b", roles=roles, role_dependencies=RoleDependencies(dependencies=(OWNS,))), server=server)
+    world = replace(state(roles=roles, other_databases={"b": there_}), server=replace(server, database="app"))
     changes = add_other_databases(RETIRED, world)
     known = check_retirement_permissions(changes, world, Authority(world))
     assert len(known) == 5
@@ -177,7 +187,7 @@ def test_what_the_executor_lacks_everywhere_is_told_once() -> None:
 ENTRIES = {Entry(OLD.oid, "CONNECT", BOSS.oid): True, Entry(FRIEND.oid, "CONNECT", OLD.oid): False}
 APP = Database(1, "app", BOSS.oid, Acl(ENTRIES))
 CONNECT = Grant(
-    Target("database", None, (Object(1, "app"),), BOSS), FRIEND, frozenset({"CONNECT"}), again=True, late=True
+    Target("database", None, (Object(1, "app"),), BOSS), FRIEND, frozenset({"CONNECT"}), compensating=True, late=True
 )
 
 

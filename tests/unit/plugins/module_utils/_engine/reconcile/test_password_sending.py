@@ -24,10 +24,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
     PasswordFacts,
     RoleRef,
-    State,
+    Snapshot,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import SetFingerprint
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.passwords import (
@@ -132,7 +132,7 @@ class Case:
         self.connection = Connection()
 
     @property
-    def state(self) -> State:
+    def state(self) -> Snapshot:
         return replace(self.world.state, passwords=self.facts)
 
     def set(self, *names: str, **flags: Any) -> Plan:

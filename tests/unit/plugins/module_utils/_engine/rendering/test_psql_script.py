@@ -17,10 +17,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     AddMember,
     CommentRole,
     Grant,
-    LendUsage,
     RemoveMember,
     Revoke,
     SetPassword,
+    TransientUsage,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.statement import Statement
@@ -146,7 +146,7 @@ def test_memberships_and_the_rest_say_what_they_are_for() -> None:
     assert list_reasons([RemoveMember(a, b, None, replaced=True)]) == (
         "replaced by the same membership of another grantor",
     )
-    assert list_reasons([LendUsage(a, "s")]) == ("only for the statements that need it",)
+    assert list_reasons([TransientUsage(a, "s")]) == ("only for the statements that need it",)
     assert list_reasons([]) == ()
 
 

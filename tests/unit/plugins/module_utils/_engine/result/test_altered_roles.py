@@ -17,7 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     SetConfig,
     SetPassword,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.altered_roles import list_altered_roles
 
 A, B, C, D = (RoleRef(number, name) for number, name in enumerate("abcd", 1))

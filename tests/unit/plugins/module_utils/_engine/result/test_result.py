@@ -27,13 +27,13 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Revoke,
     RevokeDefault,
     SetPassword,
+    SkippedChange,
     Target,
-    Withheld,
+    count_privileges,
     describe_objects,
-    weight,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Object, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object, RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import CreateStore
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import result as reports
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import to_yaml, write_diff
@@ -207,7 +207,12 @@ def test_grants_and_revokes_stand_on_their_sides_and_options_on_both() -> None:
 
 def test_what_the_plan_only_does_for_a_moment_is_not_shown() -> None:
     assert (
-        write_diff(Plan((Grant(table("t"), A, SELECT, again=True), Revoke(table("t"), A, SELECT, O, again=True))), "x")
+        write_diff(
+            Plan(
+                (Grant(table("t"), A, SELECT, compensating=True), Revoke(table("t"), A, SELECT, O, compensating=True))
+            ),
+            "x",
+        )
         == []
     )
 
@@ -241,9 +246,9 @@ def test_a_handful_of_objects_is_named_and_more_are_counted(
 
 def test_privileges_are_counted_per_object_and_column() -> None:
     both = frozenset(("SELECT", "UPDATE"))
-    assert weight(Grant(table("t", "u"), A, both)) == 4
-    assert weight(Grant(table("t", "u", columns=["c", "d", "e"]), A, both)) == 12
-    assert weight(RevokeDefault(O, "s", "table", A, both)) == 2
+    assert count_privileges(Grant(table("t", "u"), A, both)) == 4
+    assert count_privileges(Grant(table("t", "u", columns=["c", "d", "e"]), A, both)) == 12
+    assert count_privileges(RevokeDefault(O, "s", "table", A, both)) == 2
 
 
 def test_the_summary_counts_each_thing_once() -> None:
@@ -261,9 +266,9 @@ def test_the_summary_counts_each_thing_once() -> None:
             CreateSchema("n", None, ""),
             AlterSchemaOwner(5, "s", A, B, ""),
             Grant(table("t", "u"), A, SELECT),
-            Grant(table("t"), B, SELECT, again=True),
+            Grant(table("t"), B, SELECT, compensating=True),
             Revoke(table("t"), B, frozenset(("SELECT", "INSERT")), O),
-            Revoke(table("t"), A, SELECT, O, again=True),
+            Revoke(table("t"), A, SELECT, O, compensating=True),
             GrantDefault(O, "s", "table", A, SELECT),
             RevokeDefault(O, "s", "table", B, frozenset(("SELECT", "INSERT"))),
         ),
@@ -303,7 +308,7 @@ def test_passwords_are_counted_but_the_state_store_is_not() -> None:
 
 def test_brief_items_name_three_objects_and_count_exactly() -> None:
     change = Revoke(table("a", "b", "c", "d", "e"), A, SELECT, O)
-    (item,) = list_skipped_changes([Withheld(change, "mode")], brief=True).first()
+    (item,) = list_skipped_changes([SkippedChange(change, "mode")], brief=True).first()
     assert item["object"]["name"] == "a, b, c and 2 more"
     assert item["sql"] == 'REVOKE SELECT ON TABLE "s"."a", "s"."b", "s"."c" /* and 2 more */ FROM "a"'
     assert count_suppressed([change]) == {"a": 5}
@@ -319,19 +324,22 @@ def test_brief_items_name_three_objects_and_count_exactly() -> None:
         (AlterSchemaOwner(5, "s", A, B, ""), "alter_schema_owner", "a", "s"),
         (CommentRole(A, "x", "y", ""), "alter_role", "a", "a"),
         (SetPassword(A, ""), "alter_role", "a", "a"),
-        (SetPassword(A, "", clear=True, ours=False), "alter_role", "a", "a"),
+        (SetPassword(A, "", clear=True, managed=False), "alter_role", "a", "a"),
     ],
 )
 def test_what_is_withheld_says_what_whose_where_and_why(
     change: Change, name: str, role: str, place: str | None
 ) -> None:
-    (item,) = list_skipped_changes([Withheld(change, "mode")], brief=False).first()
+    (item,) = list_skipped_changes([SkippedChange(change, "mode")], brief=False).first()
     assert (item["change"], item["role"], item["object"]["name"], item["reason"]) == (name, role, place, "mode")
     assert item["sql"]
 
 
 def test_a_withheld_password_shows_what_would_have_been_done_with_it() -> None:
-    held = [Withheld(SetPassword(A, ""), "mode"), Withheld(SetPassword(B, "", clear=True), "password_not_ours")]
+    held = [
+        SkippedChange(SetPassword(A, ""), "mode"),
+        SkippedChange(SetPassword(B, "", clear=True), "password_not_ours"),
+    ]
     assert [(item["sql"], item["reason"]) for item in list_skipped_changes(held, brief=False).first()] == [
         ("ALTER ROLE \"a\" PASSWORD '********'", "mode"),
         ('ALTER ROLE "b" PASSWORD NULL', "password_not_ours"),
@@ -339,7 +347,7 @@ def test_a_withheld_password_shows_what_would_have_been_done_with_it() -> None:
 
 
 def test_items_stand_in_the_same_order_whatever_the_catalogs() -> None:
-    held = [Withheld(Revoke(table(name), role, SELECT, O), "mode") for name in ("b", "a") for role in (B, A)]
+    held = [SkippedChange(Revoke(table(name), role, SELECT, O), "mode") for name in ("b", "a") for role in (B, A)]
     assert list_skipped_changes(held, brief=False).first() == list_skipped_changes(held[::-1], brief=False).first()
 
 
@@ -352,7 +360,7 @@ def run_of(plan: Plan, sql: Sequence[str] = ()) -> RunResult:
 
 
 def test_warnings_say_where_they_come_from() -> None:
-    plan = Plan(suppressed=(Revoke(table("t"), A, SELECT, O),), ready=("b",))
+    plan = Plan(suppressed=(Revoke(table("t"), A, SELECT, O),), unneeded_overrides=("b",))
     assert list_warnings(replace(run_of(plan), warnings=("first",)), "app@db:5432") == [
         "app@db:5432: first",
         "app@db:5432: role b has no undeclared privileges left in this database. If no other database needs it, remove its"
@@ -361,7 +369,7 @@ def test_warnings_say_where_they_come_from() -> None:
 
 
 def test_whose_override_is_not_needed_here_is_in_the_result() -> None:
-    result = result_of(run_of(Plan(ready=("b",))), PolicyOptions(), facts=False, diff=False)
+    result = result_of(run_of(Plan(unneeded_overrides=("b",))), PolicyOptions(), facts=False, diff=False)
     assert (result["changed"], result["unneeded_overrides"]) == (False, ["b"])
 
 
@@ -407,7 +415,7 @@ def test_a_result_that_is_too_large_is_cut_but_its_counts_and_digest_stay_exact(
     names = [f"a_table_with_a_long_name_{number}" for number in range(300)]
     changes = tuple(Grant(table(name, first=number), A, SELECT) for number, name in enumerate(names))
     held = tuple(Revoke(table(name, first=number), B, SELECT, O) for number, name in enumerate(names))
-    plan = Plan(changes, suppressed=held, withheld=tuple(Withheld(change, "mode") for change in held))
+    plan = Plan(changes, suppressed=held, skipped=tuple(SkippedChange(change, "mode") for change in held))
     run = run_of(plan, [f"GRANT {number} {'x' * 50}" for number in range(300)])
     full = result_of(run, PolicyOptions(), facts=True, diff=True)
     assert "truncated" not in full

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Identity, PasswordFacts
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Identity, PasswordFacts
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import (
     DeleteFingerprint,
     SetFingerprint,

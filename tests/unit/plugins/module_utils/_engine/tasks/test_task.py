@@ -20,7 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Identity
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Identity
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import reconcile as entry
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.task import Task

@@ -23,13 +23,13 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.dependencies import (
     AclGroup,
-    Belongings,
     DefaultAclKey,
     Dependency,
+    RoleDependencies,
     ServerSubscription,
     Wrapper,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Role, RoleRef, State
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Role, RoleRef, Snapshot
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.drop_blockers import (
     find_drop_blockers,
 )
@@ -64,8 +64,8 @@ def acl_group(
     return AclGroup(catalog, world.oid(owner), world.bare(*entries), ((oid, number, column),))
 
 
-def with_belongings(state: State, **belongings: Any) -> State:
-    return replace(state, belongings=Belongings(**belongings))
+def with_belongings(state: Snapshot, **belongings: Any) -> Snapshot:
+    return replace(state, role_dependencies=RoleDependencies(**belongings))
 
 
 def drops(world: World, *names: str, heir: str | None = None, drop_owned: bool = False, **flags: Any) -> list[Change]:
@@ -268,7 +268,12 @@ def test_default_privileges_that_the_plan_revokes_block_no_drop(kind: str, schem
     # The row goes with its owner.
     assert find_drop_blockers([*drops(world, "old"), *drops(world, "own", heir="x", drop_owned=True)], state) == []
     # Another session has just removed the row.
-    assert find_drop_blockers(drops(world, "old"), replace(state, belongings=replace(state.belongings, acls=()))) == []
+    assert (
+        find_drop_blockers(
+            drops(world, "old"), replace(state, role_dependencies=replace(state.role_dependencies, acls=()))
+        )
+        == []
+    )
 
 
 @pytest.mark.parametrize(("version", "stays"), [(15, False), (16, True)])
@@ -312,15 +317,15 @@ def test_open_session_blocks_a_drop_unless_it_is_terminated() -> None:
     state = with_belongings(world.state, sessions={world.oid("old"): 1})
     (text,) = texts(find_drop_blockers(drops(world, "old"), state))
     assert "role old has 1 open session" in text
-    assert find_drop_blockers(drops(world, "old", terminate=True), state) == []
+    assert find_drop_blockers(drops(world, "old", terminate_sessions=True), state) == []
 
 
 def test_privileges_that_drop_owned_revokes_are_not_reported_as_kept() -> None:
     world = World()
     world.objects("table", "s", ["t"], "o", ("old", "SELECT", "o"), extension=True)
     retired = {"role": "old", "drop_owned": True}
-    assert [item.reason for item in world.plan({"schemas": [{"name": "s"}]}).withheld] == ["extension"]
-    assert world.plan({"schemas": [{"name": "s"}], "retirements": [retired]}).withheld == ()
+    assert [item.reason for item in world.plan({"schemas": [{"name": "s"}]}).skipped] == ["extension"]
+    assert world.plan({"schemas": [{"name": "s"}], "retirements": [retired]}).skipped == ()
 
 
 def test_warning_names_a_single_destroyed_table() -> None:
@@ -344,10 +349,10 @@ def test_objects_in_other_databases_are_counted() -> None:
     assert first.message.endswith(f"4 objects in database b: {kinds}")
     assert second.message.endswith("1 object in database c: target of objects 1")
     # The run reads these databases, so their own checks count.
-    read = replace(state, elsewhere={"b": world.state}, unread={"c": "permission denied"})
-    assert find_drop_blockers(drops(world, "old", everywhere=True), read) == []
-    closed = replace(state, belongings=replace(state.belongings, closed_databases=frozenset({"b", "c"})))
-    first, second = find_drop_blockers(drops(world, "old", everywhere=True), closed)
+    read = replace(state, other_databases={"b": world.state}, unreadable_databases={"c": "permission denied"})
+    assert find_drop_blockers(drops(world, "old", in_all_databases=True), read) == []
+    closed = replace(state, role_dependencies=replace(state.role_dependencies, closed_databases=frozenset({"b", "c"})))
+    first, second = find_drop_blockers(drops(world, "old", in_all_databases=True), closed)
     assert "database b, which allows no connections" in first.message
     assert "Retire the role with reassign_owned_to. Without" in str(first.hint)
 
@@ -400,7 +405,7 @@ def test_hint_names_only_needed_options(ties: list[tuple[str, str]], hint: str) 
 # ---- who may ---------------------------------------------------------------------------------------------------------
 
 
-def missing_rights(world: World, changes: list[Change], state: State | None = None) -> list[str]:
+def missing_rights(world: World, changes: list[Change], state: Snapshot | None = None) -> list[str]:
     state = state or world.state
     return texts(check_retirement_permissions(changes, state, Authority(state)))
 
@@ -509,7 +514,7 @@ def test_only_superusers_drop_superusers(version: int) -> None:
     assert "only a superuser can" in text
     by_root = World(version)
     by_root.role("root", superuser=True)
-    assert missing_rights(by_root, drops(by_root, "root", terminate=True)) == []
+    assert missing_rights(by_root, drops(by_root, "root", terminate_sessions=True)) == []
 
 
 @pytest.mark.parametrize(("version", "needed"), [(14, False), (15, False), (16, True), (18, True)])

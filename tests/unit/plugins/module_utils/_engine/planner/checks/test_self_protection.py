@@ -16,10 +16,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     DropRole,
     Plan,
     RemoveMember,
-    Withheld,
+    SkippedChange,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Object
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.self_protection import (
     check_protected_roles,
     find_lockout,
@@ -42,7 +42,7 @@ def alter(world: World, name: str, *omitted: str, external: bool = False, **attr
 def refused(world: World, *changes: AlterRole, external: Any = ()) -> dict[str, str]:
     """Each role that the plan would disarm, with the last words of the message."""
     world.clock = NOW
-    withheld = [Withheld(change, "external") for change in external]
+    withheld = [SkippedChange(change, "external") for change in external]
     problems = check_protected_roles(changes, withheld, world.state, apply_role_changes(world.state, changes))
     assert {problem.code for problem in problems} <= {"self_protection"}
     return {str(problem.role): problem.message.rpartition(", would ")[2] for problem in problems}

@@ -20,11 +20,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     GrantDefault,
     RemoveMember,
     RevokeDefault,
-    Withheld,
+    SkippedChange,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import PUBLIC_REF, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import PUBLIC_REF, RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.filters import (
     Context,
     apply_filters,
@@ -256,9 +256,9 @@ def test_default_privileges_wait_for_the_owner_that_the_mode_holds_back() -> Non
     waiting = GrantDefault(move.owner, "s", "table", case.world.ref("x"), SELECT)
     elsewhere = GrantDefault(move.owner, "t", "table", case.world.ref("x"), SELECT)
     other_owner = GrantDefault(case.world.ref("o"), "s", "table", case.world.ref("x"), SELECT)
-    kept, withheld = wait_for_owner([waiting, elsewhere, other_owner], [Withheld(move, "mode")])
+    kept, withheld = wait_for_owner([waiting, elsewhere, other_owner], [SkippedChange(move, "mode")])
     assert kept == [elsewhere, other_owner]
-    assert withheld == [Withheld(waiting, "mode")]
+    assert withheld == [SkippedChange(waiting, "mode")]
 
 
 # ---- the override ----------------------------------------------------------------------------------------------------
@@ -290,8 +290,8 @@ def test_the_override_only_loosens_and_counts_nothing_that_the_mode_did(
     world.table("s", "t", "o", ("legacy", "UPDATE", "o"), ("other", "SELECT", "o"))
     raw = {**LEGACY, "roles": LEGACY["roles"] if carries else declared("legacy", "other")}
     plan = world.plan(raw, mode=mode)
-    assert (len(plan.changes), len(plan.suppressed), len(plan.withheld)) == (applied, suppressed, withheld)
-    assert plan.ready == ()
+    assert (len(plan.changes), len(plan.suppressed), len(plan.skipped)) == (applied, suppressed, withheld)
+    assert plan.unneeded_overrides == ()
 
 
 def test_the_override_keeps_only_undeclared_revokes_whose_grantee_carries_it() -> None:
@@ -320,4 +320,4 @@ def test_an_override_without_a_backlog_is_ready_to_be_removed() -> None:
     for name in ("legacy", "other"):
         world.role(name)
     world.table("s", "t", "o", ("other", "SELECT", "o"))
-    assert world.plan(LEGACY).ready == ("legacy",)
+    assert world.plan(LEGACY).unneeded_overrides == ("legacy",)

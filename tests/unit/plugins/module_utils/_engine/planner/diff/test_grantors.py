@@ -13,9 +13,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     Grant,
-    LendUsage,
+    TransientUsage,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import Object
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.authority import (
     Authority,
 )
@@ -226,7 +226,7 @@ def test_columns_that_stay_are_granted_again_after_a_revoke_on_the_table() -> No
     first, again = keep_columns([revoke], world.state)
     assert first == revoke
     assert isinstance(again, Grant)
-    assert (again.grantee.name, again.target.columns, again.again, again.late) == ("a", ("c",), True, True)
+    assert (again.grantee.name, again.target.columns, again.compensating, again.late) == ("a", ("c",), True, True)
 
 
 def test_a_column_that_is_revoked_too_is_not_granted_again() -> None:
@@ -274,7 +274,7 @@ def test_a_column_that_loses_its_option_anyway_is_granted_again_without_it() -> 
     ]
     again = keep_columns(both, world.state)[-1]
     assert isinstance(again, Grant)
-    assert (again.again, again.with_grant_option) == (True, False)
+    assert (again.compensating, again.with_grant_option) == (True, False)
 
 
 def test_changes_that_differ_only_in_the_column_become_one() -> None:
@@ -402,7 +402,7 @@ def test_an_owner_that_cannot_use_the_schema_is_lent_it_by_the_schemas_owner() -
     )
     world.member("deploy", "so", inherit=False)
     (lend, change), problems = authorized(world)
-    assert lend == LendUsage(world.ref("o"), "s", world.ref("so"))
+    assert lend == TransientUsage(world.ref("o"), "s", world.ref("so"))
     assert change.run_as == world.ref("o")
     assert not problems
 

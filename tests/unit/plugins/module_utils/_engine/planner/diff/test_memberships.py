@@ -228,9 +228,9 @@ def test_a_member_can_take_what_it_administers() -> None:
     world.member("c", "d")
     memberships, member = Memberships(world.state), world.oid("m")
     assert memberships.find_inherited(member) == {member}
-    assert memberships.find_takeable(member) == {world.oid("a"), world.oid("b")}
+    assert memberships.find_self_grantable(member) == {world.oid("a"), world.oid("b")}
     group = world.oid("c")
-    assert memberships.find_ways(member) == {
+    assert memberships.find_chains(member) == {
         member: ((), None), group: ((group,), group), world.oid("d"): ((group, world.oid("d")), group)
     }  # fmt: skip
 

@@ -27,10 +27,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records, StoreStatus
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
     PasswordFacts,
     RoleRef,
-    State,
+    Snapshot,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import (
     CreateStore,
@@ -80,7 +80,7 @@ class Case:
         self.facts = PasswordFacts()
 
     @property
-    def state(self) -> State:
+    def state(self) -> Snapshot:
         return replace(self.world.state, passwords=self.facts)
 
     def print_of(self, secret: str = HUSH, key: bytes = KEY) -> bytes:
@@ -114,7 +114,7 @@ class Case:
         scope = self.world.scope(self.policy)
         outcome = make_plan(self.policy, self.state, scope, Lookups(), PolicyOptions(**policy), passwords=options)
         assert not outcome.problems
-        held = {type(item.change).__name__: item.reason for item in outcome.plan.withheld}
+        held = {type(item.change).__name__: item.reason for item in outcome.plan.skipped}
         return [change for change in outcome.plan.changes if isinstance(change, SetPassword)], held
 
 
@@ -305,7 +305,7 @@ def test_a_password_that_is_not_ours_is_only_reported(
     case = Case(BARE, login=login)
     if readable:
         case.stores(stored)
-    assert taken_out(case) == [SetPassword(case.app, "roles[0]", clear=True, ours=False)] * reported
+    assert taken_out(case) == [SetPassword(case.app, "roles[0]", clear=True, managed=False)] * reported
     done, held = case.plan()
     assert done == []
     assert held == ({"SetPassword": "password_not_ours"} if reported else {})

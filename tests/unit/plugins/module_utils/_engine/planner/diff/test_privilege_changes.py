@@ -124,7 +124,7 @@ def test_wildcards_leave_out_objects_of_extensions() -> None:
     world.objects("table", "public", ["t"], "o", extension=True)
     wildcard = manifest(rule("a", "SELECT", "table", "public", "*"))
     assert world.sql(wildcard) == []
-    assert [(type(item.change).__name__, item.reason) for item in world.plan(wildcard).withheld] == [
+    assert [(type(item.change).__name__, item.reason) for item in world.plan(wildcard).skipped] == [
         ("Grant", "extension")
     ]
     assert world.sql(manifest(rule("a", "SELECT", "table", "public", "t"))) == [
@@ -137,7 +137,7 @@ def test_an_extensions_object_gets_only_what_a_rule_with_its_name_says() -> None
     world.objects("table", "public", ["t"], "o", ("b", "DELETE", "o"), extension=True)
     plan = world.plan(manifest(rule("a", "SELECT", "table", "public", "t")))
     assert world.written(plan) == ['GRANT SELECT ON TABLE "public"."t" TO "a"']
-    assert [item.reason for item in plan.withheld] == ["extension"]
+    assert [item.reason for item in plan.skipped] == ["extension"]
 
 
 def test_default_privileges_are_allowed_but_not_required_on_existing_objects() -> None:
@@ -246,7 +246,7 @@ def test_in_the_global_layer_a_line_only_adds() -> None:
     world.default("o", None, "table", ("b", "SELECT", "o"))
     plan = world.plan(manifest(default_privileges=[default("o", None, "table", "a", "SELECT")]))
     assert world.written(plan) == ['ALTER DEFAULT PRIVILEGES FOR ROLE "o" GRANT SELECT ON TABLES TO "a"']
-    assert [item.reason for item in plan.withheld] == ["unmanaged_default"]
+    assert [item.reason for item in plan.skipped] == ["unmanaged_default"]
 
 
 def test_a_default_privilege_in_a_missing_schema_is_a_problem() -> None:

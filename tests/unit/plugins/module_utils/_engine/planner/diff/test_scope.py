@@ -118,11 +118,11 @@ def test_lines_mean_the_declared_schemas_that_match() -> None:
             "default_privileges": [default("o", "*", "table", "a", "SELECT")],
         }
     )
-    assert [(found.schema, found.name, found.anywhere) for found in policy.rules] == [
+    assert [(found.schema, found.name, found.from_schema_pattern) for found in policy.grants] == [
         ("tenant_2", "t", True),
         ("tenant_3", "t", True),
     ]
-    assert [found.schema for found in policy.default_rules] == ["tenant_2", "tenant_3"]
+    assert [found.schema for found in policy.default_privileges] == ["tenant_2", "tenant_3"]
     assert policy.warnings == (
         "schemas[1]: no schema matches shop_*",
         "grants[1]: no schema under schemas matches shop_*",
@@ -150,7 +150,7 @@ def test_a_profile_makes_a_role_for_each_schema_that_matches() -> None:
         "tenant_1_reader": {"search_path": ("tenant_1",)},
         "tenant_2_reader": {"search_path": ("tenant_2",)},
     }
-    assert [(found.roles, found.schema) for found in policy.rules] == [
+    assert [(found.roles, found.schema) for found in policy.grants] == [
         (("tenant_1_reader",), "tenant_1"),
         (("tenant_2_reader",), "tenant_2"),
     ]

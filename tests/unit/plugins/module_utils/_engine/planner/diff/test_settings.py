@@ -17,7 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manife
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import settings
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan, SetConfig
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import write_diff
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.result import summary
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
@@ -62,26 +62,26 @@ def world(config: dict[str, str] | None = None, **keys: Any) -> World:
     ],
 )
 def test_a_declared_list_is_taken_apart(text: str, elements: Any) -> None:
-    assert settings.declared("search_path", text) == elements
-    assert settings.declared("search_path", settings.shown("search_path", elements)) == elements
-    assert settings.declared("application_name", text) == (text,)
+    assert settings.parse_declared_value("search_path", text) == elements
+    assert settings.parse_declared_value("search_path", settings.format_value("search_path", elements)) == elements
+    assert settings.parse_declared_value("application_name", text) == (text,)
 
 
 @pytest.mark.parametrize("text", ["a,", ",a", "a,,b", '"a', '"a" b', 'a, "b', 'a, ""', "a\0", "\udce4"])
 def test_malformed_list_is_refused(text: str) -> None:
     with pytest.raises(Refused):
-        settings.declared("search_path", text)
+        settings.parse_declared_value("search_path", text)
 
 
 def test_a_library_without_a_name_would_keep_everybody_out() -> None:
     with pytest.raises(Refused):
-        settings.declared("session_preload_libraries", '""')
+        settings.parse_declared_value("session_preload_libraries", '""')
 
 
 def test_an_empty_list_can_be_declared() -> None:
     # Every version stores an empty name among names, and it leads nowhere.
-    assert settings.declared("search_path", "") == ("",)
-    assert settings.declared("session_preload_libraries", "") == ()
+    assert settings.parse_declared_value("search_path", "") == ("",)
+    assert settings.parse_declared_value("session_preload_libraries", "") == ()
 
 
 @pytest.mark.parametrize(
@@ -108,13 +108,13 @@ def test_an_empty_list_can_be_declared() -> None:
     ],
 )
 def test_what_the_catalog_holds_is_compared(name: str, stored: str, wanted: Any, same: bool) -> None:
-    assert settings.holds(name, stored, wanted) is same
+    assert settings.matches_stored_value(name, stored, wanted) is same
 
 
 @pytest.mark.parametrize("name", ["search_path", "temp_tablespaces", "local_preload_libraries"])
 def test_an_exported_empty_list_can_be_declared_again(name: str) -> None:
-    text = settings.shown(name, settings.elements(name, ""))
-    assert settings.holds(name, "", settings.declared(name, text))
+    text = settings.format_value(name, settings.parse_stored_value(name, ""))
+    assert settings.matches_stored_value(name, "", settings.parse_declared_value(name, text))
 
 
 @pytest.mark.parametrize(
@@ -225,7 +225,7 @@ def test_additive_sets_only_new_roles() -> None:
     assert len(world(stored).sql(raw, mode="adopt")) == 4
     plan = world(stored).plan(raw, mode="additive")
     assert world(stored).written(plan) == ['CREATE ROLE "new"', """ALTER ROLE "new" SET "work_mem" = '9MB'"""]
-    items = list_skipped_changes(plan.withheld, brief=False).first()
+    items = list_skipped_changes(plan.skipped, brief=False).first()
     assert [(item["change"], item["role"], item["reason"]) for item in items] == [("alter_role", "r", "mode")] * 2
 
 
@@ -241,7 +241,7 @@ def test_additive_sets_only_new_roles() -> None:
 )
 def test_what_the_server_does_not_reset_is_withheld(stored: Any, version: int, reason: str | None) -> None:
     plan = world(stored, version=version).plan(role({}))
-    assert [held.reason for held in plan.withheld] == ([reason] if reason else [])
+    assert [held.reason for held in plan.skipped] == ([reason] if reason else [])
     assert len(plan.changes) == (0 if reason else 1)
 
 
@@ -257,14 +257,14 @@ def test_the_executor_keeps_its_createrole_self_grant() -> None:
     raw = {"roles": [{"name": "adm", "createrole": True, "login": True, "config": {}}]}
     plan = made.plan(raw)
     assert made.written(plan) == ['ALTER ROLE "adm" RESET "jit"']
-    assert [held.reason for held in plan.withheld] == ["self_protection"]
+    assert [held.reason for held in plan.skipped] == ["self_protection"]
 
 
 def test_the_bootstrap_superuser_is_somebody_elses() -> None:
     raw = {"roles": [{"name": "postgres", "superuser": True, "config": {"jit": "off"}, "comment": "c"}]}
     plan = world().plan(raw)
     assert plan.changes == ()
-    assert [held.reason for held in plan.withheld] == ["external", "external"]
+    assert [held.reason for held in plan.skipped] == ["external", "external"]
 
 
 # ---- what stands in the way ------------------------------------------------------------------------------------------

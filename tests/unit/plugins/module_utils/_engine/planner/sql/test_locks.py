@@ -25,19 +25,19 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     DropRole,
     Grant,
     GrantDefault,
-    LendUsage,
     ReassignOwned,
     RemoveMember,
     Revoke,
     RevokeDefault,
     SetConfig,
     Target,
+    TransientUsage,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.dependencies import (
-    Belongings,
     Dependency,
+    RoleDependencies,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
     PUBLIC_REF,
     LockTable,
     Object,
@@ -121,7 +121,7 @@ def test_whole_schemas_are_not_counted_and_those_who_are_named_beside_them_are()
         (AlterSchemaOwner(50, "s", A, O, ""), 1, 1),
         (GrantDefault(O, "s", "table", A, frozenset(("SELECT",))), 2, 2),
         (RevokeDefault(O, "s", "table", PUBLIC_REF, frozenset(("SELECT",))), 1, 1),
-        (LendUsage(A, "s"), 1, 2),
+        (TransientUsage(A, "s"), 1, 2),
         (DropRole(A, ""), 1, 1),
     ],
     ids=lambda value: type(value).__name__ if not isinstance(value, int) else "",
@@ -132,7 +132,7 @@ def test_roles_are_locked(change: Change, before_16: int, since: int) -> None:
 
 
 def test_possessions_are_counted_with_what_they_consist_of() -> None:
-    found = Belongings(
+    found = RoleDependencies(
         dependencies=(
             owned(A, 100, 101, 102),
             owned(A, 1, catalog="pg_default_acl"),
@@ -146,19 +146,20 @@ def test_possessions_are_counted_with_what_they_consist_of() -> None:
         drop_locks={A.oid: 20},
     )
     handed = (ReassignOwned(A, O, ""), DropOwned(A, ""), DropRole(A, ""))
-    assert taken(*handed, version=14, belongings=found) == {None: Locks(moved=12, others=5 + 2)}
+    assert taken(*handed, version=14, role_dependencies=found) == {None: Locks(moved=12, others=5 + 2)}
     # What is named and handed over is one lock.
     named = grant(target(number=2, first=102), B)
-    assert taken(named, *handed, belongings=found) == {None: Locks(named=1, moved=12, others=5 + 3)}
+    assert taken(named, *handed, role_dependencies=found) == {None: Locks(named=1, moved=12, others=5 + 3)}
     gone = (DropOwned(A, "", destroyed_count=3), DropRole(A, ""))
-    assert taken(*gone, belongings=found) == {None: Locks(destroyed=20, others=5 + 1)}
+    assert taken(*gone, role_dependencies=found) == {None: Locks(destroyed=20, others=5 + 1)}
 
 
 def test_each_database_is_counted_by_itself() -> None:
     world = World(18)
     here, there = world.state, World(18).state
     there = replace(
-        there, belongings=Belongings(dependencies=(owned(A, 100, database="x"),), reassign_locks={A.oid: 7})
+        there,
+        role_dependencies=RoleDependencies(dependencies=(owned(A, 100, database="x"),), reassign_locks={A.oid: 7}),
     )
     shared = target("database", schema=None)
     changes = (
@@ -170,7 +171,7 @@ def test_each_database_is_counted_by_itself() -> None:
     found = count_locks(
         compose_statements(changes, {}, 18),
         changes,
-        replace(here, belongings=Belongings(reassign_locks={A.oid: 3}), elsewhere={"x": there}),
+        replace(here, role_dependencies=RoleDependencies(reassign_locks={A.oid: 3}), other_databases={"x": there}),
     )
     assert found == {None: Locks(named=1, moved=3, others=2), "x": Locks(named=1, moved=7, others=2)}
 
@@ -207,7 +208,7 @@ def test_the_setting_that_is_named_is_enough(number: int, value: int) -> None:
     (problem,) = find_lock_problems(found, TABLE)
     assert f"Set max_locks_per_transaction to {value} or more" in str(problem.hint)
     assert not find_lock_warnings(found, LockTable(value, TABLE.transactions))
-    assert find_lock_warnings(found, LockTable(value - 16, TABLE.transactions)) or value - 16 < TABLE.each
+    assert find_lock_warnings(found, LockTable(value - 16, TABLE.transactions)) or value - 16 < TABLE.per_transaction
 
 
 def test_the_hint_is_about_what_there_is_most_of() -> None:

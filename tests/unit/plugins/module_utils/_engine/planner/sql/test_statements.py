@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import instant
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import format_timestamp
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     BATCH,
     AddMember,
@@ -23,14 +23,18 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     DropOwned,
     Grant,
     GrantDefault,
-    LendUsage,
     RemoveMember,
     Revoke,
     RevokeDefault,
     SetPassword,
     Target,
+    TransientUsage,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state import PUBLIC_REF, Object, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
+    PUBLIC_REF,
+    Object,
+    RoleRef,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import (
     compose_statements,
     write_sql,
@@ -348,7 +352,7 @@ def test_two_changes_of_one_roles_attributes_are_one_statement() -> None:
     ],
 )
 def test_a_point_in_time_reads_the_same_everywhere(value: Any, expected: str) -> None:
-    assert instant(value) == expected
+    assert format_timestamp(value) == expected
 
 
 def test_members_with_the_same_options_share_a_statement() -> None:
@@ -406,9 +410,9 @@ def test_a_default_grant_option_is_given_and_taken_by_itself() -> None:
 
 def test_a_role_is_set_once_for_its_statements_and_lent_the_schemas_it_cannot_use() -> None:
     found = written(
-        LendUsage(O, "s"),
-        LendUsage(O, "r"),
-        LendUsage(B, "t"),
+        TransientUsage(O, "s"),
+        TransientUsage(O, "r"),
+        TransientUsage(B, "t"),
         grant(table("t"), A, run_as=O),
         grant(table("u", schema="r"), B, "INSERT", run_as=O),
         grant(table("x", schema="t"), A),
@@ -439,7 +443,7 @@ def test_without_a_session_role_the_way_back_is_none_and_never_reset() -> None:
 
 
 def test_nothing_is_lent_to_a_section_that_names_other_schemas() -> None:
-    found = written(LendUsage(O, "other"), revoke(table("t"), grantor=O, run_as=O))
+    found = written(TransientUsage(O, "other"), revoke(table("t"), grantor=O, run_as=O))
     assert found == ['SET LOCAL ROLE "o"', 'REVOKE SELECT ON TABLE "s"."t" FROM "a"', "SET LOCAL ROLE NONE"]
 
 

@@ -17,7 +17,7 @@ from typing import NamedTuple
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID
 from ..common.timestamps import INFINITY, Instant
 from .acl import Acl
-from .dependencies import Belongings
+from .dependencies import RoleDependencies
 
 
 class RoleRef(NamedTuple):
@@ -119,7 +119,7 @@ class Object(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Members:
+class ObjectList:
     """The objects of a group. They are only decoded if the plan has to name them.
 
     ``text`` is JSON: a list of [oid, name] or [oid, name, arguments], or names by OID.
@@ -130,7 +130,7 @@ class Members:
     _decoded: list[Object] = field(default_factory=list, compare=False, repr=False)
 
     @classmethod
-    def of(cls, objects: Iterable[Object]) -> Members:
+    def of(cls, objects: Iterable[Object]) -> ObjectList:
         """Make members of decoded objects."""
         decoded = sorted(objects)
         return cls(len(decoded), "", decoded)
@@ -146,7 +146,7 @@ class Members:
 
 
 @dataclass(frozen=True)
-class Group:
+class ObjectGroup:
     """Objects of one schema and kind with the same owner and the same ACL.
 
     ``schema``: an OID, None for kinds outside schemas. ``column``: the name of the column that the ACL is for, None if
@@ -157,7 +157,7 @@ class Group:
     schema: int | None
     owner: int
     acl: Acl
-    members: Members
+    members: ObjectList
     extension: bool = False
     column: str | None = None
 
@@ -218,7 +218,7 @@ class ViewUse(NamedTuple):
 
     view: int
     schema: int
-    by_user: bool
+    security_invoker: bool
     updatable: tuple[int, int]
     relations: tuple[tuple[int, int, tuple[str, ...]], ...]
     instead: int = 0
@@ -309,21 +309,21 @@ class LockTable(NamedTuple):
     the table can grow.
     """
 
-    each: int = 64
+    per_transaction: int = 64
     transactions: int = 100
     processes: int | None = None
 
     @property
     def locks(self) -> int:
-        return self.each * self.transactions
+        return self.per_transaction * self.transactions
 
     @property
-    def most(self) -> int:
+    def capacity(self) -> int:
         """The most locks that fit into the table. If it can grow, more may fit."""
         if self.processes is None:
             return 2 * self.locks
-        own = max(0, _CATALOG_LOCKS - self.each)
-        return self.each * (self.transactions + self.processes) - own
+        own = max(0, _CATALOG_LOCKS - self.per_transaction)
+        return self.per_transaction * (self.transactions + self.processes) - own
 
 
 #: The minor releases of November 2026: since then REASSIGN OWNED asks for all that ALTER ... OWNER TO asks for
@@ -410,12 +410,12 @@ class Uninspected:
         owners: The OIDs of each schema and each of these roles that owns an object in it.
     """
 
-    groups: tuple[Group, ...] = ()
+    groups: tuple[ObjectGroup, ...] = ()
     owners: frozenset[tuple[int, int]] = frozenset()
 
 
 @dataclass(frozen=True)
-class State:
+class Snapshot:
     """What an inspection has read. ``schemas`` has all schemas, ``groups`` only the objects of inspected ones."""
 
     server: Server
@@ -423,9 +423,9 @@ class State:
     memberships: tuple[Membership, ...]
     schemas: Mapping[int, Schema]
     databases: Mapping[int, Database]
-    groups: tuple[Group, ...] = ()
+    groups: tuple[ObjectGroup, ...] = ()
     #: Objects outside schemas that rules name, one group each. Schemas and databases have their own fields.
-    named: tuple[Group, ...] = ()
+    named: tuple[ObjectGroup, ...] = ()
     default_acls: tuple[DefaultAcl, ...] = ()
     triggers: tuple[Trigger, ...] = ()
     #: Only read if a plan changes something, or for an explanation.
@@ -439,10 +439,10 @@ class State:
     #: Descriptions of sessions whose role no longer exists.
     stray_sessions: tuple[str, ...] = ()
     #: What belongs to the roles that the run may drop.
-    belongings: Belongings = field(default_factory=Belongings)
+    role_dependencies: RoleDependencies = field(default_factory=RoleDependencies)
     #: The states of other databases in which these roles own something, by name; and why others could not be read.
-    elsewhere: Mapping[str, State] = field(default_factory=dict)
-    unread: Mapping[str, str] = field(default_factory=dict)
+    other_databases: Mapping[str, Snapshot] = field(default_factory=dict)
+    unreadable_databases: Mapping[str, str] = field(default_factory=dict)
     #: Only read if the run reports undeclared privileges outside managed schemas.
     uninspected: Uninspected | None = None
     _names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
@@ -478,7 +478,7 @@ class State:
         """The roles that the run acts as: the login, and ``session_role`` if it is set."""
         return frozenset((self.server.session_user, self.server.current_user))
 
-    def with_roles(self, roles: Iterable[Role], memberships: Iterable[Membership] = ()) -> State:
+    def with_roles(self, roles: Iterable[Role], memberships: Iterable[Membership] = ()) -> Snapshot:
         """Return the state with more roles and memberships, or with changed roles."""
         return replace(
             self,
@@ -487,10 +487,10 @@ class State:
             _names={},
         )
 
-    def with_fingerprints(self, fingerprints: Mapping[str, bytes | None]) -> State:
+    def with_fingerprints(self, fingerprints: Mapping[str, bytes | None]) -> Snapshot:
         """Return the state with these password fingerprints, by role name."""
         return replace(self, passwords=replace(self.passwords, fingerprints=fingerprints))
 
-    def with_schemas(self, schemas: Iterable[Schema]) -> State:
+    def with_schemas(self, schemas: Iterable[Schema]) -> Snapshot:
         """Return the state with more schemas, or with changed ones."""
         return replace(self, schemas={**self.schemas, **{schema.oid: schema for schema in schemas}}, _schema_names={})

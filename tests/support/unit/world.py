@@ -24,6 +24,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Revoke,
     Target,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
@@ -216,7 +217,7 @@ class World:
 
     # ---- what the engine makes of it ---------------------------------------------------------------------------------
 
-    def policy(self, raw: dict[str, Any]) -> Policy:
+    def policy(self, raw: dict[str, Any]) -> DesiredState:
         """What a manifest wants here. Without the key ``schemas`` it manages all schemas that there are."""
         schemas = [{"name": name} for name in self._schemas if not is_system_schema(name)]
         return fill_schema_patterns(read_policy({"schemas": schemas, **raw}), self.state)

@@ -15,7 +15,8 @@ from typing import Any, Union
 
 from ..common.grouping import group_by
 from ..common.privileges import KINDS
-from ..model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, GrantEntry, Policy
+from ..model.desired_state import DesiredState
+from ..model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, GrantEntry
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
 from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
@@ -92,7 +93,7 @@ def group_by_holders(records: Sequence[DueRecord]) -> list[list[DueRecord]]:
     return list(batches.values())
 
 
-def make_revocation_policy(ids: Collection[str], state: Snapshot, records: Records) -> Policy:
+def make_revocation_policy(ids: Collection[str], state: Snapshot, records: Records) -> DesiredState:
     """Return a policy that revokes the access behind the records with these IDs, and manages nothing else."""
     roles = {}
     edges = set()
@@ -112,7 +113,7 @@ def make_revocation_policy(ids: Collection[str], state: Snapshot, records: Recor
             roles[subject.role] = DesiredRole(
                 subject.role, SOURCE, attributes=attributes, expired=True, login_only=True
             )
-    policy = Policy(
+    policy = DesiredState(
         roles=roles,
         member_of=dict.fromkeys(roles, SOURCE),
         expired_memberships=frozenset(edges),

@@ -21,7 +21,7 @@ from ..common.grouping import group_by
 from ..common.privileges import PUBLIC, PUBLIC_OID
 from ..model.acl_lookup import list_shared_groups
 from ..model.changes import AlterRole, Change, Revoke, Target
-from ..model.policy import Policy
+from ..model.desired_state import DesiredState
 from ..model.records import MEMBERSHIP, ROLE, Records, Subject
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange
@@ -43,7 +43,7 @@ class ExpiryChange(NamedTuple):
 
 
 def plan_expiries(
-    policy: Policy, before: Snapshot, after: Snapshot, lookups: Lookups, records: Records
+    policy: DesiredState, before: Snapshot, after: Snapshot, lookups: Lookups, records: Records
 ) -> list[ExpiryChange]:
     """Return the changes that make the recorded expiries match the manifest. Deleted entries keep their records.
 
@@ -81,7 +81,7 @@ def _earliest(times: Iterable[int | None]) -> int | None:
 
 
 class _Comparison:
-    def __init__(self, policy: Policy, before: Snapshot, after: Snapshot, records: Records) -> None:
+    def __init__(self, policy: DesiredState, before: Snapshot, after: Snapshot, records: Records) -> None:
         self._policy = policy
         self._before = before
         self._after = after
@@ -279,7 +279,7 @@ class _Comparison:
         return is_undeclared and change.until is None and change.before == role_expiry
 
 
-def _index_schema_entries(policy: Policy) -> dict[tuple[str | None, str], list[str]]:
+def _index_schema_entries(policy: DesiredState) -> dict[tuple[str | None, str], list[str]]:
     """Return the entries that imply USAGE on a schema, by schema and role name."""
     entries: dict[tuple[str | None, str], list[str]] = defaultdict(list)
     for rule in policy.grants:

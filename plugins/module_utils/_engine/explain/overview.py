@@ -22,8 +22,8 @@ from ..common.privileges import ALL, COVERS, KINDS, PUBLIC, PUBLIC_OID, is_syste
 from ..common.problems import MISSING_RIGHT, Problem
 from ..model.acl import Entry
 from ..model.changes import Plan
+from ..model.desired_state import DesiredState
 from ..model.memberships import MembershipChain
-from ..model.policy import Policy
 from ..model.snapshot import PUBLIC_REF, Object, Snapshot
 from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision
@@ -226,7 +226,7 @@ class AccessOverview(NamedTuple):
     omitted: Mapping[str, int] = {}
 
 
-def build_overview(policy: Policy, access: PlannedAccess, outcome: Decision, lookups: Lookups) -> AccessOverview:
+def build_overview(policy: DesiredState, access: PlannedAccess, outcome: Decision, lookups: Lookups) -> AccessOverview:
     """Return the access of all roles. PostgreSQL's own roles are left out if they have no members and hold nothing.
 
     This takes 0.3 s with 10,000 tables and 120 roles, after the 0.3 s of with_everything().
@@ -277,7 +277,7 @@ class _Names(dict[int, str]):
 
 
 class _Explanation:
-    def __init__(self, policy: Policy, before: Snapshot, after: Snapshot, plan: Plan, lookups: Lookups) -> None:
+    def __init__(self, policy: DesiredState, before: Snapshot, after: Snapshot, plan: Plan, lookups: Lookups) -> None:
         self._before = before
         self._after = after
         self._reasons = Reasons(policy, after, plan, lookups)

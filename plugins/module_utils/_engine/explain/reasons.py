@@ -15,8 +15,8 @@ from ..common.grouping import select
 from ..common.problems import join_names
 from ..model.acl import Acl, Entry
 from ..model.changes import AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
+from ..model.desired_state import DesiredState
 from ..model.memberships import DATABASE_OWNER
-from ..model.policy import Policy
 from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from ..planner.diff.privileges.bound_entries import BoundRules, Grantees, Lookups, Wanted, bind
 from ..planner.diff.privileges.defaults import bind_defaults, find_allowed
@@ -52,7 +52,7 @@ def listed(places: Iterable[str]) -> str | None:
 class Reasons:
     """Finds reasons. ``after``: the state with the plan's roles and schemas."""
 
-    def __init__(self, policy: Policy, after: Snapshot, plan: Plan, lookups: Lookups) -> None:
+    def __init__(self, policy: DesiredState, after: Snapshot, plan: Plan, lookups: Lookups) -> None:
         self._policy = policy
         self._after = after
         self._rules: BoundRules = bind(policy, after, lookups)[0]

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field, replace
 from ..common.privileges import DEFAULT_COVERS
 from ..common.problems import join_names
 from ..common.text_checks import fill_pattern
-from ..common.timestamps import HOUR, Instant, format_timestamp
+from ..common.timestamps import HOUR, Instant
 
 #: Settings of a role by their folded names: the elements of a list that the server quotes, else one text.
 Config = Mapping[str, tuple[str, ...]]
@@ -324,26 +324,6 @@ class ExpectedDatabase:
 
 
 @dataclass(frozen=True)
-class TemporaryMembership:
-    """A membership that was lent. ``first``: when the first of the loans began that follow each other, and ``until``:
-    when this one ends, in microseconds since 1970 UTC.
-    """
-
-    group: str
-    member: str
-    first_granted_at: int
-    until: int
-    reason: str | None = None
-    requested_by: str | None = None
-    approved_by: str | None = None
-    #: Whether its time is over, so that the run takes it back.
-    expired: bool = False
-
-    def __str__(self) -> str:
-        return f"until {format_timestamp(self.until)}, {self.reason}"
-
-
-@dataclass(frozen=True)
 class Policy:
     """Everything that the manifest wants.
 
@@ -359,11 +339,8 @@ class Policy:
     member_lists: Mapping[str, str] = field(default_factory=dict)
     exclusive_groups: frozenset[str] = frozenset()
     member_of: Mapping[str, str] = field(default_factory=dict)
-    #: Groups of people whose logins the run manages (see ``planner/diff/roles/directory_users.py``). Those who leave
-    #: now, and which of them were never in the list.
+    #: Groups with ``manage_logins``.
     directory_groups: Mapping[str, DirectoryGroup] = field(default_factory=dict)
-    removed_users: frozenset[str] = frozenset()
-    unrecorded_users: frozenset[str] = frozenset()
     schemas: Mapping[str, DesiredSchema] = field(default_factory=dict)
     grants: tuple[GrantEntry, ...] = ()
     default_privileges: tuple[DefaultPrivilegeEntry, ...] = ()
@@ -376,15 +353,6 @@ class Policy:
     named_roles: Mapping[str, str] = field(default_factory=dict)
     #: The roles that the manifest also names as something other than a member.
     named_as_nonmember: frozenset[str] = frozenset()
-    #: What has ended (see ``planner/diff/expiries.py``): memberships as (group, member), and the paths of lines.
-    #: And when others end.
-    expired_memberships: frozenset[tuple[str, str]] = frozenset()
-    expired_entries: tuple[str, ...] = ()
-    upcoming_expiries: Mapping[str, int] = field(default_factory=dict)
-    #: Lent memberships that stay or are over, by what identifies their rows (see ``planner/diff/temporary_access.py``).
-    temporary_memberships: Mapping[tuple[int, int, int | None], TemporaryMembership] = field(default_factory=dict)
-    #: All lent memberships, also of groups that the manifest no longer lends.
-    temporary_rows: frozenset[tuple[int, int, int | None]] = frozenset()
     #: Where entries are in files, by path.
     line_numbers: Mapping[str, int] = field(default_factory=dict)
     #: Lines that do nothing.
@@ -411,7 +379,7 @@ class Policy:
     @property
     def is_empty(self) -> bool:
         """Whether it wants nothing. Patterns of what to leave alone are no wish."""
-        return Policy() == replace(
+        return type(self)() == replace(
             self, ignore_roles=(), named_roles={}, named_as_nonmember=frozenset(), line_numbers={}, warnings=()
         )
 

@@ -13,8 +13,8 @@ from typing import NamedTuple
 
 from ..common.problems import Problem
 from ..model.changes import Change
+from ..model.desired_state import DesiredState
 from ..model.options import PolicyOptions
-from ..model.policy import Policy
 from .checks.acl_size import make_room
 from .checks.feasibility import judge
 from .checks.permissions.authority import Authority
@@ -35,7 +35,7 @@ class Checked(NamedTuple):
     warnings: tuple[str, ...] = ()
 
 
-def check_changes(differences: Differences, policy: Policy, scope: Scope, options: PolicyOptions) -> Checked:
+def check_changes(differences: Differences, policy: DesiredState, scope: Scope, options: PolicyOptions) -> Checked:
     """Complete the changes, and find the problems that the plan would have."""
     with_roles, after = differences.with_roles, differences.after
     members, cycles = prevent_cycles(

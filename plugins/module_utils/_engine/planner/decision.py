@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from ..common.problems import Problem
 from ..model.changes import AlterRole, Change, Plan, Revoke, RevokeDefault, RoleChange, SkippedChange
-from ..model.policy import Policy
+from ..model.desired_state import DesiredState
 from ..model.snapshot import Snapshot
 from .checks.permissions.authority import Authority
 from .diff.privileges.objects import Bucket
@@ -30,7 +30,7 @@ class Differences:
     the manifest by what they are about.
     """
 
-    policy: Policy
+    policy: DesiredState
     before: Snapshot
     with_roles: Snapshot
     after: Snapshot
@@ -75,5 +75,5 @@ class Decision:
     problems: tuple[Problem, ...]
     after: Snapshot
     authority: Authority | None
-    policy: Policy
+    policy: DesiredState
     unrevoked: tuple[Problem, ...] = ()

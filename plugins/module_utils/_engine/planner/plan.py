@@ -18,8 +18,8 @@ from ..common.grouping import select
 from ..common.problems import MISSING_RIGHT, Problem
 from ..model.acl import Acl
 from ..model.changes import Change, CreateRole, DropRole, Grant, Plan, RemoveMember, Revoke, RevokeDefault
+from ..model.desired_state import DesiredState
 from ..model.options import EXPIRY_MODE, PasswordOptions, PolicyOptions
-from ..model.policy import Policy
 from ..model.snapshot import Snapshot
 from .check_changes import check_changes
 from .checks.passwords import check_passwords
@@ -45,7 +45,7 @@ from .diff.warnings import few
 
 
 def make_plan(
-    policy: Policy,
+    policy: DesiredState,
     state: Snapshot,
     scope: Scope,
     lookups: Lookups,
@@ -99,7 +99,7 @@ def make_plan(
 
 
 def find_differences(
-    policy: Policy,
+    policy: DesiredState,
     state: Snapshot,
     scope: Scope,
     lookups: Lookups,
@@ -184,7 +184,7 @@ def find_differences(
 
 
 def _grant_on_schemas(
-    policy: Policy, state: Snapshot, scope: Scope, lookups: Lookups, leaving: Leaving, context: Context
+    policy: DesiredState, state: Snapshot, scope: Scope, lookups: Lookups, leaving: Leaving, context: Context
 ) -> Snapshot:
     """Return the state with the privileges that the plan leaves on schemas: they say who can create objects there."""
     policy = replace(
@@ -209,7 +209,7 @@ def _ends_with_role(change: Change, leaving: Leaving) -> bool:
     return isinstance(change, (Revoke, RevokeDefault)) and change.grantee.oid in leaving.swept
 
 
-def _find_unneeded_overrides(policy: Policy, differences: Differences) -> tuple[str, ...]:
+def _find_unneeded_overrides(policy: DesiredState, differences: Differences) -> tuple[str, ...]:
     """Return the roles with ``privilege_reconciliation: additive`` that would lose nothing without it."""
     skipped = [item.change for item in differences.skipped if item.reason in ("mode", "unknown_kind")]
     revokes = [change for change in skipped if isinstance(change, (Revoke, RevokeDefault))]

@@ -18,8 +18,8 @@ from ..common.driver import Connection
 from ..common.privileges import KINDS
 from ..common.problems import Problem
 from ..model.changes import AddMember, Change, DropRole, Plan, RemoveMember
+from ..model.desired_state import DesiredState
 from ..model.options import RunOptions
-from ..model.policy import Policy
 from ..planner.checks.guards.access_loss import AccessLossGuard
 from ..planner.checks.guards.omitted_login import find_omitted_logins
 from ..planner.checks.guards.self_protection import check_admin_authentication, check_protected_roles, find_lockout
@@ -48,7 +48,7 @@ class JudgedAccess(NamedTuple):
 
 
 def judge_access(
-    connection: Connection, access: PlannedAccess, plan: Plan, policy: Policy, options: RunOptions
+    connection: Connection, access: PlannedAccess, plan: Plan, policy: DesiredState, options: RunOptions
 ) -> JudgedAccess:
     """Assess a plan. The guards are evaluated even if the plan is approved, so that check mode can show them."""
     everything = access.before.state
@@ -87,7 +87,7 @@ def summarize_access(
 
 
 def assess_scheduled_revokes(
-    connection: Connection, access: PlannedAccess, plan: Plan, policy: Policy, options: RunOptions
+    connection: Connection, access: PlannedAccess, plan: Plan, policy: DesiredState, options: RunOptions
 ) -> JudgedAccess:
     """Apply the guards and self-protection to the access that new or earlier expiries will revoke.
 

@@ -22,6 +22,7 @@ from ..common.summary import summary
 from ..db.commit_status import read_synchronous
 from ..db.send import run_plan
 from ..model.changes import Plan, select_sent_passwords
+from ..model.desired_state import DesiredState
 from ..model.options import RunOptions
 from ..model.policy import Policy
 from ..model.snapshot import Snapshot
@@ -65,7 +66,7 @@ ALONE = "synchronous_standby_names is set and no synchronous standby is attached
 def execute(
     connection: Connection,
     store: Store,
-    policy: Policy,
+    policy: DesiredState,
     options: RunOptions,
     progress: Progress,
     decision: Decision,
@@ -156,7 +157,7 @@ def _find_refusals(
 
 
 def _evaluate_guards(
-    connection: Connection, plan: Plan, policy: Policy, run: RunResult, options: RunOptions, *, has_work: bool
+    connection: Connection, plan: Plan, policy: DesiredState, run: RunResult, options: RunOptions, *, has_work: bool
 ) -> tuple[list[Problem], list[Problem]]:
     """Return the guard findings that stop the plan, and those that its approval overrides."""
     state = run.state
@@ -203,7 +204,7 @@ def _summarize_missing_privileges(problems: Sequence[Problem], state: Snapshot) 
 
 def _apply(
     connection: Connection,
-    policy: Policy,
+    policy: DesiredState,
     options: RunOptions,
     progress: Progress,
     run: RunResult,
@@ -265,7 +266,7 @@ def _find_problems(
 
 
 def _find_changed_people(
-    connection: Connection, plan: Plan, policy: Policy, state: Snapshot, options: RunOptions
+    connection: Connection, plan: Plan, policy: DesiredState, state: Snapshot, options: RunOptions
 ) -> list[Problem]:
     """Return problems with lists of members that may be wrong."""
     problems = [*check_member_removals(plan, state, policy, options.max_leaving), *find_unlisted_members(plan, policy)]
@@ -276,7 +277,7 @@ def _find_changed_people(
 
 
 def _warn_about_removed_users(
-    guards: Sequence[Problem], policy: Policy, state: Snapshot, options: RunOptions
+    guards: Sequence[Problem], policy: DesiredState, state: Snapshot, options: RunOptions
 ) -> list[str]:
     """Announce the part of a plan that an apply commits even if a guard stops the rest. See ``DisableRemovedUsers``."""
     if options.policy_options.mode == "additive":

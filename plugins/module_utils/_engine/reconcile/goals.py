@@ -17,6 +17,7 @@ from ..common.problems import Problem
 from ..expiry.due import make_revocation_policy
 from ..expiry.planning import plan_expiries
 from ..model.changes import Change, Plan, RemoveMember, Revoke, SkippedChange
+from ..model.desired_state import DesiredState
 from ..model.options import RunOptions
 from ..model.policy import Policy
 from ..model.records import ROLE, Records
@@ -44,8 +45,8 @@ class Goal:
         """Return whether the transaction must fail if the state store cannot be read."""
         return True
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
-        """Return the policy to reconcile, given the cluster's roles and the store's records. Raises Failure."""
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
+        """Return the desired state, given the cluster's roles and the store's records. Raises Failure."""
         raise NotImplementedError
 
     def plan_state(
@@ -75,7 +76,7 @@ class ApplyManifest(Goal):
             return True
         return any(until > self._cutoff for until in policy.expiries)
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
         policy = fill_schema_patterns(self.policy, state)
         policy = apply_ends(policy, state, self._cutoff, _find_expired_undeclared(policy, state, records))
         _refuse_grant_options(policy)
@@ -143,10 +144,10 @@ def _find_expired_undeclared(policy: Policy, state: Snapshot, records: Records) 
 class DisableRemovedUsers(ApplyManifest):
     """Remove LOGIN from recorded directory users whom the manifest no longer lists, and change nothing else."""
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
         policy = super().resolve(connection, state, records)
         removed = policy.removed_users - policy.unrecorded_users
-        return Policy(roles={name: policy.roles[name] for name in sorted(removed)}, removed_users=removed)
+        return DesiredState(roles={name: policy.roles[name] for name in sorted(removed)}, removed_users=removed)
 
     def plan_state(
         self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
@@ -164,7 +165,7 @@ class RevokeRecorded(Goal):
     def __init__(self, ids: Collection[str]) -> None:
         self._ids = frozenset(ids)
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
         return make_revocation_policy(self._ids, state, records)
 
     def plan_state(
@@ -197,8 +198,8 @@ class RevokeRecorded(Goal):
 class DisableExpiredLogins(RevokeRecorded):
     """Remove only LOGIN from expired roles whose memberships cannot be revoked, and keep their records open."""
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
-        return Policy(roles=super().resolve(connection, state, records).roles)
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
+        return DesiredState(roles=super().resolve(connection, state, records).roles)
 
     def plan_state(
         self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions

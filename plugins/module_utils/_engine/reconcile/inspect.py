@@ -27,6 +27,7 @@ from ..common.failure import Failure, as_failure
 from ..common.privileges import ALL, KINDS, NAMED_KINDS
 from ..common.problems import Problem
 from ..common.signatures import split_signature, type_texts
+from ..model.desired_state import DesiredState
 from ..model.options import RunOptions
 from ..model.policy import Policy
 from ..model.snapshot import Snapshot
@@ -44,7 +45,7 @@ class Inspected(NamedTuple):
 
     state: Snapshot
     scope: Scope
-    policy: Policy
+    policy: DesiredState
     lookups: Lookups
 
 
@@ -67,7 +68,7 @@ def inspect(connection: Connection, policy: Policy, options: RunOptions) -> Insp
     return inspect_objects(connection, fill_schema_patterns(policy, state), state, options)
 
 
-def inspect_objects(connection: Connection, policy: Policy, state: Snapshot, options: RunOptions) -> Inspected:
+def inspect_objects(connection: Connection, policy: DesiredState, state: Snapshot, options: RunOptions) -> Inspected:
     """Add the objects that a resolved policy concerns to the state from ``read_roles``. Raises Failure.
 
     This takes one round trip. Rules on objects outside schemas, on routines, on columns and with INSERT take one more

@@ -31,8 +31,8 @@ from ..expiry.renames import follow_renames
 from ..explain.overview import build_overview
 from ..explain.questions import explain_access
 from ..model.changes import Change, DropOwned, Plan, Revoke, RevokeDefault
+from ..model.desired_state import DesiredState
 from ..model.options import RunOptions
-from ..model.policy import Policy
 from ..model.records import Records
 from ..model.snapshot import Snapshot
 from ..planner.checks.drop_blockers import assume_expired
@@ -305,7 +305,7 @@ def _project_access(
 def _assess(
     connection: Connection,
     projection: _Projection,
-    policy: Policy,
+    policy: DesiredState,
     decision: Decision,
     run: RunResult,
     options: RunOptions,

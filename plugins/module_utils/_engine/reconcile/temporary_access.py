@@ -19,6 +19,7 @@ from ..common.problems import MISSING_RIGHT, Problem, join_names
 from ..common.timestamps import HOUR, SECOND
 from ..db.transaction import read_only
 from ..model.changes import Plan
+from ..model.desired_state import DesiredState
 from ..model.memberships import Memberships
 from ..model.options import LoanRequest, RunOptions
 from ..model.policy import DesiredMembership, Policy
@@ -47,7 +48,7 @@ class GrantTemporaryAccess(Goal):
         self._request = request
         self._options = options
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> Policy:
+    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
         request = self._request
         group = state.role_oid(request.group)
         reached = sorted(Memberships(state).find_groups(group)) if group else []
@@ -73,7 +74,7 @@ class GrantTemporaryAccess(Goal):
             self._options.warn(f"{request.group} also has privileges in other databases: {join_names(databases)}")
 
         set_option = False if state.server.version >= 16 else None
-        return Policy(
+        return DesiredState(
             memberships={
                 (request.group, request.to): DesiredMembership(request.group, request.to, "lend", set=set_option)
             },

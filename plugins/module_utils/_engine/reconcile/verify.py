@@ -23,8 +23,8 @@ from ..db.send import COLLISION
 from ..db.transaction import read_only
 from ..model.changes import Change, CreateRole, CreateSchema, DropOwned, Grant, Plan, ReassignOwned, Revoke
 from ..model.dependencies import AUTOMATIC, OWNER, OwnedCode
+from ..model.desired_state import DesiredState
 from ..model.options import RunOptions
-from ..model.policy import Policy
 from ..model.snapshot import Snapshot
 from ..model.state_changes import DeleteFingerprint
 from ..model.statement import Statement
@@ -40,7 +40,7 @@ from .inspect import inspect_objects, read_roles
 
 def verify(
     connection: Connection,
-    policy: Policy,
+    policy: DesiredState,
     options: RunOptions,
     before: Snapshot,
     plan: Plan,

@@ -20,8 +20,8 @@ from ..common.timestamps import format_timestamp
 from ..explain.items import build_items
 from ..model import changes as model
 from ..model.changes import Grant, Plan, Revoke, RevokeDefault, count_privileges
+from ..model.desired_state import TemporaryMembership
 from ..model.options import PolicyOptions
-from ..model.policy import TemporaryMembership
 from ..model.records import StoreStatus
 from ..model.snapshot import Snapshot
 from ..model.state_changes import RecordUsage, SetExpiry

@@ -17,7 +17,7 @@ from ..common.problems import Problem
 from ..explain.model import Explanation
 from ..explain.overview import AccessOverview
 from ..model.changes import Change, Plan
-from ..model.policy import TemporaryMembership
+from ..model.desired_state import TemporaryMembership
 from ..model.records import Records
 from ..model.snapshot import Server, Snapshot
 from ..model.statement import Statement

@@ -16,8 +16,8 @@ from collections.abc import Iterable
 from ...common.grouping import select
 from ...common.problems import Problem, visible
 from ...model.changes import AddMember, Change, DropRole, Grant, RemoveMember, Revoke, SetConfig, Target
+from ...model.desired_state import DesiredState
 from ...model.options import PolicyOptions
-from ...model.policy import Policy
 from ...model.snapshot import RoleRef, Snapshot
 from ..decision import Differences
 from ..diff.filters import Context, names_ignored_role
@@ -40,7 +40,7 @@ from .permissions.settings import check_settings
 
 
 def judge(
-    found: Differences, policy: Policy, options: PolicyOptions
+    found: Differences, policy: DesiredState, options: PolicyOptions
 ) -> tuple[tuple[Change, ...], tuple[Problem, ...], Authority, tuple[str, ...]]:
     """Return the changes that remove the differences, with all that they need; the problems that prevent them; who can
     act as whom when the plan grants and revokes; and warnings.

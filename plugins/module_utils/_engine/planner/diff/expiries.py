@@ -11,7 +11,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field, replace
 
-from ...model.policy import Assertion, DesiredMembership, DesiredRole, GrantEntry, Policy
+from ...model.desired_state import DesiredState
+from ...model.policy import Assertion, DesiredMembership, DesiredRole, GrantEntry
 from ...model.snapshot import Snapshot
 
 
@@ -40,7 +41,7 @@ class _Expiries:
         return True
 
 
-def apply_ends(policy: Policy, state: Snapshot, now: int, expired_roles: Collection[str] = ()) -> Policy:
+def apply_ends(policy: DesiredState, state: Snapshot, now: int, expired_roles: Collection[str] = ()) -> DesiredState:
     """Return the policy with each entry whose ``until`` has passed turned into an ordinary revocation.
 
     Args:

@@ -32,6 +32,7 @@ from ...model.changes import (
     SkippedChange,
     Target,
 )
+from ...model.desired_state import DesiredState
 from ...model.options import EXPIRY_MODE, PolicyOptions
 from ...model.policy import Policy
 from ...model.snapshot import RoleRef, Snapshot
@@ -43,7 +44,7 @@ UNMANAGED_PRIVILEGE = "unmanaged_privilege"
 class Context:
     """What the reasons depend on. ``leaving``: the roles that the plan drops, by OID."""
 
-    policy: Policy
+    policy: DesiredState
     state: Snapshot
     options: PolicyOptions
     leaving: Set[int] = frozenset()

@@ -17,6 +17,7 @@ from ...common.patterns import is_pattern, matches
 from ...common.privileges import is_system_schema
 from ...common.problems import Problem
 from ...common.text_checks import fill_pattern
+from ...model.desired_state import DesiredState
 from ...model.policy import DefaultPrivilegeEntry, DesiredRole, GrantEntry, Policy, fill_settings
 from ...model.snapshot import Snapshot
 
@@ -72,11 +73,12 @@ def _shorten(sources: list[str], most: int = 3) -> tuple[str, ...]:
 # ---- patterns for schemas -------------------------------------------------------------------------------------------
 
 
-def fill_schema_patterns(policy: Policy, state: Snapshot) -> Policy:
+def fill_schema_patterns(policy: Policy, state: Snapshot) -> DesiredState:
     """Return the policy with the schemas that its patterns match instead of the patterns.
 
     Raises Failure if two schemas would make the same role.
     """
+    policy = DesiredState.from_policy(policy)
     if not any(map(is_pattern, _list_schemas(policy))):
         return policy
     there = [schema.name for schema in state.schemas.values() if not is_system_schema(schema.name)]
@@ -96,7 +98,7 @@ def _list_schemas(policy: Policy) -> Iterator[str | None]:
 class _Filling:
     """Puts names in the place of patterns."""
 
-    def __init__(self, policy: Policy, known: Sequence[str]) -> None:
+    def __init__(self, policy: DesiredState, known: Sequence[str]) -> None:
         self._policy = policy
         self._schemas = {name: desired for name, desired in policy.schemas.items() if not is_pattern(name)}
         self._matched: dict[str, list[str]] = {}
@@ -111,7 +113,7 @@ class _Filling:
         #: What the roles of profiles are called, by the name with the pattern in it, and by schema.
         self._made: dict[str, dict[str, str]] = {}
 
-    def fill(self, state: Snapshot) -> Policy:
+    def fill(self, state: Snapshot) -> DesiredState:
         """Return the policy without patterns."""
         policy = self._policy
         roles = self._fill_roles()

@@ -17,9 +17,10 @@ from ...common.privileges import is_predefined
 from ...common.problems import Problem, join_names
 from ...common.timestamps import HOUR, format_timestamp
 from ...model.changes import Change, DropRole, Plan, RemoveMember
+from ...model.desired_state import DesiredState, TemporaryMembership
 from ...model.memberships import Memberships
 from ...model.options import LoanRequest
-from ...model.policy import Policy, TemporaryMembership
+from ...model.policy import Policy
 from ...model.records import TemporaryAccess
 from ...model.snapshot import Snapshot
 from ...model.state_changes import CloseTemporaryAccess, OpenTemporaryAccess, ShortenTemporaryAccess
@@ -30,8 +31,8 @@ _TOO_STRONG = {"pg_execute_server_program", "pg_write_server_files", "pg_read_se
 
 
 def apply_loans(
-    policy: Policy, state: Snapshot, records: Sequence[TemporaryAccess], revoked_ids: Collection[str] = ()
-) -> Policy:
+    policy: DesiredState, state: Snapshot, records: Sequence[TemporaryAccess], revoked_ids: Collection[str] = ()
+) -> DesiredState:
     """Return the policy with the temporary memberships that exist.
 
     Those in ``revoked_ids`` are marked for revocation, and the others are protected from it. A membership that the
@@ -57,7 +58,7 @@ def _as_loan(record: TemporaryAccess | OpenTemporaryAccess) -> TemporaryMembersh
     return TemporaryMembership(record.group, record.member, record.first_granted_at, record.until, *request)
 
 
-def _remains_temporary(record: TemporaryAccess, policy: Policy, now: int) -> bool:
+def _remains_temporary(record: TemporaryAccess, policy: DesiredState, now: int) -> bool:
     if (record.group, record.member) in policy.memberships or record.member in policy.removed_users:
         return False
     if _is_declared(record.member, policy) and not policy.roles[record.member].attributes.get("login"):
@@ -89,7 +90,7 @@ def _is_declared(name: str, policy: Policy) -> bool:
     return name in policy.roles and not policy.roles[name].external
 
 
-def list_lasting(policy: Policy, plan: Plan) -> tuple[TemporaryMembership, ...]:
+def list_lasting(policy: DesiredState, plan: Plan) -> tuple[TemporaryMembership, ...]:
     """Return the temporary memberships that exist after a plan."""
     lasting = {(loan.group, loan.member): loan for loan in policy.temporary_memberships.values() if not loan.expired}
     for grant in select(plan.state_changes, OpenTemporaryAccess):

@@ -14,7 +14,7 @@ from dataclasses import replace
 from ...common.privileges import SHARED_KINDS
 from ...model.acl import Acl, drop_roles
 from ...model.changes import AlterSchemaOwner, Change, CreateSchema, Grant, Plan, Revoke
-from ...model.policy import Policy
+from ...model.desired_state import DesiredState
 from ...model.snapshot import Database, DefaultAcl, ObjectGroup, ObjectList, Schema, Snapshot
 from ..checks.permissions.authority import Authority
 from ..decision import Decision
@@ -109,7 +109,7 @@ def assume_privilege_changes(state: Snapshot, changes: Sequence[Change]) -> Snap
     on_objects = tuple(change for change in changes if isinstance(change, (Grant, Revoke)))
     if not on_objects:
         return state
-    decision = Decision(Plan(on_objects), (), state, None, Policy())
+    decision = Decision(Plan(on_objects), (), state, None, DesiredState())
     after = apply_plan(state, decision)
     uninspected = state.uninspected
     if uninspected is not None:

@@ -22,6 +22,7 @@ from ....common.patterns import matches
 from ....common.privileges import KINDS, PUBLIC_OID
 from ....common.problems import Problem, join_names
 from ....model.changes import AlterRole, AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
+from ....model.desired_state import DesiredState
 from ....model.policy import Policy
 from ....summary.effective import list_effective_facts, list_role_names
 from ....summary.grouping import Inventory, merge_facts
@@ -47,7 +48,7 @@ class AccessLossGuard:
         self,
         access: PlannedAccess,
         plan: Plan,
-        policy: Policy,
+        policy: DesiredState,
         sessions: Mapping[int, bool],
         code: Mapping[int, str],
         keys: Collection[tuple[int, str]] = (),
@@ -268,7 +269,7 @@ class AccessLossGuard:
         return "CONNECT" in change.privileges and change.names == (self._database,)
 
 
-def _find_moving(plan: Plan, policy: Policy) -> list[int]:
+def _find_moving(plan: Plan, policy: DesiredState) -> list[int]:
     """Return the people who leave groups, unless they can also lose something by other changes."""
     people = {name for name, role in policy.roles.items() if role.login_only}
     members = [change.member for change in select(plan.changes, RemoveMember)]

@@ -14,6 +14,7 @@ from collections.abc import Collection, Sequence
 from ....common.grouping import select
 from ....common.problems import Problem, join_names
 from ....model.changes import AddMember, AlterRole, Plan, RemoveMember, Revoke, RevokeDefault, count_privileges
+from ....model.desired_state import DesiredState
 from ....model.policy import Policy
 from ....model.snapshot import Membership, Role, Snapshot
 
@@ -100,7 +101,7 @@ def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: Sn
     return [Problem(role=roles[0].name if len(roles) == 1 else None, message=message, hint=hint, code="guard")]
 
 
-def find_unlisted_members(plan: Plan, policy: Policy) -> list[Problem]:
+def find_unlisted_members(plan: Plan, policy: DesiredState) -> list[Problem]:
     """Return a problem if the plan locks members of a list of people who were never in it."""
     strangers = policy.unrecorded_users & {change.role.name for change in select(plan.changes, AlterRole)}
     if not strangers:

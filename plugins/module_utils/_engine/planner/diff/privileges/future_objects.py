@@ -12,13 +12,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
+from ....model.desired_state import DesiredState
 from ....model.memberships import DATABASE_OWNER, find_inheriting
 from ....model.policy import DefaultPrivilegeEntry, GrantEntry, Policy
 from ....model.snapshot import Snapshot
 from ..roles.retirements import NONE_LEAVING, Leaving, find_owners
 
 
-def add_later_rules(policy: Policy, creators: Creators) -> Policy:
+def add_later_rules(policy: DesiredState, creators: Creators) -> DesiredState:
     """Return the policy with a default rule for each role that creates objects in the schemas of such lines."""
     rules = [
         made

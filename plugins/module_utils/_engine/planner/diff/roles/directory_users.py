@@ -15,6 +15,7 @@ from typing import Any
 from ....common.grouping import group_by
 from ....common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
 from ....model.changes import Change
+from ....model.desired_state import DesiredState
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
 from ....model.records import DirectoryUser
 from ....model.snapshot import Role, Snapshot
@@ -43,7 +44,7 @@ def leave_out_expired(policy: Policy, now: int) -> Policy:
     return replace(policy, memberships=edges, named_roles=named)
 
 
-def manage_people(policy: Policy, state: Snapshot, users: Sequence[DirectoryUser]) -> Policy:
+def manage_people(policy: DesiredState, state: Snapshot, users: Sequence[DirectoryUser]) -> DesiredState:
     """Return the policy with the logins of these people, and without LOGIN and groups for those who have left.
 
     All else about these roles stays as it is. A role that the manifest declares or retires is left to that entry.
@@ -121,7 +122,7 @@ def _find_recorded(state: Snapshot, users: Sequence[DirectoryUser]) -> set[tuple
 
 
 def plan_directory_users(
-    policy: Policy, state: Snapshot, changes: Sequence[Change], users: Sequence[DirectoryUser]
+    policy: DesiredState, state: Snapshot, changes: Sequence[Change], users: Sequence[DirectoryUser]
 ) -> list[StateChange]:
     """Return the state changes that record who has joined or left the groups with ``manage_logins``.
 

@@ -20,6 +20,7 @@ from typing import Any, Optional
 from ....common.privileges import BOOTSTRAP_OID, is_predefined
 from ....common.problems import Problem
 from ....model.changes import AddMember, Change, DropRole, MemberChange, RemoveMember
+from ....model.desired_state import DesiredState
 from ....model.memberships import Memberships
 from ....model.policy import DesiredMembership, Policy, TemporaryAccessPolicy
 from ....model.snapshot import Membership, Role, Snapshot
@@ -65,7 +66,7 @@ def check_options(policy: Policy, state: Snapshot) -> list[Problem]:
     return problems
 
 
-def compare_memberships(policy: Policy, state: Snapshot) -> list[MemberChange]:
+def compare_memberships(policy: DesiredState, state: Snapshot) -> list[MemberChange]:
     """Return every difference of memberships. Those with ``claimed=False`` are only reported."""
     rows: dict[Edge, list[Membership]] = defaultdict(list)
     for row in state.memberships:
@@ -86,7 +87,7 @@ def compare_memberships(policy: Policy, state: Snapshot) -> list[MemberChange]:
     ]
 
 
-def _end_loans(changes: Iterable[MemberChange], policy: Policy, state: Snapshot) -> Iterable[MemberChange]:
+def _end_loans(changes: Iterable[MemberChange], policy: DesiredState, state: Snapshot) -> Iterable[MemberChange]:
     """Yield the removal of lent memberships whose members can no longer borrow the group after the other changes."""
     lent = [
         row
@@ -151,7 +152,7 @@ def _compare(
                 yield remove_row(row, state, option=name, automatic=own, source=desired.source)
 
 
-def _remove(rows: Sequence[Membership], policy: Policy, state: Snapshot) -> Iterable[MemberChange]:
+def _remove(rows: Sequence[Membership], policy: DesiredState, state: Snapshot) -> Iterable[MemberChange]:
     """Yield the removal of each row of an undeclared membership, unless the manifest has nothing to do with it."""
     group, member = state.roles.get(rows[0].group), state.roles.get(rows[0].member)
     if group is None or member is None or (is_predefined(group.name) and is_predefined(member.name)):

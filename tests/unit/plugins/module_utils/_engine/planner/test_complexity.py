@@ -20,6 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     SkippedChange,
     Target,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object, RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.feasibility import (
@@ -108,7 +109,7 @@ def composed(number: int, make: Callable[[int], Sequence[Change]]) -> Callable[[
 
 def filtered(number: int) -> Callable[[], object]:
     world = World()
-    context = Context(read_policy({"roles": [{"name": "a"}]}), world.state, PolicyOptions())
+    context = Context(DesiredState.from_policy(read_policy({"roles": [{"name": "a"}]})), world.state, PolicyOptions())
     grantee = world.ref("postgres")
     changes = [replace(change, grantee=grantee) for change in revokes(number)]
     return lambda: apply_filters(changes, context)

@@ -20,6 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     SetConfig,
     SetPassword,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions import hints
@@ -216,7 +217,7 @@ def with_self_grant(world: World, *words: str) -> Any:
         server=replace(state.server, self_grant=frozenset(words)),
         databases={database.oid: replace(database, acl=acl)},
     )
-    policy = read_policy(OWN)
+    policy = DesiredState.from_policy(read_policy(OWN))
     return make_plan(policy, state, world.scope(policy), Lookups(), PolicyOptions())
 
 

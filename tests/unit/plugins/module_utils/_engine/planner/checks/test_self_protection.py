@@ -18,7 +18,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     RemoveMember,
     SkippedChange,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.self_protection import (
     check_protected_roles,
@@ -143,7 +143,7 @@ def test_where_no_superuser_can_log_in_none_is_the_last() -> None:
 
 def messages(world: World, *changes: Any) -> list[str]:
     state = world.state
-    access = PlannedAccess(state, Decision(Plan(changes), (), state, None, Policy()))
+    access = PlannedAccess(state, Decision(Plan(changes), (), state, None, DesiredState()))
     return [problem.message for problem in find_lockout(access)]
 
 

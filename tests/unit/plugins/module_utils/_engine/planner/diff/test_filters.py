@@ -22,8 +22,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     RevokeDefault,
     SkippedChange,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import PUBLIC_REF, RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.filters import (
     Context,
@@ -44,7 +44,7 @@ class Case:
     def __init__(self, raw: dict[str, Any] | None = None, **options: Any) -> None:
         self.world = World()
         self.table = self.world.table("s", "t", "o")
-        self.policy: Policy = read_policy(raw or {"roles": declared("m")})
+        self.policy = DesiredState.from_policy(read_policy(raw or {"roles": declared("m")}))
         self.options = PolicyOptions(**options)
 
     def revoke(self, grantee: str, **flags: Any) -> Change:

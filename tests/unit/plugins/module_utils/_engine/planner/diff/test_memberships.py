@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import AddMember, RemoveMember
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.memberships import (
     Memberships,
     find_admins,
@@ -39,7 +40,7 @@ def changes(world: World, raw: dict[str, Any]) -> list[Any]:
     policy = read_policy(raw)
     for name in policy.roles:
         world.ref(name)
-    return compare_memberships(policy, world.state)
+    return compare_memberships(DesiredState.from_policy(policy), world.state)
 
 
 def granted(world: World, raw: dict[str, Any]) -> list[AddMember]:

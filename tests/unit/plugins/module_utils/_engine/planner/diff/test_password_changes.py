@@ -20,12 +20,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Change,
     SetPassword,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import (
     PasswordOptions,
     PolicyOptions,
     RunOptions,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records, StoreStatus
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
     PasswordFacts,
@@ -76,7 +76,7 @@ class Case:
     def __init__(self, entry: Mapping[str, Any] | None = None, *, world: World | None = None, **role: Any) -> None:
         self.world = world or World()
         self.app = self.world.role("app", **{"login": True, **role})
-        self.policy: Policy = read_policy({"roles": [APP if entry is None else entry]}, Secrets())
+        self.policy = DesiredState.from_policy(read_policy({"roles": [APP if entry is None else entry]}, Secrets()))
         self.facts = PasswordFacts()
 
     @property

@@ -1,0 +1,79 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The desired state: a policy resolved against the cluster, the state store and the current time."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, fields
+from typing import Optional
+
+from ..common.timestamps import format_timestamp
+from .policy import Policy
+
+#: The value of ``Membership.key``: the OIDs of the group, the member and, on PostgreSQL 16 and later, the grantor.
+MembershipKey = tuple[int, int, Optional[int]]
+
+
+@dataclass(frozen=True)
+class TemporaryMembership:
+    """A membership that was granted temporarily.
+
+    Attributes:
+        group: The group that was granted.
+        member: The login that received it.
+        first_granted_at: The start of the series of grants and renewals that it belongs to.
+        until: When it expires.
+        reason: Why it was requested.
+        requested_by: Who requested it.
+        approved_by: Who approved it.
+        expired: Whether the plan must revoke it.
+    """
+
+    group: str
+    member: str
+    first_granted_at: int
+    until: int
+    reason: str | None = None
+    requested_by: str | None = None
+    approved_by: str | None = None
+    expired: bool = False
+
+    def __str__(self) -> str:
+        return f"until {format_timestamp(self.until)}, {self.reason}"
+
+
+@dataclass(frozen=True)
+class DesiredState(Policy):
+    """The planner's input: a policy whose entries have been resolved for one database at one point in time.
+
+    Resolution expands schema patterns, turns expired entries into revocations, and adds a role for each directory user.
+    The inherited fields hold the result, and the fields below hold the facts that no manifest can state.
+
+    Attributes:
+        removed_users: The members of directory groups that the manifest no longer lists, and that lose LOGIN.
+        unrecorded_users: The ``removed_users`` that were never recorded as directory users.
+        expired_memberships: The group and member of each declared or recorded membership that has expired.
+        expired_entries: The source locations of the entries that have expired.
+        upcoming_expiries: The earliest expiry of each other entry that has one, by source location.
+        temporary_memberships: The temporary memberships that the plan must keep or, if they have expired, revoke.
+        temporary_rows: All temporary memberships, including those that the manifest no longer allows.
+    """
+
+    removed_users: frozenset[str] = frozenset()
+    unrecorded_users: frozenset[str] = frozenset()
+    expired_memberships: frozenset[tuple[str, str]] = frozenset()
+    expired_entries: tuple[str, ...] = ()
+    upcoming_expiries: Mapping[str, int] = field(default_factory=dict)
+    temporary_memberships: Mapping[MembershipKey, TemporaryMembership] = field(default_factory=dict)
+    temporary_rows: frozenset[MembershipKey] = frozenset()
+
+    @classmethod
+    def from_policy(cls, policy: Policy) -> DesiredState:
+        """Return the starting point of a resolution: the policy's entries, unchanged."""
+        values = {item.name: getattr(policy, item.name) for item in fields(policy)}
+        return cls(**values)

@@ -15,6 +15,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     PUBLIC_OID,
     is_system_schema,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import EPOCH
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import changes as model
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import Acl, Entry, default_acl
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
@@ -82,7 +83,7 @@ class World:
         self.database("app", owner)
         self._executor, self._login = admin_login, login or admin_login
         self._settings: dict[str, Setting] = {}
-        self.clock: int | None = None
+        self.clock = EPOCH
 
     # ---- what there is -----------------------------------------------------------------------------------------------
 

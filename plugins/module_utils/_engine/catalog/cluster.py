@@ -15,7 +15,7 @@ from typing import Any
 
 from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
-from ..common.timestamps import INFINITY
+from ..common.timestamps import INFINITY, from_microseconds, parse_catalog_timestamp
 from ..db.queries import EXPLODED, NESTED_LOGS, SESSION, SYSTEM_IDENTIFIER, Acls, Query, fetch
 from ..model.settings import fold_name, is_custom
 from ..model.snapshot import (
@@ -157,7 +157,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
             session_user=session_user,
             current_user=current_user,
             process=process,
-            clock=clock,
+            clock=from_microseconds(clock),
             self_grant=frozenset(re.findall("inherit|set", (self_grant or "").lower())),
             audit_role=audit_role or None,
             synchronous=synchronous,
@@ -185,8 +185,8 @@ def _read_role(row: tuple[Any, ...]) -> Role:
     *values, until, comment, config = row
     if until is None:
         until = INFINITY
-    elif until.lstrip("-") != INFINITY:
-        until = int(until)
+    else:
+        until = parse_catalog_timestamp(until)
     # The items read name=value, and no name has an equals sign.
     values += [until, comment, dict(item.split("=", 1) for item in config or ())]
     return Role(*values)
@@ -194,11 +194,11 @@ def _read_role(row: tuple[Any, ...]) -> Role:
 
 def read_identity(connection: Connection) -> Identity:
     """Return which cluster and database the open transaction is in, in two round trips."""
-    (((may_identify, *values),),) = fetch(connection, [(_IDENTITY, ())])
+    (((may_identify, database, database_oid, process, clock),),) = fetch(connection, [(_IDENTITY, ())])
     identifier = ""
     if may_identify:
         (((identifier,),),) = fetch(connection, [(SYSTEM_IDENTIFIER, ())])
-    return Identity(identifier, *values)
+    return Identity(identifier, database, database_oid, process, from_microseconds(clock))
 
 
 def read_settings(connection: Connection, names: Iterable[str]) -> Mapping[str, Setting]:

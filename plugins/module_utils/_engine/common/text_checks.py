@@ -8,15 +8,15 @@
 
 from __future__ import annotations
 
-import datetime
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import date, datetime, timedelta, timezone
 from typing import Any, Callable
 
 from . import privileges
 from .patterns import is_pattern
-from .timestamps import HOUR, INFINITY, LATEST, Instant
+from .timestamps import INFINITY, LATEST_EXPIRY, Timestamp
 
 #: PostgreSQL truncates longer names (NAMEDATALEN - 1).
 NAME_BYTES = 63
@@ -56,7 +56,7 @@ def show(value: Any) -> str:
         return "true" if value else "false"
     if value is None:
         return "null"
-    if isinstance(value, (datetime.date, datetime.datetime)):
+    if isinstance(value, date):
         return value.isoformat()
     text = value if isinstance(value, str) else value.text if isinstance(value, Unplain) else str(value)
     if len(text) > _SHOWN:
@@ -76,7 +76,7 @@ def describe(value: Any, *, secret: bool = False) -> str:
         kind = "boolean"
     elif isinstance(value, (int, float, Unplain)):
         kind = "number"
-    elif isinstance(value, (datetime.date, datetime.datetime)):
+    elif isinstance(value, date):
         kind = "date"
     else:
         kind = "text"
@@ -183,10 +183,9 @@ _INSTANT = re.compile(
     r"\s?(?:([Zz])|([+-])(\d{2})(?::?(\d{2}))?)?",
     re.ASCII,
 )
-_EPOCH = datetime.datetime(1970, 1, 1)
 
 
-def _instant(text: str) -> Instant:
+def _instant(text: str) -> Timestamp:
     if text.lower() == INFINITY:
         return INFINITY
     match = _INSTANT.fullmatch(text)
@@ -198,31 +197,32 @@ def _instant(text: str) -> Instant:
         raise Refused(f"{show(text)} has no time zone: {form}")
     try:
         year, month, day, hour, minute, second = (int(part or 0) for part in match.groups()[:6])
-        seconds = datetime.datetime(year, month, day, hour, minute, second)
+        seconds = datetime(year, month, day, hour, minute, second, tzinfo=timezone.utc)
     except ValueError as exc:
         raise Refused(f"{show(text)} is not a point in time ({exc})") from None
     if int(zone_hour or 0) > 15 or int(zone_minute or 0) > 59:
         raise Refused(f"{show(text)} has an impossible time zone")
-    offset = datetime.timedelta(hours=int(zone_hour or 0), minutes=int(zone_minute or 0))
+    offset = timedelta(hours=int(zone_hour or 0), minutes=int(zone_minute or 0))
     try:
         moment = seconds + (offset if sign == "-" else -offset)
     except OverflowError:
         raise Refused(f"{show(text)} lies outside the years 1 to 9999 in UTC") from None
-    return (moment - _EPOCH) // datetime.timedelta(microseconds=1) + int((fraction or "").ljust(6, "0"))
+    return moment.replace(microsecond=int((fraction or "").ljust(6, "0")))
 
 
-def _end(text: str) -> int:
+def _end(text: str) -> datetime:
     """Return when something ends. A day lasts until its end in UTC."""
     day = re.fullmatch(r"(\d{4}-\d{2}-\d{2})", text, re.ASCII)
     try:
         moment = _instant(f"{text}T00:00Z" if day else text)
     except Refused:
         moment = INFINITY
-    if not isinstance(moment, int):
+    if not isinstance(moment, datetime):
         raise Refused(f"{show(text)} is no date or time: write one such as 2026-12-22T18:00+01:00 or 2027-03-31")
     if day:
-        moment += 24 * HOUR
-    return min(moment, LATEST)
+        # The last day of the year 9999 ends outside the range of datetime.
+        return min(moment, LATEST_EXPIRY - timedelta(days=1)) + timedelta(days=1)
+    return min(moment, LATEST_EXPIRY)
 
 
 #: What a text may be, by the spec's ``judge``: returns the value to use, or raises with what is wrong.

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
+from datetime import datetime
 from typing import Any, Union
 
 from ..common.grouping import group_by
@@ -28,8 +29,8 @@ SOURCE = "recorded expiry"
 DueRecord = Union[Expiry, TemporaryAccess]
 
 
-def find_due(records: Records, cutoff: int) -> list[DueRecord]:
-    """Return the records to enforce or close at ``cutoff``, in microseconds since 1970 UTC.
+def find_due(records: Records, cutoff: datetime) -> list[DueRecord]:
+    """Return the records to enforce or close at ``cutoff``.
 
     A record whose grant has yet to commit is not due: closing it would leave that grant without an expiry.
     """

@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from datetime import datetime
 from typing import NamedTuple
 
 from ..common.grouping import group_by
@@ -65,7 +66,7 @@ def plan_expiries(
     ]
 
 
-def _latest(times: Iterable[int | None]) -> int | None:
+def _latest(times: Iterable[datetime | None]) -> datetime | None:
     """Return the last of one or more expiries, where None means never."""
     finite = []
     for time in times:
@@ -75,7 +76,7 @@ def _latest(times: Iterable[int | None]) -> int | None:
     return max(finite)
 
 
-def _earliest(times: Iterable[int | None]) -> int | None:
+def _earliest(times: Iterable[datetime | None]) -> datetime | None:
     """Return the first of any number of expiries, where None means never."""
     return min((time for time in times if time is not None), default=None)
 
@@ -99,11 +100,11 @@ class _Comparison:
             if group.column is None:
                 self._object_counts[group.kind, group.schema] += group.members.count
 
-    def _recorded_expiry(self, subject: Subject) -> int | None:
+    def _recorded_expiry(self, subject: Subject) -> datetime | None:
         return _earliest(record.until for record in self._recorded.get(subject, ()))
 
     def _compare(
-        self, subject: Subject, until: int | None, entry: str, *, granting: bool, object_oid: int | None = None
+        self, subject: Subject, until: datetime | None, entry: str, *, granting: bool, object_oid: int | None = None
     ) -> SetExpiry | None:
         """Return the change for one subject, if any.
 
@@ -178,7 +179,7 @@ class _Comparison:
                 continue
             record = min(records, key=lambda record: record.until)
             limit = role.temporary_access.latest_expiry(record.first_granted_at)
-            if (self._before.server.clock or 0) < limit < record.until:
+            if self._before.server.clock < limit < record.until:
                 yield ExpiryChange([ShortenTemporaryAccess(record, limit)], self._revoke_memberships(member, group))
 
     def compare_privileges(self, lookups: Lookups) -> Iterator[ExpiryChange]:
@@ -257,7 +258,7 @@ class _Comparison:
                 )
             yield ExpiryChange(list(shortened.values()), revokes)
 
-    def _limit_to_role(self, role: str, until: int | None) -> int | None:
+    def _limit_to_role(self, role: str, until: datetime | None) -> datetime | None:
         """Return the earlier of an entry's expiry and that of its role."""
         declared = self._policy.roles.get(role)
         if declared is None:

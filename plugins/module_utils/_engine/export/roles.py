@@ -8,17 +8,17 @@
 
 from __future__ import annotations
 
-import datetime
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from datetime import datetime
 from typing import Any, Callable
 
 from ..common.names import fits
 from ..common.privileges import is_predefined
 from ..common.secrets import find_conninfo_passwords
 from ..common.text_checks import Refused
-from ..common.timestamps import INFINITY, Instant
+from ..common.timestamps import INFINITY, Timestamp
 from ..model.policy import ATTRIBUTE_DEFAULTS
 from ..model.records import Records
 from ..model.settings import (
@@ -36,8 +36,6 @@ from ..planner.diff.roles.settings import can_be_set
 from .model import Skipped
 from .names import Roles
 from .queries import Extras
-
-_EPOCH = datetime.datetime(1970, 1, 1)
 
 #: So many roles are named in one item.
 _NAMED = 5
@@ -168,15 +166,11 @@ def _holds_secret(text: str) -> bool:
     return bool(_SECRET_TEXT.search(text)) or any(find_conninfo_passwords(text))
 
 
-def written(instant: Instant) -> str | None:
+def written(instant: Timestamp) -> str | None:
     """A point in time as ISO 8601 in UTC; None where it lies outside the years 1 to 9999."""
-    if not isinstance(instant, int):
+    if not isinstance(instant, datetime):
         return None
-    try:
-        moment = _EPOCH + datetime.timedelta(microseconds=instant)
-    except OverflowError:
-        return None
-    return moment.isoformat() + "Z"
+    return instant.replace(tzinfo=None).isoformat() + "Z"
 
 
 def unread_records(records: Records) -> list[Skipped]:

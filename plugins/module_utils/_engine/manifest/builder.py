@@ -14,6 +14,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from datetime import datetime, timedelta
 from itertools import product
 from typing import Any, Callable, Optional
 
@@ -128,7 +129,7 @@ class Builder:
 
     def read_attributes(self, fields: Fields) -> dict[str, Any]:
         """Return the attributes that an entry gives a role."""
-        expiries = [time for time in (fields["password_valid_until"], fields["until"]) if isinstance(time, int)]
+        expiries = [time for time in (fields["password_valid_until"], fields["until"]) if isinstance(time, datetime)]
         expiry = min(expiries) if expiries else fields["password_valid_until"]
         given = {**fields.values, "valid_until": expiry}
         return {name: given[name] for name in ATTRIBUTE_DEFAULTS if given.get(name) is not None}
@@ -172,7 +173,7 @@ class Builder:
     def _read_lending(self, fields: Fields | None) -> TemporaryAccessPolicy | None:
         if fields is None or fields.broken:
             return None
-        return TemporaryAccessPolicy(self.name_roles(fields, "to"), fields["hours"])
+        return TemporaryAccessPolicy(self.name_roles(fields, "to"), timedelta(hours=fields["hours"]))
 
     def add_groups(self, name: str, fields: Fields, key: str) -> None:
         """Add all memberships of a role."""

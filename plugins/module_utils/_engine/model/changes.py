@@ -20,14 +20,14 @@ from ..common.driver import sql
 from ..common.grouping import group_by
 from ..common.problems import join_names
 from ..common.secrets import MASK
-from ..common.timestamps import Instant, format_timestamp, is_representable
+from ..common.timestamps import Timestamp, format_timestamp, is_representable
 from .quoting import compose, make_comment, quote_setting
 from .settings import format_value, parse_stored_value
 from .snapshot import Object, RoleRef
 from .state_changes import StateChange
 
 #: The value of a role attribute.
-Value = Union[bool, Instant]
+Value = Union[bool, int, Timestamp]
 
 #: What the diff shows before and after a change; None if there is nothing on that side.
 Sides = tuple[Optional[Mapping[str, Any]], Optional[Mapping[str, Any]]]
@@ -145,19 +145,27 @@ class RoleChange(Change):
 _FLAGS = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login", "inherit")
 
 
+def format_attribute_timestamp(value: Value) -> str:
+    """Return the value of the ``valid_until`` attribute as text."""
+    if isinstance(value, int):
+        raise TypeError("valid_until must be a timestamp")
+    return format_timestamp(value)
+
+
 def _compose_attributes(attributes: Mapping[str, Value]) -> Any:
     words = [sql.SQL(f" {'' if attributes[name] else 'NO'}{name.upper()}") for name in _FLAGS if name in attributes]
     if "connection_limit" in attributes:
-        words.append(sql.SQL(f" CONNECTION LIMIT {int(attributes['connection_limit'])}"))
+        words.append(sql.SQL(f" CONNECTION LIMIT {attributes['connection_limit']:d}"))
     if "valid_until" in attributes:
         # There is no VALID UNTIL NULL; infinity means the same.
-        words.append(compose(" VALID UNTIL {}", sql.Literal(format_timestamp(attributes["valid_until"]))))
+        words.append(compose(" VALID UNTIL {}", sql.Literal(format_attribute_timestamp(attributes["valid_until"]))))
     return sql.Composed(words)
 
 
 def _show_attributes(attributes: Mapping[str, Value]) -> Mapping[str, Any]:
     return {
-        name: format_timestamp(value) if name == "valid_until" else value for name, value in sorted(attributes.items())
+        name: format_attribute_timestamp(value) if name == "valid_until" else value
+        for name, value in sorted(attributes.items())
     }
 
 

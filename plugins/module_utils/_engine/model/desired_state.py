@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
+from datetime import datetime
 from typing import Optional
 
 from ..common.timestamps import format_timestamp
@@ -36,8 +37,8 @@ class TemporaryMembership:
 
     group: str
     member: str
-    first_granted_at: int
-    until: int
+    first_granted_at: datetime
+    until: datetime
     reason: str | None = None
     requested_by: str | None = None
     approved_by: str | None = None
@@ -68,7 +69,7 @@ class DesiredState(Policy):
     unrecorded_users: frozenset[str] = frozenset()
     expired_memberships: frozenset[tuple[str, str]] = frozenset()
     expired_entries: tuple[str, ...] = ()
-    upcoming_expiries: Mapping[str, int] = field(default_factory=dict)
+    upcoming_expiries: Mapping[str, datetime] = field(default_factory=dict)
     temporary_memberships: Mapping[MembershipKey, TemporaryMembership] = field(default_factory=dict)
     temporary_rows: frozenset[MembershipKey] = frozenset()
 

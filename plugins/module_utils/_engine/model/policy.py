@@ -13,11 +13,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
 
 from ..common.privileges import DEFAULT_COVERS
 from ..common.problems import join_names
 from ..common.text_checks import fill_pattern
-from ..common.timestamps import HOUR, Instant
+from ..common.timestamps import Timestamp
 
 #: Settings of a role by their folded names: the elements of a list that the server quotes, else one text.
 Config = Mapping[str, tuple[str, ...]]
@@ -51,14 +52,14 @@ class Password:
 
 @dataclass(frozen=True)
 class TemporaryAccessPolicy:
-    """Who can borrow a role: logins, and members of groups. ``hours``: the most."""
+    """Who can borrow a role: logins, and members of groups. ``max_duration``: the most."""
 
     eligible: tuple[str, ...]
-    hours: int
+    max_duration: timedelta
 
-    def latest_expiry(self, first_granted_at: int) -> int:
-        """Return the latest expiry of a series of grants and renewals. Times are microseconds since 1970 UTC."""
-        return first_granted_at + self.hours * HOUR
+    def latest_expiry(self, first_granted_at: datetime) -> datetime:
+        """Return the latest expiry of a series of grants and renewals."""
+        return first_granted_at + self.max_duration
 
 
 @dataclass(frozen=True)
@@ -95,7 +96,7 @@ class DesiredRole:
     additive: bool = False
     comment: str | None = None
     config: Config | None = None
-    attributes: Mapping[str, bool | Instant] = field(default_factory=dict)
+    attributes: Mapping[str, bool | int | Timestamp] = field(default_factory=dict)
     password: Password | None = None
     password_encryption: str = "scram-sha-256"
     has_password_source: bool = False
@@ -103,7 +104,7 @@ class DesiredRole:
     schema: str | None = None
     role_pattern: str | None = None
     login_key: str = "login"
-    until: int | None = None
+    until: datetime | None = None
     expired: bool = False
     temporary_access: TemporaryAccessPolicy | None = None
     #: Whether it is only listed as a member: then only LOGIN is managed, and neither its other attributes nor members.
@@ -140,7 +141,7 @@ class DesiredMembership:
     set: bool | None = None
     inherit_by_attribute: bool = False
     inherit_omitted: bool = False
-    until: int | None = None
+    until: datetime | None = None
 
 
 @dataclass(frozen=True)
@@ -189,8 +190,8 @@ class GrantEntry:
     excepted: tuple[str, ...] = ()
     #: Nothing else comes with it, as in files of other tools.
     without_implied: bool = False
-    #: When it ends, in microseconds since 1970 UTC, and whether that is over. Then it takes what it gave.
-    until: int | None = None
+    #: When it ends, and whether that is over. Then it takes what it gave.
+    until: datetime | None = None
     expired: bool = False
     #: It comes from a pattern for schemas, so the object need not exist in each of them.
     from_schema_pattern: bool = False
@@ -291,7 +292,7 @@ class Assertion:
     objects: tuple[ObjectSelector, ...] = (ObjectSelector(),)
     allow: tuple[ObjectSelector, ...] = ()
     #: Names in ``only`` that end there, with the moment.
-    expiries: tuple[tuple[str, int], ...] = ()
+    expiries: tuple[tuple[str, datetime], ...] = ()
 
     def __str__(self) -> str:
         where = join_names([_describe(place) for place in self.objects if place != ObjectSelector()])
@@ -359,15 +360,15 @@ class Policy:
     warnings: tuple[str, ...] = ()
 
     @property
-    def expiries(self) -> tuple[int, ...]:
-        """The ``until`` values of its roles, memberships and grants, in microseconds since 1970 UTC."""
+    def expiries(self) -> tuple[datetime, ...]:
+        """The ``until`` values of its roles, memberships and grants."""
         times = [*(role.until for role in self.roles.values()), *(edge.until for edge in self.memberships.values())]
         times += (rule.until for rule in self.grants)
         return tuple(time for time in times if time is not None)
 
     @property
-    def first_expiry(self) -> int | None:
-        """When the first thing in it ends, in microseconds since 1970 UTC."""
+    def first_expiry(self) -> datetime | None:
+        """When the first thing in it ends."""
         exceptions = [end for guarantee in self.assertions for _name, end in guarantee.expiries]
         return min([*self.expiries, *exceptions], default=None)
 

@@ -6,13 +6,14 @@
 
 """The contents of the state store, as plain data.
 
-Roles appear under their current names. Times are microseconds since 1970-01-01 00:00 UTC.
+Roles appear under their current names.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any, NamedTuple
 
 from ..common.problems import Problem
@@ -64,7 +65,7 @@ class Expiry:
 
     id: str
     subject: Subject
-    until: int
+    until: datetime
     object_oid: int | None = None
     column_number: int | None = None
     revoked: bool = False
@@ -96,9 +97,9 @@ class TemporaryAccess:
     id: str
     group: str
     member: str
-    first_granted_at: int
-    until: int
-    revoked_at: int | None
+    first_granted_at: datetime
+    until: datetime
+    revoked_at: datetime | None
     reason: str | None
     requested_by: str | None
     approved_by: str | None
@@ -127,7 +128,7 @@ class DirectoryUser:
 
 @dataclass(frozen=True)
 class UsageSnapshot:
-    """The recorded privilege usage of one database.
+    """The recorded privilege usage of one database. Times are microseconds since the epoch.
 
     Attributes:
         seen: Tuples of role, privilege, schema, object, statement types and the time of last use.

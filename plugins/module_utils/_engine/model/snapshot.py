@@ -12,10 +12,11 @@ import json
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from typing import NamedTuple
 
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID
-from ..common.timestamps import INFINITY, Instant
+from ..common.timestamps import EPOCH, INFINITY, Timestamp
 from .acl import Acl
 from .dependencies import RoleDependencies
 
@@ -48,7 +49,7 @@ class Role:
     replication: bool = False
     bypassrls: bool = False
     connection_limit: int = -1
-    valid_until: Instant = INFINITY
+    valid_until: Timestamp = INFINITY
     comment: str | None = None
     config: Mapping[str, str] = field(default_factory=dict)
 
@@ -336,7 +337,7 @@ _CHECKS_OWNERSHIP = {14: 25, 15: 20, 16: 16, 17: 12, 18: 7}
 class Server:
     """The server and the session. ``version``: the major version.
 
-    ``clock``: when the transaction began, in microseconds since 1970 UTC. ``process``: the process ID of the session.
+    ``clock``: when the transaction began. ``process``: the process ID of the session.
     """
 
     version: int
@@ -347,7 +348,7 @@ class Server:
     in_recovery: bool
     session_user: int
     current_user: int
-    clock: int | None = None
+    clock: datetime = EPOCH
     process: int = 0
     #: The options in createrole_self_grant (PostgreSQL 16): ``inherit`` and ``set``.
     self_grant: frozenset[str] = frozenset()
@@ -372,14 +373,14 @@ class Identity(NamedTuple):
         database: The name of the database on the server.
         database_oid: Its OID.
         process: The process ID of the session.
-        clock: When the transaction began, in microseconds since 1970 UTC.
+        clock: When the transaction began.
     """
 
     system_identifier: str
     database: str
     database_oid: int
     process: int
-    clock: int
+    clock: datetime
 
 
 @dataclass(frozen=True)

@@ -4,13 +4,22 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The changes that a plan makes to the state store. Times are microseconds since 1970-01-01 00:00 UTC."""
+"""The changes that a plan makes to the state store."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import datetime
 
+from ..common.timestamps import to_microseconds
 from .records import DirectoryUser, Expiry, Subject, TemporaryAccess, UsageSnapshot
+
+
+def _to_key(time: datetime | None) -> int | None:
+    """Return the form in which a time enters the plan digest."""
+    if time is None:
+        return None
+    return to_microseconds(time)
 
 
 class StateChange:
@@ -63,8 +72,8 @@ class SetExpiry(StateChange):
     """
 
     subject: Subject
-    until: int | None
-    before: int | None = None
+    until: datetime | None
+    before: datetime | None = None
     replaces: tuple[str, ...] = ()
     entry: str = ""
     object_oid: int | None = None
@@ -79,7 +88,7 @@ class SetExpiry(StateChange):
 
     @property
     def approval_key(self) -> tuple[object, ...]:
-        return "expiry", *self.subject, self.until, self.before
+        return "expiry", *self.subject, _to_key(self.until), _to_key(self.before)
 
     @property
     def cluster_wide(self) -> bool:
@@ -99,8 +108,8 @@ class OpenTemporaryAccess(StateChange):
 
     group: str
     member: str
-    first_granted_at: int
-    until: int
+    first_granted_at: datetime
+    until: datetime
     reason: str | None
     requested_by: str | None
     approved_by: str | None
@@ -112,11 +121,11 @@ class ShortenTemporaryAccess(StateChange):
     """Move the expiry of a temporary membership to the earlier time ``until``."""
 
     record: TemporaryAccess
-    until: int
+    until: datetime
 
     @property
     def approval_key(self) -> tuple[object, ...]:
-        return "shorten", self.record.group, self.record.member, self.until
+        return "shorten", self.record.group, self.record.member, _to_key(self.until)
 
 
 @dataclass(frozen=True)

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
+from datetime import datetime
 
 from ..common.driver import Connection
 from ..common.failure import as_failure
@@ -61,10 +62,10 @@ class ApplyManifest(Goal):
 
     Args:
         policy: The compiled manifest.
-        cutoff: The time against which the task compares every expiry, in microseconds since 1970 UTC.
+        cutoff: The time against which the task compares every expiry.
     """
 
-    def __init__(self, policy: Policy, cutoff: int) -> None:
+    def __init__(self, policy: Policy, cutoff: datetime) -> None:
         self.policy = leave_out_expired(policy, cutoff) if policy.directory_groups else policy
         self._cutoff = cutoff
 

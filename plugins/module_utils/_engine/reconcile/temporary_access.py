@@ -10,13 +10,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from dataclasses import replace
+from datetime import datetime, timedelta
 
 from ..catalog import temporary_access as catalog
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.grouping import select
 from ..common.problems import MISSING_RIGHT, Problem, join_names
-from ..common.timestamps import HOUR, SECOND
 from ..db.transaction import read_only
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState
@@ -62,7 +62,7 @@ class GrantTemporaryAccess(Goal):
 
         history = _find_history(records, request)
         renewal = any(_is_active(record) for record in history)
-        first = _find_series_start(history, state.server.clock or 0)
+        first = _find_series_start(history, state.server.clock)
         problems = list(judge_request(request, self._manifest, state, renewal, first, owned, lasting))
         problems += _check_revocability(connection, state, reached)
         store_problem = records.status.read_problem or records.status.write_problem
@@ -87,13 +87,13 @@ class GrantTemporaryAccess(Goal):
         self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
     ) -> Plan:
         request = self._request
-        now = (state.server.clock or 0) // SECOND * SECOND
+        now = state.server.clock.replace(microsecond=0)
         history = _find_history(records, request)
         change = OpenTemporaryAccess(
             group=request.group,
             member=request.to,
             first_granted_at=_find_series_start(history, now) or now,
-            until=now + request.hours * HOUR,
+            until=now + timedelta(hours=request.hours),
             reason=str(request.reason),
             requested_by=request.asked_by,
             approved_by=request.approved_by,
@@ -122,11 +122,11 @@ def _find_history(records: Records, request: LoanRequest) -> list[TemporaryAcces
     return [record for record in records.temporary_access if (record.group, record.member) == wanted]
 
 
-def _find_series_start(history: list[TemporaryAccess], now: int) -> int | None:
+def _find_series_start(history: list[TemporaryAccess], now: datetime) -> datetime | None:
     """Return the start of the series that a new grant would continue. An hour without access ends a series."""
     for record in reversed(history):
         end = record.revoked_at or record.until
-        if _is_active(record) or end > now - HOUR:
+        if _is_active(record) or end > now - timedelta(hours=1):
             return record.first_granted_at
     return None
 

@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from datetime import datetime
 from typing import Any
 
 from ..model.changes import (
@@ -57,9 +58,9 @@ def list_altered_roles(changes: Iterable[Change]) -> list[dict[str, Any]]:
     return [found[name] for name in sorted(found)]
 
 
-def find_expiring_roles(changes: Iterable[Change], ends: Mapping[str, int]) -> dict[str, int]:
+def find_expiring_roles(changes: Iterable[Change], ends: Mapping[str, datetime]) -> dict[str, datetime]:
     """Return the roles that get access for a time, with its first end. ``ends``: those of the manifest's lines."""
-    found: dict[str, int] = {}
+    found: dict[str, datetime] = {}
     for change in changes if ends else ():
         if isinstance(change, Grant):
             if change.target.kind == "schema" and change.privileges == {"USAGE"}:

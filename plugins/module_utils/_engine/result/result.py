@@ -16,7 +16,7 @@ from typing import Any, Callable
 
 from ..common.failure import LARGEST
 from ..common.grouping import group_by, select
-from ..common.timestamps import format_timestamp
+from ..common.timestamps import format_timestamp, from_microseconds
 from ..explain.items import build_items
 from ..model import changes as model
 from ..model.changes import Grant, Plan, Revoke, RevokeDefault, count_privileges
@@ -152,13 +152,13 @@ def _find_next_end(run: RunResult) -> str | None:
     ends = [record.until for record in run.records.expiries if record.id not in replaced and not record.orphaned]
     ends += [change.until for change in planned if change.until is not None]
     ends += [*run.ends.values(), *(loan.until for loan in run.loans)]
-    ends = [end for end in ends if end > (run.server.clock or 0)]
+    ends = [end for end in ends if end > run.server.clock]
     return format_timestamp(min(ends)) if ends else None
 
 
 def _find_usage_since(run: RunResult) -> str | None:
     for change in select(run.plan.state_changes, RecordUsage):
-        return format_timestamp(change.snapshot.since)
+        return format_timestamp(from_microseconds(change.snapshot.since))
     return run.usage.since if run.usage else None
 
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 
 from ..common.failure import Failure
 from ..common.problems import Problem
@@ -51,7 +52,7 @@ class RunResult:
     impact: Impact = field(default_factory=Impact)
     guards: tuple[Problem, ...] = ()
     ended: tuple[str, ...] = ()
-    ends: Mapping[str, int] = field(default_factory=dict)
+    ends: Mapping[str, datetime] = field(default_factory=dict)
     after: Snapshot | None = None
     usage: UsageReport | None = None
     loans: tuple[TemporaryMembership, ...] = ()

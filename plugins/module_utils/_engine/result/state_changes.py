@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ..common.grouping import group_by, select
 from ..common.privileges import PUBLIC, STORE_SCHEMA, sort_privileges
-from ..common.timestamps import format_timestamp
+from ..common.timestamps import EPOCH, format_timestamp, from_microseconds
 from ..model.records import MEMBERSHIP, ROLE, Subject
 from ..model.state_changes import (
     AddDirectoryUser,
@@ -96,7 +96,7 @@ def _describe(changes: Sequence[StateChange]) -> Iterator[_Item]:
         if roles:
             yield _Item("password_fingerprint", roles, verb, f"the password fingerprint of {join_roles(roles)}")
     for usage in select(changes, RecordUsage):
-        since = format_timestamp(usage.snapshot.since)[:16]
+        since = format_timestamp(from_microseconds(usage.snapshot.since))[:16]
         yield _Item("privilege_usage", [], "record", f"a usage snapshot (tracked since {since} UTC)")
 
 
@@ -118,7 +118,7 @@ def _describe_expiries(changes: Sequence[StateChange]) -> Iterator[_Item]:
 
 def _choose_template(change: SetExpiry) -> tuple[str, str]:
     if change.until is None:
-        return "make", f"{{}} permanent (was until {format_timestamp(change.before or 0)})"
+        return "make", f"{{}} permanent (was until {format_timestamp(change.before or EPOCH)})"
     if change.before is None or change.before == change.until:
         return "expire", f"{{}} at {format_timestamp(change.until)}"
     verb = "shorten" if change.shortens else "extend"

@@ -18,6 +18,7 @@ from typing import Any
 
 from ..common.driver import Connection
 from ..common.privileges import BOOTSTRAP_OID, STORE_SCHEMA
+from ..common.timestamps import from_microseconds
 from ..db.queries import fetch
 from ..model.records import (
     MEMBERSHIP,
@@ -179,11 +180,16 @@ def read_records(
 
     def make_expiry(row: tuple[Any, ...]) -> Expiry:
         subject = make_subject(*row[1:7])
-        expiry = Expiry(row[0], subject, *row[7:13])
+        expiry = Expiry(row[0], subject, from_microseconds(row[7]), *row[8:13])
         restored, recorded_role, recorded_name, database, database_oid = row[13:]
         renamed = (subject.role, subject.name) != (recorded_role, recorded_name)
         moved = subject.is_privilege and (database, database_oid) != (identity.database, identity.database_oid)
         return replace(expiry, outdated=restored or renamed or moved)
+
+    def make_temporary_access(row: tuple[Any, ...]) -> TemporaryAccess:
+        times = [from_microseconds(row[3]), from_microseconds(row[4])]
+        revoked_at = None if row[5] is None else from_microseconds(row[5])
+        return TemporaryAccess(row[0], respell(row[1]), respell(row[2]), times[0], times[1], revoked_at, *row[6:])
 
     fingerprints: dict[str, bytes | None] = {}
     orphaned: dict[int, str] = {}
@@ -197,9 +203,7 @@ def read_records(
         status=status,
         expiries=tuple(map(make_expiry, expiries)),
         overdue_databases=tuple(name for (name,) in overdue),
-        temporary_access=tuple(
-            TemporaryAccess(row[0], respell(row[1]), respell(row[2]), *row[3:]) for row in temporary
-        ),
+        temporary_access=tuple(map(make_temporary_access, temporary)),
         directory_users=tuple(DirectoryUser(row[0], respell(row[1]), respell(row[2]), row[3]) for row in users),
         fingerprints=fingerprints,
         orphaned_fingerprints=orphaned,

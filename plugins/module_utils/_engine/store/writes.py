@@ -17,12 +17,13 @@ import json
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any
 
 from ..common.driver import sql
 from ..common.grouping import select
 from ..common.privileges import PUBLIC, PUBLIC_OID, STORE_SCHEMA
-from ..common.timestamps import format_timestamp
+from ..common.timestamps import format_timestamp, from_microseconds
 from ..model.quoting import compose, to_text
 from ..model.records import MEMBERSHIP, ROLE, UsageSnapshot
 from ..model.snapshot import Identity
@@ -143,7 +144,7 @@ def _new_row(role: str, write: PendingWrite, identity: Identity) -> dict[str, An
     }
 
 
-def _expiry_row(change: SetExpiry, until: int, write: PendingWrite, identity: Identity) -> dict[str, Any]:
+def _expiry_row(change: SetExpiry, until: datetime, write: PendingWrite, identity: Identity) -> dict[str, Any]:
     subject = change.subject
     row = _new_row(subject.role, write, identity)
     row.update(kind=subject.kind, until=format_timestamp(until), entry=change.entry)
@@ -204,7 +205,7 @@ def _invalidate_fingerprints(write: PendingWrite, identity: Identity) -> list[st
 
 
 def _record_usage(snapshot: UsageSnapshot, identity: Identity) -> list[str]:
-    now = format_timestamp(snapshot.recorded_at)
+    now = format_timestamp(from_microseconds(snapshot.recorded_at))
     rows = []
     for seen in snapshot.seen:
         row = dict(zip(("role", "privilege", "schema", "object", "statements"), seen))
@@ -213,8 +214,8 @@ def _record_usage(snapshot: UsageSnapshot, identity: Identity) -> list[str]:
         "database_oid": identity.database_oid,
         "system_identifier": identity.system_identifier,
         "recorded_at": now,
-        "began": format_timestamp(snapshot.began),
-        "since": format_timestamp(snapshot.since),
+        "began": format_timestamp(from_microseconds(snapshot.began)),
+        "since": format_timestamp(from_microseconds(snapshot.since)),
         "counters": snapshot.counters,
         "calls": snapshot.calls,
     }

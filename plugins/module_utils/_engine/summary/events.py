@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import datetime
 
 from ..catalog.hba_rules import AuthenticationChange
 from ..common.grouping import group_by, select
@@ -148,12 +149,12 @@ def _describe_attributes(change: AlterRole | CreateRole, state: Snapshot) -> Ite
             )
             predicate = Tenses(f"will change {values}", f"changed {values}")
             # The password stops working.
-            lost = attribute == "valid_until" and isinstance(value, int) and value <= (state.server.clock or 0)
+            lost = attribute == "valid_until" and isinstance(value, datetime) and value <= state.server.clock
         yield attribute.upper().replace("_", " "), predicate, lost
 
 
 def _show_attribute(attribute: str, value: Value) -> str:
-    return format_timestamp(value) if attribute == "valid_until" else str(value).lower()
+    return format_timestamp(value) if isinstance(value, datetime) else str(value).lower()
 
 
 def _quote_value(value: str) -> str:

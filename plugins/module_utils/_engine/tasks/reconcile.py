@@ -19,6 +19,7 @@ from ..common.failure import Failure, as_failure
 from ..common.grouping import select
 from ..common.nested import iter_leaves as leaves
 from ..common.problems import ManifestInvalid, Problem, add_lines, join_names
+from ..common.timestamps import EPOCH
 from ..db.connection import connect, describe_server, is_private, require_psycopg, same_server, split_address
 from ..db.signals import Signals
 from ..db.transaction import read_only
@@ -200,7 +201,7 @@ class _DatabaseRun:
         #: Why the task fails, after it has done everything else.
         self.problems: list[Problem] = []
         #: The server time against which every expiry is compared.
-        self.cutoff = 0
+        self.cutoff = EPOCH
         #: The creation of the state store, if the latest plan includes it.
         self.store_creation: list[CreateStore] = []
         self._expiry_done = False
@@ -387,7 +388,8 @@ class _DatabaseRun:
                 with read_only(connection, options):
                     identity = read_identity(connection)
                 check_cluster(identity.system_identifier, options.expected_system_identifier)
-                self.cutoff = self.cutoff or identity.clock
+                if self.cutoff == EPOCH:
+                    self.cutoff = identity.clock
                 with closing(Store(identity, options)) as store:
                     yield connection, store, options
             except Failure as failure:

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from zlib import crc32
 
 from ..common.driver import Connection
+from ..common.timestamps import to_microseconds
 from ..db.queries import SYSTEM_IDENTIFIER, Query, fetch
 from ..model.quoting import compose
 from ..model.records import UsageSnapshot
@@ -420,7 +421,7 @@ def read_usage(
     since, lost = max(server.since for server in servers), any(one.lost for one in counters.values())
     recorded = snapshot or UsageSnapshot(seen=(), began=0, recorded_at=0, since=0, counters={}, calls={})
     began, noted_since, noted, calls = recorded.began, recorded.since, recorded.counters, recorded.calls
-    clock = int(state.server.clock or 0)
+    clock = to_microseconds(state.server.clock)
     if not began or noted_since > clock:
         # They came with a copy of the database, or from a clock that was wrong.
         began, noted = 0, {}

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from ..common.driver import Connection
 from ..common.failure import Failure
+from ..common.timestamps import to_microseconds
 from ..db.transaction import read_only
 from ..model.options import RunOptions
 from ..model.records import StoreStatus, UsageSnapshot
@@ -44,7 +45,7 @@ def plan_snapshot(usage: UsageEvidence, state: Snapshot) -> RecordUsage:
     """Return the change that records the usage. Raises Failure if the server has no statement statistics."""
     if usage.counters is None:
         raise Failure("not_supported", f"could not take a usage snapshot: {usage.problem}")
-    clock = state.server.clock or 0
+    clock = to_microseconds(state.server.clock)
     # After lost statements, the tracking period starts again.
     since = clock if usage.problem else usage.since
     known = {row[:4]: row.statements for row in usage.seen}

@@ -14,7 +14,7 @@ from typing import NamedTuple, Optional
 
 from ..access.role_sets import IMMEDIATE, RoleGraph
 from ..common.privileges import BOOTSTRAP_OID
-from ..common.timestamps import format_timestamp
+from ..common.timestamps import format_timestamp, from_microseconds, to_microseconds
 from ..model.snapshot import Snapshot
 from .evidence import MERGES_RENAMED, Seen, Statement, UsageEvidence
 from .statement_text import (
@@ -326,7 +326,7 @@ class UsageReport:
     def _add_references(self, trace: _Trace, statement: Statement, text: str, words: Set[str]) -> None:
         """Record the objects that a statement names, and the functions that it calls, as used."""
         verb = find_verb(text)
-        last = int(self._state.server.clock or 0) if self._usage.stored and statement.new else 0
+        last = to_microseconds(self._state.server.clock) if self._usage.stored and statement.new else 0
         for reference in find_references(text):
             trace.add_use(reference, {verb: last})
         for word in words & self._functions:
@@ -436,7 +436,7 @@ class UsageReport:
     @property
     def since(self) -> str | None:
         """Since when all statements are known, None if they are not."""
-        return None if self._usage.problem else format_timestamp(self._usage.since)
+        return None if self._usage.problem else format_timestamp(from_microseconds(self._usage.since))
 
     def describe(
         self, grantee: int, kind: str, schema: str | None, names: Iterable[str], privilege: str
@@ -547,4 +547,4 @@ def format_usage(usage: str) -> str:
 
 def write_time(microseconds: int) -> str:
     """Return a point in time to the minute."""
-    return f"{format_timestamp(microseconds // 60_000_000 * 60_000_000)[:16]} UTC"
+    return f"{format_timestamp(from_microseconds(microseconds // 60_000_000 * 60_000_000))[:16]} UTC"

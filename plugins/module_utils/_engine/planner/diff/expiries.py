@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 
 from ...model.desired_state import DesiredState
 from ...model.policy import Assertion, DesiredMembership, DesiredRole, GrantEntry
@@ -18,7 +19,7 @@ from ...model.snapshot import Snapshot
 
 @dataclass
 class _Expiries:
-    """The expiries of a policy's entries, split at the current time. Times are microseconds since 1970 UTC.
+    """The expiries of a policy's entries, split at the current time.
 
     Attributes:
         now: The server's time.
@@ -26,13 +27,13 @@ class _Expiries:
         upcoming: The earliest expiry of each other entry, by source location.
     """
 
-    now: int
+    now: datetime
     passed: list[str] = field(default_factory=list)
-    upcoming: dict[str, int] = field(default_factory=dict)
+    upcoming: dict[str, datetime] = field(default_factory=dict)
 
-    def check(self, until: object, source: str) -> bool:
+    def check(self, until: datetime | None, source: str) -> bool:
         """Record an entry's expiry, if it has one, and return whether it has passed."""
-        if not isinstance(until, int):
+        if until is None:
             return False
         if until > self.now:
             self.upcoming[source] = min(until, self.upcoming.get(source, until))
@@ -41,13 +42,15 @@ class _Expiries:
         return True
 
 
-def apply_ends(policy: DesiredState, state: Snapshot, now: int, expired_roles: Collection[str] = ()) -> DesiredState:
+def apply_ends(
+    policy: DesiredState, state: Snapshot, now: datetime, expired_roles: Collection[str] = ()
+) -> DesiredState:
     """Return the policy with each entry whose ``until`` has passed turned into an ordinary revocation.
 
     Args:
         policy: The policy, without schema patterns.
         state: The cluster's roles.
-        now: The server's time, in microseconds since 1970 UTC.
+        now: The server's time.
         expired_roles: Undeclared roles that have expired. Entries that name them grant nothing.
     """
     if policy.first_expiry is None and not expired_roles:

@@ -10,12 +10,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from datetime import datetime, timedelta
 
 from ...common.grouping import select
 from ...common.patterns import matches_any
 from ...common.privileges import is_predefined
 from ...common.problems import Problem, join_names
-from ...common.timestamps import HOUR, format_timestamp
+from ...common.timestamps import format_timestamp
 from ...model.changes import Change, DropRole, Plan, RemoveMember
 from ...model.desired_state import DesiredState, TemporaryMembership
 from ...model.memberships import Memberships
@@ -48,7 +49,7 @@ def apply_loans(
         for grantor in record.grantors:
             row = group, member, grantor if state.server.version >= 16 else None
             lent.add(row)
-            if _remains_temporary(record, policy, state.server.clock or 0):
+            if _remains_temporary(record, policy, state.server.clock):
                 loans.setdefault(row, replace(_as_loan(record), expired=record.id in revoked_ids))
     return replace(policy, temporary_memberships=loans, temporary_rows=frozenset(lent))
 
@@ -58,7 +59,7 @@ def _as_loan(record: TemporaryAccess | OpenTemporaryAccess) -> TemporaryMembersh
     return TemporaryMembership(record.group, record.member, record.first_granted_at, record.until, *request)
 
 
-def _remains_temporary(record: TemporaryAccess, policy: DesiredState, now: int) -> bool:
+def _remains_temporary(record: TemporaryAccess, policy: DesiredState, now: datetime) -> bool:
     if (record.group, record.member) in policy.memberships or record.member in policy.removed_users:
         return False
     if _is_declared(record.member, policy) and not policy.roles[record.member].attributes.get("login"):
@@ -108,7 +109,7 @@ def judge_request(
     policy: Policy,
     state: Snapshot,
     renewal: bool,
-    first: int | None,
+    first: datetime | None,
     owned: Mapping[int, int],
     lasting: Mapping[int, str],
 ) -> Iterator[Problem]:
@@ -141,7 +142,7 @@ def judge_request(
     if not renewal and any((row.group, row.member) == (group, member) for row in state.memberships):
         message = f"{request.to} is a member of {request.group} already"
         yield Problem(path="lend.to", role=request.to, message=message)
-    yield from _check_duration(request, lending.hours, first, state.server.clock or 0)
+    yield from _check_duration(request, lending.max_duration, first, state.server.clock)
     yield from _check_justification(request)
     schemas = [schema.name for schema in state.schemas.values()]
     if policy.assertions and policy.schemas and not any(matches_any(name, [*policy.schemas]) for name in schemas):
@@ -150,12 +151,14 @@ def judge_request(
     yield from _find_ways_to_keep(request, state, reached.find_groups(group), owned, lasting)
 
 
-def _check_duration(request: LoanRequest, max_hours: int, first: int | None, now: int) -> Iterator[Problem]:
-    """Yield a problem if the access would exceed ``max_hours``, counted from the first grant that it extends."""
+def _check_duration(
+    request: LoanRequest, max_duration: timedelta, first: datetime | None, now: datetime
+) -> Iterator[Problem]:
+    """Yield a problem if the access would exceed ``max_duration``, counted from the first grant that it extends."""
     began = now if first is None else first
-    left = (began + max_hours * HOUR - now) // HOUR
+    left = (began + max_duration - now) // timedelta(hours=1)
     if request.hours > left:
-        message = f"{request.group} can be lent for {max_hours} hours at most"
+        message = f"{request.group} can be lent for {max_duration // timedelta(hours=1)} hours at most"
         if first is not None:
             message += f", and {request.to} has had it since {format_timestamp(first)[:16]} UTC"
         most = f"{left} hours or less" if left > 1 else "1 hour"

@@ -13,6 +13,7 @@ run after it.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from datetime import datetime, timedelta
 
 from ...common.privileges import PUBLIC
 from ...common.problems import join_names
@@ -30,8 +31,8 @@ from ...model.changes import (
 from ...model.policy import Policy
 from ...model.snapshot import Snapshot
 
-#: How long before its declared expiry a role is warned about, in microseconds.
-EXPIRY_NOTICE = 14 * 24 * 3600 * 1_000_000
+#: How long before its declared expiry a role is warned about.
+EXPIRY_NOTICE = timedelta(days=14)
 
 #: From this many grantees on, an object is warned of, and revokes on it run before grants.
 CROWDED = 1500
@@ -119,7 +120,7 @@ def expiring(policy: Policy, state: Snapshot) -> list[str]:
     for desired in policy.roles.values():
         # What ends by `until` is in `ended` and `next_end`.
         until = desired.attributes.get("valid_until") if desired.until is None and not desired.expired else None
-        if now is None or isinstance(until, str) or until is None or until > now + EXPIRY_NOTICE:
+        if not isinstance(until, datetime) or until > now + EXPIRY_NOTICE:
             continue
         when = "is in the past" if until <= now else "is less than 14 days away"
         warnings.append(f"role {desired.name}: password_valid_until {format_timestamp(until)} {when}")

@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import timedelta
 from typing import Any, Callable
 
 from ...common.timestamps import format_timestamp
@@ -56,10 +57,12 @@ def build_report(
         "review": {
             "database": server.database,
             "system_identifier": server.system_identifier,
-            "time": format_timestamp(server.clock or 0),
+            "time": format_timestamp(server.clock),
             "usage_since": run.usage.since if run.usage else None,
             "rows": list_review(run.survey, run.usage, state, changes, planned=check_mode),
-            "last_days": {entry: format_timestamp(end - 1)[:10] for entry, end in run.ends.items()},
+            "last_days": {
+                entry: format_timestamp(end - timedelta(microseconds=1))[:10] for entry, end in run.ends.items()
+            },
             "line_numbers": dict(policy.line_numbers),
             "additive_roles": [name for name, role in policy.roles.items() if role.additive],
             "ignored_roles": [role.name for role in state.roles.values() if is_ignored(role.name, policy)],

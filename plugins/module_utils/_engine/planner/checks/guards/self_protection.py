@@ -13,13 +13,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence, Set
+from datetime import datetime
 
 from ....access.role_sets import AFTER_SET_ROLE
 from ....catalog.hba_rules import AuthenticationChange
 from ....common.grouping import select
 from ....common.privileges import BOOTSTRAP_OID
 from ....common.problems import Problem
-from ....common.timestamps import Instant
+from ....common.timestamps import is_past
 from ....model.changes import AlterRole, Change, DropRole, SetConfig, SkippedChange
 from ....model.snapshot import RoleRef, Snapshot
 from ...projection.access import PlannedAccess
@@ -132,7 +133,7 @@ def _by_name(change: AlterRole, before: Snapshot, after: Snapshot) -> list[str]:
         return []
     lost = [name for name in ARMS if change.attributes.get(name) is False and name not in change.omitted]
     if oid == before.server.session_user and not change.external:
-        if _is_over(change.attributes.get("valid_until"), before.server.clock):
+        if is_past(change.attributes.get("valid_until"), before.server.clock):
             lost.append("valid_until")
         # A superuser's connections are not limited.
         if change.attributes.get("connection_limit") == 0 and not after.roles[oid].superuser:
@@ -140,10 +141,10 @@ def _by_name(change: AlterRole, before: Snapshot, after: Snapshot) -> list[str]:
     return lost
 
 
-def _lost(change: AlterRole, clock: int | None) -> list[str]:
+def _lost(change: AlterRole, clock: datetime) -> list[str]:
     """Return what makes a superuser useless: lost attributes, and an expiry in the past."""
     lost = [name for name in ("superuser", "login") if change.attributes.get(name) is False]
-    return lost + (["valid_until"] if _is_over(change.attributes.get("valid_until"), clock) else [])
+    return lost + (["valid_until"] if is_past(change.attributes.get("valid_until"), clock) else [])
 
 
 def _able(state: Snapshot) -> Set[int]:
@@ -152,14 +153,8 @@ def _able(state: Snapshot) -> Set[int]:
     return {
         role.oid
         for role in state.roles.values()
-        if role.superuser and role.login and (role.oid == login or not _is_over(role.valid_until, clock))
+        if role.superuser and role.login and (role.oid == login or not is_past(role.valid_until, clock))
     }
-
-
-def _is_over(until: Instant | None, clock: int | None) -> bool:
-    if until == "-infinity":
-        return True
-    return isinstance(until, int) and clock is not None and until <= clock
 
 
 def _who(oid: int, state: Snapshot) -> str:

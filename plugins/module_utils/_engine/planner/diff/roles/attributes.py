@@ -12,10 +12,12 @@ import difflib
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
+from datetime import datetime
 from typing import Any
 
 from ....common.privileges import BOOTSTRAP_OID, is_predefined
 from ....common.problems import Problem
+from ....common.timestamps import MINUS_INFINITY, is_past
 from ....model.changes import AlterRole, Change, CommentRole, CreateRole, SetConfig
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
 from ....model.settings import fold_name, matches_stored_value
@@ -136,7 +138,7 @@ def _alter(desired: DesiredRole, role: Role, state: Snapshot) -> Iterator[Change
 
 
 def _is_later(new: object, current: object) -> bool:
-    return isinstance(new, int) and isinstance(current, int) and new > current
+    return isinstance(new, datetime) and current != MINUS_INFINITY and new != current and is_past(current, new)
 
 
 def _set_config(desired: DesiredRole, ref: RoleRef, stored: Mapping[str, str], state: Snapshot) -> Iterator[SetConfig]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence, Set
 from dataclasses import replace
+from datetime import datetime
 from typing import Any
 
 from ....common.grouping import group_by
@@ -24,11 +25,11 @@ from ..filters import is_ignored
 from .memberships import with_membership_changes
 
 
-def leave_out_expired(policy: Policy, now: int) -> Policy:
+def leave_out_expired(policy: Policy, now: datetime) -> Policy:
     """Return the policy as if its lists had no ends, and only had the people whose time is not over.
 
     So they leave like all others, within ``max_leaving``. Their other memberships with the same end count as a part of
-    the list. ``now``: the server's time, in microseconds since 1970 UTC.
+    the list. ``now``: the server's time.
     """
     ends = {(edge.member, edge.until) for edge in policy.memberships.values() if edge.group in policy.directory_groups}
     edges = {}

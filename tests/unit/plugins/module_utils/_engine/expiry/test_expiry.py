@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import from_microseconds
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.expiry.due import find_due
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions, RunOptions
@@ -58,7 +59,7 @@ def test_additive_mode_adds_no_expiry_to_existing_access() -> None:
 
 def test_only_the_approved_expiry_is_accepted() -> None:
     state = World().state
-    planned = SetExpiry(APP, until=2_000_000, before=1_000_000)
+    planned = SetExpiry(APP, until=from_microseconds(2_000_000), before=from_microseconds(1_000_000))
     approval = {"digest": compute_digest(state.server, PolicyOptions(), [], state_changes=[planned])}
 
     def check(change: SetExpiry, *approved: dict[str, str]) -> list[str]:
@@ -68,7 +69,7 @@ def test_only_the_approved_expiry_is_accepted() -> None:
     assert check(planned, approval) == []
     assert check(planned) == ["not_approved"]
     for other in (
-        replace(planned, until=3_000_000),
+        replace(planned, until=from_microseconds(3_000_000)),
         replace(planned, until=None),
         replace(planned, subject=Subject(ROLE, "other")),
     ):
@@ -76,6 +77,6 @@ def test_only_the_approved_expiry_is_accepted() -> None:
 
 
 def test_an_expiry_is_due_once_and_only_after_its_grant_has_committed() -> None:
-    due = Expiry("id", APP, until=10)
-    others = (replace(due, until=11), replace(due, revoked=True), replace(due, in_flight=True))
-    assert find_due(Records(expiries=(due, *others)), 10) == [due]
+    due = Expiry("id", APP, until=from_microseconds(10))
+    others = (replace(due, until=from_microseconds(11)), replace(due, revoked=True), replace(due, in_flight=True))
+    assert find_due(Records(expiries=(due, *others)), from_microseconds(10)) == [due]

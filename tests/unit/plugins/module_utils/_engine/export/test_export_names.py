@@ -10,6 +10,10 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.names import fits, routine_fits
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import is_provider_here
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import TEXTS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import (
+    from_microseconds,
+    parse_catalog_timestamp,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.names import find_pattern, matches
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.roles import written
 
@@ -72,11 +76,11 @@ def test_which_routines_a_rule_can_name(label: str, name: str, fit: bool) -> Non
 
 
 def test_points_in_time() -> None:
-    assert written(0) == "1970-01-01T00:00:00Z"
-    assert written(-1) == "1969-12-31T23:59:59.999999Z"
-    assert written(253402300800000000) is None
+    assert written(parse_catalog_timestamp("0")) == "1970-01-01T00:00:00Z"
+    assert written(parse_catalog_timestamp("-1")) == "1969-12-31T23:59:59.999999Z"
+    assert written(parse_catalog_timestamp("253402300800000000")) is None
     assert written("-infinity") is None
-    for instant in (0, -1, 1234567890123456, -62135596800000000, 253402300799999999):
+    for instant in map(from_microseconds, (0, -1, 1234567890123456, -62135596800000000, 253402300799999999)):
         assert TEXTS["instant"](written(instant)) == instant
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import from_microseconds
 
 pytest.importorskip("yaml")
 
@@ -73,7 +74,7 @@ def test_a_file_holds_the_sections(tmp_path: Path) -> None:
     assert manifest.roles["app"].attributes == {
         "login": True,
         "connection_limit": 5,
-        "valid_until": 1801350000 * 10**6,
+        "valid_until": from_microseconds(1801350000 * 10**6),
     }
     assert manifest.rules[0].name == "public"
 

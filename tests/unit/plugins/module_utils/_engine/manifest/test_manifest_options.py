@@ -16,6 +16,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     Problem,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import from_microseconds
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest import spec
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import (
     DefaultPrivilegeEntry,
@@ -621,13 +622,13 @@ def test_omitted_is_not_false() -> None:
 @pytest.mark.parametrize(
     "text, value",
     [
-        ("1970-01-01T00:00:00Z", 0),
-        ("1970-01-01 01:00:00+01:00", 0),
-        ("1970-01-01T00:00+00", 0),
-        ("1970-01-01T00:00:00.000001Z", 1),
-        ("1969-12-31T23:59:59.999999z", -1),
-        ("1970-01-01T00:00:00-0130", 5400 * 10**6),
-        ("9999-12-31T23:59:59.999999+00:00", 253402300799999999),
+        ("1970-01-01T00:00:00Z", from_microseconds(0)),
+        ("1970-01-01 01:00:00+01:00", from_microseconds(0)),
+        ("1970-01-01T00:00+00", from_microseconds(0)),
+        ("1970-01-01T00:00:00.000001Z", from_microseconds(1)),
+        ("1969-12-31T23:59:59.999999z", from_microseconds(-1)),
+        ("1970-01-01T00:00:00-0130", from_microseconds(5400 * 10**6)),
+        ("9999-12-31T23:59:59.999999+00:00", from_microseconds(253402300799999999)),
         ("infinity", "infinity"),
         ("Infinity", "infinity"),
     ],

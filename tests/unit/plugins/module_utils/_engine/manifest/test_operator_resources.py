@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import from_microseconds
 
 pytest.importorskip("yaml")
 
@@ -118,7 +119,7 @@ FLAGS: list[tuple[str, Any, str, Any]] = [
     ("bypassrls", True, "bypassrls", True),
     ("connectionLimit", 0, "connection_limit", 0),
     ("connectionLimit", -1, "connection_limit", -1),
-    ("validUntil", "2026-12-31T23:59:59Z", "valid_until", 1798761599000000),
+    ("validUntil", "2026-12-31T23:59:59Z", "valid_until", from_microseconds(1798761599000000)),
     ("validUntil", None, "valid_until", None),
     ("inherit", None, "inherit", None),
 ]
@@ -141,7 +142,7 @@ def test_an_unquoted_date_is_a_point_in_time(tmp_path: Path) -> None:
         validUntil: 2026-12-31T23:59:59+01:00
     """
     (found,) = read_files([write(tmp_path, text)]).roles.values()
-    assert found.attributes == {"valid_until": 1798757999000000}
+    assert found.attributes == {"valid_until": from_microseconds(1798757999000000)}
 
 
 @pytest.mark.parametrize("flags", [None, {}], ids=["null", "empty"])

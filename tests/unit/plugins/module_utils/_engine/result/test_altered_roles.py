@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import EPOCH
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     AlterRole,
@@ -35,7 +36,7 @@ def test_each_role_has_one_item_by_name() -> None:
             CommentRole(A, "new", None, "x", created=True),
             SetConfig(A, "work_mem", ("1MB",), None, "x", created=True),
             SetPassword(A, "x", created=True),
-            AlterRole(B, {"connection_limit": 3, "login": True, "valid_until": 5}, {}, frozenset(), "x"),
+            AlterRole(B, {"connection_limit": 3, "login": True, "valid_until": EPOCH}, {}, frozenset(), "x"),
             CommentRole(B, "hunter2", "x", "x"),
             SetConfig(B, "search_path", ("s",), None, "x"),
             SetPassword(D, "x", clear=True),

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import EPOCH
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     AlterRole,
@@ -122,7 +123,7 @@ def test_a_password_is_changed_or_removed_and_never_shown() -> None:
 
 def test_roles_read_like_the_manifest() -> None:
     before, after = sides(
-        CreateRole(RoleRef(-1, "new"), {"login": True, "valid_until": 0}, ""),
+        CreateRole(RoleRef(-1, "new"), {"login": True, "valid_until": EPOCH}, ""),
         AlterRole(A, {"login": True}, {"login": False}, frozenset(), ""),
         AlterRole(A, {"createdb": False}, {"createdb": True}, frozenset(("createdb",)), ""),
         CommentRole(B, "new: text", "old", ""),

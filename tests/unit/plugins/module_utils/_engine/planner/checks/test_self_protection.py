@@ -7,10 +7,12 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import timedelta
 from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import BOOTSTRAP_OID
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import from_microseconds
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AlterRole,
     DropRole,
@@ -31,7 +33,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
-NOW = 1_700_000_000_000_000
+NOW = from_microseconds(1_700_000_000_000_000)
 
 
 def alter(world: World, name: str, *omitted: str, external: bool = False, **attributes: Any) -> AlterRole:
@@ -63,13 +65,13 @@ def server() -> World:
         ("root", {"superuser": False}, "lose SUPERUSER"),
         ("root", {"createrole": False}, "lose CREATEROLE"),
         ("root", {"createrole": False, "superuser": False}, "lose SUPERUSER and lose CREATEROLE"),
-        ("root", {"connection_limit": 0, "valid_until": NOW - 1}, None),
+        ("root", {"connection_limit": 0, "valid_until": NOW - timedelta(microseconds=1)}, None),
         ("root", {"createdb": False, "inherit": False}, None),
         ("lo", {"login": False}, "lose LOGIN"),
         ("lo", {"connection_limit": 0}, "have a connection limit of 0"),
         ("lo", {"connection_limit": 1}, None),
         ("lo", {"valid_until": NOW}, "be expired"),
-        ("lo", {"valid_until": NOW + 1}, None),
+        ("lo", {"valid_until": NOW + timedelta(microseconds=1)}, None),
         ("lo", {"valid_until": "infinity"}, None),
         ("lo", {"login": True}, None),
     ],
@@ -101,7 +103,14 @@ def test_the_bootstrap_superuser_is_disarmed_by_nobody() -> None:
     for name in ("superuser", "login", "createrole"):
         change = alter(world, "postgres", external=True, **{name: False})
         assert refused(world, external=[change]) == {"postgres": f"lose {name.upper()}"}
-    harmless = alter(world, "postgres", external=True, connection_limit=0, valid_until=NOW - 1, createdb=False)
+    harmless = alter(
+        world,
+        "postgres",
+        external=True,
+        connection_limit=0,
+        valid_until=NOW - timedelta(microseconds=1),
+        createdb=False,
+    )
     assert refused(world, external=[harmless]) == {}
     assert refused(world, external=[alter(world, "admin", external=True, login=False)]) == {}
 
@@ -113,8 +122,8 @@ LAST = "lose SUPERUSER and lose LOGIN"
     ("other", "words"),
     [
         ({"superuser": True, "login": True}, None),
-        ({"superuser": True, "login": True, "valid_until": NOW + 1}, None),
-        ({"superuser": True, "login": True, "valid_until": NOW - 1}, LAST),
+        ({"superuser": True, "login": True, "valid_until": NOW + timedelta(microseconds=1)}, None),
+        ({"superuser": True, "login": True, "valid_until": NOW - timedelta(microseconds=1)}, LAST),
         ({"superuser": True, "login": True, "valid_until": "-infinity"}, LAST),
         ({"superuser": True}, LAST),
         ({"login": True}, LAST),

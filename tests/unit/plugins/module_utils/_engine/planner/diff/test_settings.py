@@ -355,7 +355,7 @@ def test_settings_count_as_roles_altered() -> None:
 def test_an_expiry_that_is_over_or_near(days: int | None, words: str | None) -> None:
     made = World()
     moment = datetime.datetime(2027, 1, 1, tzinfo=datetime.timezone.utc)
-    made.clock = int(moment.timestamp()) * 1_000_000
+    made.clock = moment
     until = "infinity" if days is None else (moment + datetime.timedelta(days=days)).isoformat()
     warnings = made.plan({"roles": [{"name": "r", "password_valid_until": until}]}).warnings
     assert len(warnings) == (1 if words else 0)

@@ -10,7 +10,10 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import format_timestamp
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import (
+    format_timestamp,
+    parse_catalog_timestamp,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     BATCH,
     AddMember,
@@ -352,7 +355,7 @@ def test_two_changes_of_one_roles_attributes_are_one_statement() -> None:
     ],
 )
 def test_a_point_in_time_reads_the_same_everywhere(value: Any, expected: str) -> None:
-    assert format_timestamp(value) == expected
+    assert format_timestamp(parse_catalog_timestamp(str(value))) == expected
 
 
 def test_members_with_the_same_options_share_a_statement() -> None:

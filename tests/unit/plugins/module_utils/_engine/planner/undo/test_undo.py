@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import AFTER_RANGE, EPOCH
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     Plan,
     RemoveMember,
@@ -70,7 +71,9 @@ def test_what_is_made_goes_dependents_first() -> None:
 
 def test_attributes_settings_and_comments_come_back() -> None:
     world = World()
-    world.role("a", login=True, connection_limit=5, valid_until=0, comment="old", config={"search_path": 'x, "Y z"'})
+    world.role(
+        "a", login=True, connection_limit=5, valid_until=EPOCH, comment="old", config={"search_path": 'x, "Y z"'}
+    )
     world.setting("work_mem")
     world.setting("search_path")
     manifest = {"roles": [{"name": "a", "comment": "new", "connection_limit": 7, "config": {"work_mem": "1MB"}}]}
@@ -84,7 +87,7 @@ def test_attributes_settings_and_comments_come_back() -> None:
 
 def test_an_expiry_that_cannot_be_spelt_is_left() -> None:
     world = World()
-    world.role("a", valid_until=10**18)
+    world.role("a", valid_until=AFTER_RANGE)
     undo = way_back(world, {"roles": declared("a")})
     assert written(undo) == []
     assert undo.left == ("the expiry of role a was a date that only the server can write",)

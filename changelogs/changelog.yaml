@@ -41,7 +41,7 @@ releases:
         with examples that tests run.
       - pg_role_reconcile - ``expected_digest`` applies only the plan that was approved,
         ``require_digest`` no other, ``expected_system_identifier`` only in the right
-        cluster, and ``rehearse`` proves in check mode that the plan works.
+        cluster, and ``trial_apply`` proves in check mode that the plan works.
       - pg_role_reconcile - ``explain`` says why a role has what it has, by which
         way and which rule.
       - pg_role_reconcile - ``plan_file`` and ``undo_file`` write the plan and the

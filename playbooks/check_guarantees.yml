@@ -1,6 +1,6 @@
 ---
 # ansible-playbook pg_access.reconcile.check_guarantees -e manifest=access/shop.yml
-- name: Check the guarantees of a manifest without a server
+- name: Check the assertions of a manifest without a server
   hosts: localhost
   connection: local
   gather_facts: false
@@ -15,10 +15,10 @@
       ansible.builtin.debug:
         msg: "Not judged: privileges that the manifest does not give, owners of tables, functions, views and foreign keys."
 
-    - name: Judge the guarantees
+    - name: Judge the assertions
       ansible.builtin.assert:
         that: _broken | length == 0
         fail_msg: "{{ _broken }}"
-        success_msg: "All guarantees are true ({{ _parts.values() | map('from_yaml') | map(attribute='guarantees', default=[]) | flatten | length }})."
+        success_msg: "All assertions are true ({{ _parts.values() | map('from_yaml') | map(attribute='assertions', default=[]) | flatten | length }})."
       vars:
         _broken: "{{ _parts | pg_access.reconcile.broken_guarantees }}"

@@ -37,7 +37,7 @@
         login_db: "{{ login_db | default(omit) }}"
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
-        max_leaving: "{{ max_leaving | default(omit) }}"
+        max_member_removals: "{{ max_member_removals | default(omit) }}"
         output_dir: "{{ output_dir | regex_replace('^(?!/)', _folder) if output_dir is defined else omit }}"
         plan: "{{ plan | regex_replace('^(?!/)', _folder) if plan is defined else omit }}"
         manifest: "{{ (_files | map('regex_replace', '^(?!/)', _folder)) + [_people] }}"

@@ -15,5 +15,5 @@
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
         manifest: {}
-        reconciliation_mode: ends_only
+        reconciliation_mode: expired_only
         lend: "{{ {'group': group, 'to': to | default(''), 'hours': 0} if group | default('', true) else omit }}"

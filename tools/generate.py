@@ -203,7 +203,7 @@ _TABLES = {
     "default grants": ("default_privileges", "grant"),
     "profiles": ("profiles",),
     "retirements": ("retirements",),
-    "guarantees": ("guarantees",),
+    "assertions": ("assertions",),
 }
 
 

@@ -644,7 +644,7 @@ reconcile/pipeline.py:
     tests: tests/server/resilience/test_unattended.py::test_run_waits_for_its_turn
   - fault: A run fails where another session was quicker, and does not try again
     in: reconcile
-    replace: '("collision", "not_converged")'
+    replace: '("concurrent_update", "not_converged")'
     with: ("not_converged",)
     tests: tests/server/resilience/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
 

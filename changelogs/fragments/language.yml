@@ -2,7 +2,7 @@
 major_changes:
   - 'pg_role_reconcile - for the schemas under ``schemas`` the manifest is complete, also for ``PUBLIC``. Everywhere else a line only adds, and ``state: absent`` revokes.'
   - 'pg_role_reconcile - ``name: "*"`` also means later objects, and USAGE on the schema comes with the first privilege on something in it. Lines that were only for this are not needed.'
-  - pg_role_reconcile - ``until`` ends access, ``exclusive`` takes it from everybody else, and ``guarantees`` say what must stay true about it.
+  - pg_role_reconcile - ``until`` ends access, ``exclusive`` takes it from everybody else, and ``assertions`` say what must stay true about it.
 breaking_changes:
   - pg_role_reconcile - the items of ``suppressed_revokes`` are lines to paste into the manifest, no longer one item with a statement for each object.
   - pg_role_reconcile - the option ``manifest`` takes files, folders and sections. Sections are no options of the task any more, and ``manifest_files`` is gone.

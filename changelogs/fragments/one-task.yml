@@ -10,7 +10,7 @@ breaking_changes:
   - pg_role_reconcile - passwords only come from the option ``passwords``, and their roles say ``login true``. ``password``, ``password_from_env`` and ``password_format`` are gone from ``roles``.
   - pg_role_reconcile - ``update_password`` is ``on_drift`` by default, so a superuser needs no ``fingerprint_key``.
   - pg_role_reconcile - a role that is dropped leaves every database. ``all_databases`` is gone, and ``reassign_owned_to`` includes ``drop_owned``.
-  - pg_role_reconcile - in the result, ``summary`` has the lines for people, ``counts`` the numbers, and ``left_alone`` replaces ``withheld``. The error code ``plan_changed`` is now ``not_approved``.
+  - pg_role_reconcile - in the result, ``summary`` has the lines for people, ``counts`` the numbers, and ``skipped_changes`` replaces ``withheld``. The error code ``plan_changed`` is now ``not_approved``.
   - reconcile role - its variables are the options of the task with ``reconcile_`` in front. The playbooks ``apply`` and ``check`` and seven filters are gone.
   - awx_job_template role - the modes, ``awx_job_template_max_drops`` and ``awx_job_template_max_revokes`` are gone. ``awx_job_template_more_credentials`` is now ``awx_job_template_extra_credentials``.
 minor_changes:

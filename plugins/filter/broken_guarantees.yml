@@ -1,10 +1,10 @@
 ---
 DOCUMENTATION:
   name: broken_guarantees
-  short_description: Judge the guarantees of a manifest without a server
+  short_description: Judge the assertions of a manifest without a server
   version_added: 1.0.0
   description:
-    - Says which lines of a manifest open a way around its own C(guarantees). The playbook
+    - Says which lines of a manifest open a way around its own C(assertions). The playbook
       C(pg_access.reconcile.check_guarantees) uses it, for example for each merge request.
     - A manifest alone does not show what else there is in a database, such as other privileges, owners, functions, views
       and foreign keys. M(pg_access.reconcile.pg_role_reconcile) judges all that before each plan.
@@ -17,7 +17,7 @@ DOCUMENTATION:
       required: true
 
 EXAMPLES: |
-  - name: Check the guarantees
+  - name: Check the assertions
     ansible.builtin.assert:
       that: broken | length == 0
       fail_msg: "{{ broken }}"
@@ -31,5 +31,5 @@ RETURN:
     type: list
     elements: str
     sample:
-      - 'shop.yml: guarantees[0] (line 31): assertion failed: role "etl" has UPDATE on billing.invoices, see shop.yml:
+      - 'shop.yml: assertions[0] (line 31): assertion failed: role "etl" has UPDATE on billing.invoices, see shop.yml:
         grants[3] (line 12); expected: only billing_writer may write in schema billing'

@@ -128,7 +128,7 @@ changed:
   returned: always
   type: bool
   sample: true
-file:
+dest:
   description: The path of the file, with the database's name where O(dest) has a place for it.
   returned: success, with O(dest)
   type: str
@@ -150,13 +150,6 @@ yaml:
   returned: success
   type: str
   sample: "roles:\n  - {name: app, login: true}\n"
-left_out:
-  description:
-    - What RV(not_exported) has, for people. For each reason one text with up to five names and how many more there are.
-  returned: success
-  type: list
-  elements: str
-  sample: ["password: role app, role batch", "name: schema legacy"]
 not_exported:
   description: What the manifest does not hold, in a stable order.
   returned: success
@@ -192,7 +185,7 @@ not_exported:
           type: list
           elements: str
           sample: []
-    what:
+    description:
       description: The same in words.
       type: str
       sample: the password
@@ -344,7 +337,7 @@ sql:
   type: list
   elements: str
   sample: []
-plan:
+planned_sql:
   description: What a run would do with the manifest that is not returned.
   returned: failure with RV(error_code=not_converged)
   type: list

@@ -45,7 +45,7 @@ options:
       - Relative paths begin in the playbook's folder. The files are on the controller, can be encrypted with Ansible Vault,
         and are not templated.
       - The collection's C(docs/manifest.md) describes all sections.
-      - 'In effect when omitted: none, but then O(databases) is required.'
+      - 'In effect when omitted: none, which requires O(databases) or O(reconciliation_mode=expired_only).'
     type: raw
   databases:
     description:
@@ -60,14 +60,14 @@ options:
       - V(authoritative) makes what the manifest manages exactly what it says.
       - V(adopt) drops no role, and gives an existing schema another owner only with O(adopt_schema_owners=true).
       - V(additive) only adds access. It neither adds nor shortens an expiry on existing access.
-      - V(ends_only) applies nothing from the manifest.
+      - V(expired_only) applies nothing from the manifest, which is then optional.
       - In every mode, the run first revokes access whose recorded expiry has passed.
     type: str
     choices:
       - authoritative
       - adopt
       - additive
-      - ends_only
+      - expired_only
     default: authoritative
   adopt_schema_owners:
     description:
@@ -110,7 +110,7 @@ options:
   lend:
     description:
       - Make a login a member of a group for some hours, and change nothing else. The group's entry in C(roles) has to allow
-        it with C(lend).
+        it with C(temporary_access).
       - 'In effect when omitted: the run does what the manifest says.'
     type: dict
     suboptions:
@@ -194,7 +194,7 @@ options:
       - Refuse a plan that revokes more privileges, even an approved one. Each object, or column, counts.
       - 'In effect when omitted: no limit.'
     type: int
-  max_leaving:
+  max_member_removals:
     description:
       - Refuse a plan that takes more members from one group, unless the plan is approved (O(plan)). A list of members can
         be incomplete, for example if a directory does not answer as usual.
@@ -205,7 +205,7 @@ options:
       - The system identifier of the cluster that this must be, as RV(server.system_identifier) returns it.
       - 'In effect when omitted: any cluster.'
     type: str
-  rehearse:
+  trial_apply:
     description:
       - Whether check mode runs the plan in a transaction and rolls it back. That proves that it works, and takes the same
         locks.
@@ -298,7 +298,7 @@ sql:
   description:
     - The statements of the plan in the order in which they ran, or in check mode would run. BEGIN and COMMIT, settings
       and what only reads are not among them.
-    - Empty when the run failed. What was planned is then in RV(plan).
+    - Empty when the run failed. What was planned is then in RV(planned_sql).
   returned: always
   type: list
   elements: str
@@ -382,30 +382,30 @@ usage_since:
   returned: success
   type: str
   sample: "2026-10-03 02:00:00+00"
-ended:
+expired:
   description: Entries of the manifest whose C(until) is over. Their access is gone after the run.
   returned: success
   type: list
   elements: str
   sample: ["grants[3]"]
-lent:
+temporary_access:
   description: What is lent now, the first end first.
   returned: success
   type: list
   elements: dict
   sample:
     - group: shop_editor
-      to: alice
+      member: alice
       until: "2026-12-24 05:12:00+00"
       reason: INC-4711
-      asked_by: alice
+      requested_by: alice
       approved_by: bob
-next_end:
+next_expiry:
   description: When the next access with C(until) ends, or nothing.
   returned: success
   type: str
   sample: "2027-01-31 23:00:00+00"
-left_alone:
+skipped_changes:
   description: Everything else that was different and was not done.
   returned: success
   type: list
@@ -439,7 +439,7 @@ left_alone:
       description:
         - V(mode), V(external), V(extension), V(unmanaged_membership), V(unmanaged_privilege), V(unmanaged_default),
           V(predefined), V(provider), V(shared_object), V(dangling_grantee), V(automatic_membership), V(unknown_kind),
-          V(audit_role), V(self_protection) or V(password_not_ours).
+          V(audit_role), V(self_protection) or V(unmanaged_password).
       type: str
       sample: mode
 access_changes:
@@ -589,7 +589,7 @@ new_schemas:
   type: list
   elements: str
   sample: [marketing]
-temporary:
+expiring:
   description: The roles that the run gives access with C(until), and when it ends.
   returned: success
   type: dict
@@ -748,7 +748,7 @@ explain:
       sample: app
     object:
       description:
-        - The object, as in RV(left_alone[].object). Several objects have one RV(explain[].object.name) together, which
+        - The object, as in RV(skipped_changes[].object). Several objects have one RV(explain[].object.name) together, which
           is V(*) where they are all objects of their type in the schema, or, without a schema, in the database. The group of
           a membership has the type V(role), everything that there is the type V(*).
       type: dict
@@ -793,7 +793,7 @@ explain:
       description: Who granted it. V(null) if no grant is behind it.
       type: str
       sample: app_owner
-    how:
+    source:
       description:
         - Where it comes from. V(direct), V(group), V(owner) (the role, or the group at the end of RV(explain[].via), owns the
           object), V(public), V(superuser) or V(predefined) (a role of PostgreSQL's own reaches everything).
@@ -808,14 +808,14 @@ explain:
       description: The role that has to be set first, with C(SET ROLE), because it is not inherited all the way.
       type: str
       sample: app_owner
-    because:
+    status:
       description:
-        - What stands behind it. V(declared) by a rule, V(permitted) by a default privilege, V(kept) by the override,
-          V(left_alone) for a reason as in RV(left_alone[].reason), V(owner), or V(unmanaged) where the manifest does not speak of it.
-        - Where the plan takes it V(surplus), V(absent) (C(state) says so), V(membership) (of the group), V(owner) or V(retired).
+        - What stands behind it. V(declared) by a rule, V(permitted) by a default privilege, V(suppressed) by the override,
+          V(skipped) for a reason as in RV(skipped_changes[].reason), V(owner), or V(unmanaged) where the manifest does not speak of it.
+        - Where the plan takes it V(undeclared), V(absent) (C(state) says so), V(membership) (of the group), V(owner) or V(retired).
       type: str
       sample: declared
-    rule:
+    entry:
       description: The places in the manifest that say so, or the reason. Nothing where none does.
       type: str
       sample: profiles.editor.grants[1] for inventory_editor
@@ -851,7 +851,7 @@ explain:
 truncated:
   description:
     - True if RV(summary) was cut, or if lists such as RV(sql), RV(access_changes) and RV(counts.managed) were shortened to keep
-      the result under 500,000 characters. After a failure, the shortened lists are RV(plan) and RV(problems).
+      the result under 500,000 characters. After a failure, the shortened lists are RV(planned_sql) and RV(problems).
     - The numbers in RV(counts) and RV(plan_digest) still cover the whole plan. Set O(output_dir) to get all of it as an HTML
       report and a SQL script.
   returned: when the result was shortened
@@ -948,7 +948,7 @@ problems:
       description: What to do about it.
       type: str
       sample: 'GRANT CREATE ON DATABASE "shop" TO "access_admin"'
-emptied_databases:
+committed_databases:
   description: Databases from which the dropped roles are already gone. RV(sql) is what was committed there.
   returned: if RV(error_code) is V(partially_applied)
   type: list
@@ -959,7 +959,7 @@ cause:
   returned: failure, where a part is applied
   type: str
   sample: lock_timeout
-plan:
+planned_sql:
   description: What RV(sql) would have been.
   returned: failure, where a plan was made
   type: list

@@ -52,7 +52,7 @@ FULL: dict[str, Any] = {
     "awx_job_template_approval": {"timeout": 3600},
     "awx_job_template_lend": {"groups": ["shop_editor"], "teams": ["On call"], "credential": "AWX"},
     "awx_job_template_credential_type": {"name": "PostgreSQL login"},
-    "awx_job_template_plan": {"extra_vars": {"rehearse": True}, "timeout": 600},
+    "awx_job_template_plan": {"extra_vars": {"trial_apply": True}, "timeout": 600},
     "awx_job_template_apply": {"extra_vars": {"tenant": "two"}, "instance_groups": ["production"]},
     "awx_job_template_workflow": {"notification_templates_approvals": ["DBAs"]},
 }
@@ -178,7 +178,7 @@ def test_what_the_user_gives_is_in_the_objects(full: dict[str, Any]) -> None:
     assert full["own_credential"]["inputs"] == {**given, "port": "5433"}
     assert full["project"]["scm_branch"] == "main"
     for name, variables in (
-        ("plan", {"tenant": "one", "rehearse": True}),
+        ("plan", {"tenant": "one", "trial_apply": True}),
         ("apply", {"tenant": "two"}),
     ):
         template = full[name]

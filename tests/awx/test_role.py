@@ -265,7 +265,7 @@ def test_a_new_password_is_sent_when_secrets_are_to_be_updated(steps: dict[str, 
 @pytest.mark.slow(ci=False)
 def test_form_for_lent_access(playbooks: Playbooks) -> None:
     controller = _populated()
-    page = (Path(__file__).resolve().parents[2] / "docs" / "lend-access.md").read_text(encoding="utf-8")
+    page = (Path(__file__).resolve().parents[2] / "docs" / "temporary-access.md").read_text(encoding="utf-8")
     shown = re.search(r"^```yaml\n(awx_job_template_lend:.*?)^```", page, re.M | re.S)
     assert shown
     lend = yaml.safe_load(shown[1])["awx_job_template_lend"]

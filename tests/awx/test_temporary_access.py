@@ -21,7 +21,7 @@ from tests.support.awx.playbooks import Playbooks, Run
 
 MANIFEST = """
 roles:
-  - {name: shop_editor, lend: {to: oncall, hours: 8}}
+  - {name: shop_editor, temporary_access: {eligible: oncall, max_duration: 8h}}
   - {name: oncall}
   - {name: alice, login: true}
   - {name: mallory, login: true}
@@ -64,7 +64,7 @@ def launch(
     """Run the playbook as AWX does. ``approver``: who has approved the workflow 7."""
     (folder / "access").mkdir(parents=True)
     (folder / "access" / "shop.yml").write_text(MANIFEST, encoding="utf-8")
-    page = (Path(__file__).resolve().parents[2] / "docs" / "lend-access.md").read_text(encoding="utf-8")
+    page = (Path(__file__).resolve().parents[2] / "docs" / "temporary-access.md").read_text(encoding="utf-8")
     for name in ("lend.yml", "take_back.yml"):
         example = re.search(rf"^```yaml\n(# {name}\n.*?)^```", page, re.M | re.S)
         assert example

@@ -4,20 +4,20 @@
 # `before` is SQL that a block needs beside what it names, `from` the PostgreSQL version before which it is refused.
 docs/get-started.md:
   "*": {by: tests/server/manifest/test_guides.py}
-docs/take-over.md:
+docs/adoption.md:
   "*": {by: tests/server/manifest/test_guides.py}
 docs/awx.md:
   "*": {by: tests/awx/test_examples.py}
 roles/awx_job_template/README.md:
   "*": {by: tests/awx/test_examples.py}
-docs/move.md:
+docs/migration.md:
   "# before.yml": {by: tests/integration/targets/from_community_postgresql/before_and_after.py}
   "# after.yml": {by: tests/integration/targets/from_community_postgresql/before_and_after.py}
   "# ldap2pg.yml": {by: tests/support/ldap2pg_recipe.py}
 docs/everyday-jobs.md:
   "schemas: [{name: inventory}]":
     before: CREATE TABLE inventory.items (id int); GRANT SELECT ON inventory.items TO pgloader_pg
-docs/lend-access.md:
+docs/temporary-access.md:
   "# lend.yml": {by: tests/awx/test_temporary_access.py}
   "# take_back.yml": {by: tests/awx/test_temporary_access.py}
   "awx_job_template_lend:": {by: tests/awx/test_role.py}

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # What pgroles makes of the prepared database, as pgroles_recorded.py records it on PostgreSQL 18. The manifests are this
-# project's own. "ours" is what the collection makes otherwise on purpose, as docs/move.md says.
+# project's own. "ours" is what the collection makes otherwise on purpose, as docs/migration.md says.
 ---
 version: 0.15.0
 prepared: |

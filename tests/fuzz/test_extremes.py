@@ -265,7 +265,7 @@ def test_omitted_problems_are_counted() -> None:
 
 @pytest.mark.parametrize("depth", [50, 200, 400])
 @pytest.mark.parametrize(
-    "option", ["roles", "grants", "ignore_roles", "passwords", "connect_params", "nonsense", "login_db", "rehearse"]
+    "option", ["roles", "grants", "ignore_roles", "passwords", "connect_params", "nonsense", "login_db", "trial_apply"]
 )
 def test_deep_nesting(option: str, depth: int) -> None:
     value: Any = MARKER

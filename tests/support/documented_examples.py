@@ -171,10 +171,14 @@ def _find_role_names(manifest: dict[str, Any]) -> Iterator[str]:
         "grants": ("role",),
         "default_privileges": ("owner",),
         "retirements": ("role", "reassign_owned_to"),
-        "guarantees": ("only", "role"),
+        "assertions": ("only", "role"),
     }.items():
         named += [name for entry in manifest.get(section, []) for key in keys for name in _as_list(entry.get(key))]
-    named += [name for entry in manifest.get("roles", []) for name in _as_list(entry.get("lend", {}).get("to"))]
+    named += [
+        name
+        for entry in manifest.get("roles", [])
+        for name in _as_list(entry.get("temporary_access", {}).get("eligible"))
+    ]
     for rule in manifest.get("default_privileges", []):
         named += [name for item in rule["grant"] for name in _as_list(item["role"])]
     for name in named:

@@ -46,7 +46,7 @@ MODULE = "pg_role_reconcile"
 REASONS = frozenset(
     {
         "mode", "external", "audit_role", "extension", "unmanaged_membership", "unmanaged_default", "predefined",
-        "provider", "shared_object", "dangling_grantee", "automatic_membership", "unknown_kind", "password_not_ours",
+        "provider", "shared_object", "dangling_grantee", "automatic_membership", "unknown_kind", "unmanaged_password",
         "self_protection", "unmanaged_privilege",
     }
 )  # fmt: skip
@@ -83,9 +83,9 @@ class Result(dict[str, Any]):
         "changed": False,
         "failed": False,
         "sql": [],
-        "plan": [],
+        "planned_sql": [],
         "problems": [],
-        "left_alone": [],
+        "skipped_changes": [],
         "suppressed_revokes": [],
         "suppressed_revoke_count": 0,
         "warnings": [],
@@ -113,8 +113,10 @@ class Result(dict[str, Any]):
         return [statement for statement in self.sql if re.search(pattern, statement)]
 
     def find_skipped(self, **values: Any) -> list[dict[str, Any]]:
-        """Return the entries of `left_alone` with these values."""
-        return [change for change in self.left_alone if all(change.get(key) == value for key, value in values.items())]
+        """Return the entries of `skipped_changes` with these values."""
+        return [
+            change for change in self.skipped_changes if all(change.get(key) == value for key, value in values.items())
+        ]
 
 
 def module_environment(**more: str) -> dict[str, str]:
@@ -335,7 +337,7 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
         for each in result["databases"].values():
             check_shape(Result(each), check=check, diff=False)
         return
-    for key in ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "left_alone", "summary", "counts",
+    for key in ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "skipped_changes", "summary", "counts",
                 "plan_digest", "server", "timings"):  # fmt: skip
         assert key in result, f"{key} is missing"
     assert isinstance(result.changed, bool)
@@ -351,7 +353,7 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
     if not result.get("truncated"):
         plan_coverage.check_statements_are_listed(result)
     assert set(result.server) >= {"version", "database", "system_identifier", "in_recovery", "executor"}
-    for change in result.left_alone:
+    for change in result.skipped_changes:
         assert change.get("reason") in REASONS, change
         assert set(change) >= {"change", "role", "object", "privileges", "sql", "reason"}, change
     # A privilege that several roles granted is counted for each of them.
@@ -971,7 +973,15 @@ class Database:
         expected = self._replay(predicted, before, arguments.get("login_user") or "postgres")
         result = self.reconcile(manifest, **options)
         assert not result.failed, result
-        for key in ("changed", "sql", "state_changes", "plan_digest", "counts", "suppressed_revokes", "left_alone"):
+        for key in (
+            "changed",
+            "sql",
+            "state_changes",
+            "plan_digest",
+            "counts",
+            "suppressed_revokes",
+            "skipped_changes",
+        ):
             assert result[key] == predicted[key], f"the check run predicted another {key}"
         after = self.snapshot()
         if expected is not None:

@@ -3,7 +3,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check the recipe for ldap2pg in docs/move.md, on PostgreSQL 18.
+"""Check the recipe for ldap2pg in docs/migration.md, on PostgreSQL 18.
 
 ``python -m tests.support.ldap2pg_recipe PROGRAM`` applies the page's file with the real ldap2pg. The page's manifest then
 has nothing to do. After all privileges were revoked, it grants the same ones.
@@ -24,7 +24,7 @@ import yaml
 from tests.support import servers
 from tests.support.harness import CHECKOUT, Cluster, Database, Runner
 
-PAGE = (CHECKOUT / "docs" / "move.md").read_text(encoding="utf-8")
+PAGE = (CHECKOUT / "docs" / "migration.md").read_text(encoding="utf-8")
 
 
 def read_block(language: str, beginning: str = "") -> str:

@@ -21,7 +21,7 @@ AdminLogin = Callable[..., "dict[str, Any]"]
 PAST, SOON, LATER = "2020-01-01", "2090-01-01", "2095-01-01"
 
 #: The options of a scheduled run that has no manifest.
-EXPIRED_ONLY: dict[str, Any] = {"reconciliation_mode": "ends_only"}
+EXPIRED_ONLY: dict[str, Any] = {"reconciliation_mode": "expired_only"}
 
 
 def create_shop(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
@@ -68,7 +68,7 @@ def has(db: Database, kind: str) -> bool:
 def temporary_access(hours: int) -> dict[str, Any]:
     """Return a manifest and the option that grant `editors` to ann for some hours, or revoke it with 0."""
     return {
-        "roles": [{"name": "editors", "lend": {"to": "ann", "hours": 8}}],
+        "roles": [{"name": "editors", "temporary_access": {"eligible": "ann", "max_duration": "8h"}}],
         "lend": {"group": "editors", "to": "ann", "hours": hours, "reason": "INC-4711"},
     }
 

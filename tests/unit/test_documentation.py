@@ -180,7 +180,7 @@ def test_error_codes() -> None:
     source = "\n".join(_read_sources().values())
     codes = set(re.findall(r'(?:Failure\(\s*|code=|code = |error_code", |_[A-Z]+ = )"([a-z]+(?:_[a-z]+)*)"', source))
     codes |= set(re.findall(r'"(?=[A-Z]*\d)[0-9A-Z]{5}": "([a-z_]+)"', source))
-    assert {"manifest_invalid", "guard", "lock_timeout", "not_converged"} <= codes
+    assert {"manifest_invalid", "unsafe_plan", "lock_timeout", "not_converged"} <= codes
     codes -= {
         "pg_database_owner",
         "role_reconcile",
@@ -225,7 +225,7 @@ def test_return_values_have_samples(module: str) -> None:
 
 
 def test_kinds_and_reasons_of_skipped_changes() -> None:
-    keys = _read_constant("pg_role_reconcile", "RETURN")["left_alone"]["contains"]
+    keys = _read_constant("pg_role_reconcile", "RETURN")["skipped_changes"]["contains"]
     documented = {
         name: set(re.findall(r"V\((\w+)\)", " ".join(keys[name]["description"]))) for name in ("change", "reason")
     }

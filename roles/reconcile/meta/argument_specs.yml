@@ -74,18 +74,18 @@ argument_specs:
         type: raw
         description:
           - The option C(max_revokes) of the task.
-      reconcile_max_leaving:
+      reconcile_max_member_removals:
         type: raw
         description:
-          - The option C(max_leaving) of the task.
+          - The option C(max_member_removals) of the task.
       reconcile_expected_system_identifier:
         type: raw
         description:
           - The option C(expected_system_identifier) of the task.
-      reconcile_rehearse:
+      reconcile_trial_apply:
         type: raw
         description:
-          - The option C(rehearse) of the task.
+          - The option C(trial_apply) of the task.
       reconcile_lock_timeout:
         type: raw
         description:

@@ -22,7 +22,7 @@ CREATE TABLE billing.invoices (id int PRIMARY KEY, status text); INSERT INTO bil
 GRANT SELECT, INSERT, UPDATE, DELETE ON billing.invoices TO writer;
 RESET ROLE;
 """
-ONLY_WRITER = "guarantees: [{only: writer, may: write, object: {schema: billing}}]"
+ONLY_WRITER = "assertions: [{only: writer, may: write, object: {schema: billing}}]"
 CHANGE = "UPDATE billing.invoices SET status = 'paid'"
 
 #: What opens the way for the login etl, what it then does, and the words that name the way.
@@ -236,7 +236,7 @@ WAYS_TO_SUPERUSER = {
 def test_every_way_to_a_superuser_is_named(db: Database, since: int, opens: str, attempt: str, words: str) -> None:
     if db.version < since:
         return
-    want = "guarantees: [{only: [postgres, boss], is: superuser}]"
+    want = "assertions: [{only: [postgres, boss], is: superuser}]"
     assert any(words in text for text in open_way(db, want, opens, attempt))
 
 
@@ -246,9 +246,9 @@ def test_a_misspelt_name_is_not_taken_for_safe(db: Database) -> None:
         ("schema: biling", "there is no schema biling"),
         ("type: table, schema: billing, name: invoice", "there is no table billing.invoice"),
     ):
-        want = f"guarantees: [{{only: writer, may: write, object: {{{place}}}}}]"
+        want = f"assertions: [{{only: writer, may: write, object: {{{place}}}}}]"
         (warning,) = db.changes_nothing(want).warnings
-        assert f"guarantees[0] is about nothing: {words}" in warning
+        assert f"assertions[0] is about nothing: {words}" in warning
 
 
 #: What the login etl may do that opens no way, although it looks like one.
@@ -293,22 +293,22 @@ def test_what_opens_no_way_is_not_named(db: Database, sql: str) -> None:
 def test_an_old_way_does_not_hide_a_new_one(db: Database) -> None:
     db.sql(BILLING, "GRANT INSERT ON billing.invoices TO etl")
     line = "grants: [{role: etl, privileges: DELETE, object: {type: table, schema: billing, name: invoices}}]\n"
-    db.fails(line + ONLY_WRITER, "guarantee_broken", "etl", "DELETE on billing.invoices", "grants[0]")
+    db.fails(line + ONLY_WRITER, "assertion_failed", "etl", "DELETE on billing.invoices", "grants[0]")
     db.sql("GRANT UPDATE (status) ON billing.invoices TO etl")
-    db.fails(line.replace("DELETE", "UPDATE") + ONLY_WRITER, "guarantee_broken", "has UPDATE on billing.invoices")
+    db.fails(line.replace("DELETE", "UPDATE") + ONLY_WRITER, "assertion_failed", "has UPDATE on billing.invoices")
 
 
 def test_a_group_that_becomes_a_login_is_new(db: Database) -> None:
     db.sql(BILLING, "GRANT UPDATE ON billing.invoices TO team")
     assert db.changes_nothing(ONLY_WRITER).warnings == []
-    db.fails("roles: [{name: team, login: true}]\n" + ONLY_WRITER, "guarantee_broken", "team", "UPDATE on billing")
+    db.fails("roles: [{name: team, login: true}]\n" + ONLY_WRITER, "assertion_failed", "team", "UPDATE on billing")
 
 
 def test_reading_through_copies(db: Database) -> None:
     db.sql(BILLING, "SET ROLE owner; CREATE MATERIALIZED VIEW api.m AS SELECT * FROM billing.invoices; RESET ROLE")
     line = "grants: [{role: etl, privileges: SELECT, object: {type: materialized_view, schema: api, name: m}}]\n"
-    want = "guarantees: [{role: etl, may_not: read, object: {schema: billing}}]"
-    db.fails(line + want, "guarantee_broken", "SELECT on api.m, a materialized view of billing.invoices", "grants[0]")
+    want = "assertions: [{role: etl, may_not: read, object: {schema: billing}}]"
+    db.fails(line + want, "assertion_failed", "SELECT on api.m, a materialized view of billing.invoices", "grants[0]")
 
 
 def test_plan_that_opens_a_way_is_refused(db: Database) -> None:
@@ -318,11 +318,11 @@ def test_plan_that_opens_a_way_is_refused(db: Database) -> None:
     members = "memberships: [{role: team, members: etl}]\n"
     db.fails(
         grants + members + ONLY_WRITER,
-        "guarantee_broken",
+        "assertion_failed",
         '"etl" has UPDATE on billing.invoices through "team", see grants[0]',
     )
     db.converge(grants + ONLY_WRITER)
-    reader = "guarantees: [{role: etl, may_not: read, object: {schema: billing}}]\n"
+    reader = "assertions: [{role: etl, may_not: read, object: {schema: billing}}]\n"
     result = db.converge(
         reader
         + "grants: [{role: team, privileges: UPDATE, object: {type: table, schema: billing, name: invoices}, state: absent}]"
@@ -332,15 +332,15 @@ def test_plan_that_opens_a_way_is_refused(db: Database) -> None:
 
 def test_only_these_are_superusers(db: Database) -> None:
     db.sql(BILLING, "GRANT pg_execute_server_program TO etl")
-    (warning,) = db.changes_nothing("guarantees: [{only: [postgres, boss], is: superuser}]").warnings
+    (warning,) = db.changes_nothing("assertions: [{only: [postgres, boss], is: superuser}]").warnings
     assert 'role "etl" can run server programs through "pg_execute_server_program"' in warning
-    assert len(db.changes_nothing("guarantees: [{only: postgres, is: superuser}]").warnings) == 2
+    assert len(db.changes_nothing("assertions: [{only: postgres, is: superuser}]").warnings) == 2
 
 
 def test_tables_have_row_security(db: Database) -> None:
     db.sql("CREATE SCHEMA tenant_1; CREATE TABLE tenant_1.a (x int); CREATE TABLE tenant_1.b (x int)")
     db.sql("ALTER TABLE tenant_1.a ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
-    want = 'guarantees: [{tables_have: row_security, object: {schema: "tenant_*"}}]'
+    want = 'assertions: [{tables_have: row_security, object: {schema: "tenant_*"}}]'
     (warning,) = db.changes_nothing(want).warnings
     assert "row security is not enabled on tenant_1.b" in warning
     db.sql("ALTER TABLE tenant_1.b ENABLE ROW LEVEL SECURITY")
@@ -355,7 +355,7 @@ def test_allowed_ways_in(db: Database) -> None:
     assert db.changes_nothing(ONLY_WRITER.replace("}]", f", {allow}}}]")).warnings == []
 
 
-NO_READ = "guarantees: [{only: [writer, owner], may: read, object: {schema: billing}}]"
+NO_READ = "assertions: [{only: [writer, owner], may: read, object: {schema: billing}}]"
 INVOKER = "CREATE VIEW api.v WITH (security_invoker) AS TABLE billing.invoices;"
 PEEK = "CREATE FUNCTION api.peek() RETURNS text LANGUAGE sql AS 'SELECT min(status) FROM billing.invoices';"
 CASCADE = (
@@ -510,13 +510,13 @@ def test_rule_on_a_view_can_write_with_another_statement(db: Database) -> None:
 )
 def test_cluster_wide_access_needs_no_connect(db: Database, group: str, setup: str, words: str) -> None:
     db.sql(BILLING, setup, f'REVOKE CONNECT ON DATABASE "{db.name}" FROM PUBLIC')
-    result = db.fails(f"memberships: [{{role: {group}, members: etl}}]\n{NO_READ}", "guarantee_broken", words)
+    result = db.fails(f"memberships: [{{role: {group}, members: etl}}]\n{NO_READ}", "assertion_failed", words)
     assert [problem["role"] for problem in result.problems] == ["etl"]
 
 
 def test_attributes_reach_the_callers_of_a_definer(db: Database) -> None:
     db.sql(BILLING, PEEK, "ALTER FUNCTION api.peek SECURITY DEFINER; ALTER FUNCTION api.peek OWNER TO team")
-    db.fails("roles: [{name: team, replication: true}]\n" + NO_READ, "guarantee_broken", "EXECUTE on api.peek()")
+    db.fails("roles: [{name: team, replication: true}]\n" + NO_READ, "assertion_failed", "EXECUTE on api.peek()")
 
 
 @pytest.mark.each_version
@@ -537,23 +537,23 @@ def test_connect_through_admin_option(db: Database) -> None:
     )
     options = "ADMIN TRUE, INHERIT FALSE, SET FALSE" if db.version >= 16 else "ADMIN OPTION"
     db.sql(f"GRANT team TO etl WITH {options}; GRANT UPDATE ON billing.invoices TO etl")
-    check_reported(db.changes_nothing("guarantees: [{only: [], may: connect}]").warnings, "has CONNECT on database")
+    check_reported(db.changes_nothing("assertions: [{only: [], may: connect}]").warnings, "has CONNECT on database")
     check_reported(db.changes_nothing(ONLY_WRITER).warnings, "has UPDATE on billing.invoices")
 
 
 def test_bypassrls_after_set_role(db: Database) -> None:
     db.sql(BILLING, "ALTER TABLE billing.invoices ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
     db.sql("ALTER ROLE team BYPASSRLS; GRANT SELECT ON billing.invoices TO team")
-    manifest = "memberships: [{role: team, members: etl}]\nguarantees: [{tables_have: row_security}]"
-    db.fails(manifest, "guarantee_broken", '"etl" has SELECT on billing.invoices through "team"', "BYPASSRLS")
+    manifest = "memberships: [{role: team, members: etl}]\nassertions: [{tables_have: row_security}]"
+    db.fails(manifest, "assertion_failed", '"etl" has SELECT on billing.invoices through "team"', "BYPASSRLS")
     db.converge(manifest.replace("{tables_have", "{only: team, tables_have"))
     assert "open" in read_as_etl(db, "SET ROLE team; TABLE billing.invoices")
 
 
 def test_named_role_cannot_escape_as_a_superuser(db: Database) -> None:
     db.sql(BILLING)
-    manifest = "roles: [{name: etl, login: true, superuser: true}]\nguarantees: [{role: etl, may_not: write}]"
-    db.fails(manifest, "guarantee_broken", 'role "etl" is a superuser')
+    manifest = "roles: [{name: etl, login: true, superuser: true}]\nassertions: [{role: etl, may_not: write}]"
+    db.fails(manifest, "assertion_failed", 'role "etl" is a superuser')
 
 
 def test_plan_is_evaluated_for_system_functions(db: Database) -> None:
@@ -562,7 +562,7 @@ def test_plan_is_evaluated_for_system_functions(db: Database) -> None:
         "grants: [{role: etl, privileges: EXECUTE, state: present,"
         " object: {type: function, schema: pg_catalog, name: 'pg_read_file(text)'}}]\n"
     )
-    db.fails(grant + NO_READ, "guarantee_broken", "EXECUTE on pg_catalog.pg_read_file(text)")
+    db.fails(grant + NO_READ, "assertion_failed", "EXECUTE on pg_catalog.pg_read_file(text)")
     db.sql("GRANT EXECUTE ON FUNCTION pg_read_file(text) TO etl")
     assert not any("assertion" in text for text in db.converge(grant.replace("present", "absent") + NO_READ).warnings)
 
@@ -571,7 +571,7 @@ def test_existing_definer_does_not_hide_a_gain_of_its_owner(db: Database) -> Non
     db.sql(BILLING, PEEK, "ALTER FUNCTION api.peek SECURITY DEFINER; ALTER FUNCTION api.peek OWNER TO team")
     db.sql("GRANT INSERT ON billing.invoices TO team")
     grant = "grants: [{role: team, privileges: DELETE, object: {type: table, schema: billing, name: invoices}}]\n"
-    db.fails(grant + ONLY_WRITER, "guarantee_broken", "EXECUTE on api.peek()")
+    db.fails(grant + ONLY_WRITER, "assertion_failed", "EXECUTE on api.peek()")
     db.converge(grant.replace("billing, name: invoices}", "billing, name: invoices}, state: absent") + ONLY_WRITER)
 
 
@@ -597,14 +597,14 @@ def test_one_run_lists_every_violation(db: Database, count: int) -> None:
     tables = create_tables(db, count)
     manifest = (
         "grants: [{role: team, privileges: SELECT, future: false, object: {type: table, schema: billing, name: '*'}}]\n"
-        "guarantees: [{role: etl, may_not: write}, {only: writer, may: read}]"
+        "assertions: [{role: etl, may_not: write}, {only: writer, may: read}]"
     )
     expected = {(role, table) for role in roles for table in tables}
-    result = db.fails(manifest, "guarantee_broken", check_too=False)
+    result = db.fails(manifest, "assertion_failed", check_too=False)
     *new, existing = result.problems
     assert list_pairs([problem["message"] for problem in new]) == expected
     assert count > 3 or {(problem["role"], problem["object"]) for problem in new} == expected
-    assert (existing["path"], existing["role"], existing["object"]) == ("guarantees[0]", "etl", "billing.invoices")
+    assert (existing["path"], existing["role"], existing["object"]) == ("assertions[0]", "etl", "billing.invoices")
 
     db.sql("GRANT SELECT ON ALL TABLES IN SCHEMA billing TO team")
     assert list_pairs(db.changes_nothing(manifest).warnings) == expected
@@ -623,7 +623,7 @@ def test_a_size_limit_is_announced(db: Database) -> None:
     db.sql(BILLING, ";".join(f"CREATE ROLE {'u' * 55}{number} LOGIN IN ROLE team" for number in range(500)))
     create_tables(db, 200)
     manifest = "grants: [{role: team, privileges: SELECT, object: {type: table, schema: billing, name: '*'}}]\n"
-    result = db.fails(manifest + NO_READ, "guarantee_broken", check_too=False)
+    result = db.fails(manifest + NO_READ, "assertion_failed", check_too=False)
     assert result["truncated"]
     assert "not shown" in result.problems[-1]["message"]
     db.sql("GRANT SELECT ON ALL TABLES IN SCHEMA billing TO team")

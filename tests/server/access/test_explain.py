@@ -53,18 +53,18 @@ def test_explanation_has_all_memberships_and_the_rule(inventory: Database) -> No
         "privilege": "SELECT",
         "grant_option": False,
         "grantor": "owner",
-        "how": "group",
+        "source": "group",
         "via": ["team", "inventory_editor"],
         "set_role": None,
-        "because": "declared",
-        "rule": "profiles.editor.grants[0] for inventory_editor",
+        "status": "declared",
+        "entry": "profiles.editor.grants[0] for inventory_editor",
         "plan": "unchanged",
         "unusable": [],
         "parent_of": None,
     }
     member = find_entry(result, "app", "role", "inventory_editor", privilege="INHERIT")
-    assert (member["via"], member["rule"]) == (["team"], "memberships[0].members[0]")
-    assert find_entry(result, "app", "role", "team", privilege="INHERIT")["rule"] == "memberships[1].members"
+    assert (member["via"], member["entry"]) == (["team"], "memberships[0].members[0]")
+    assert find_entry(result, "app", "role", "team", privilege="INHERIT")["entry"] == "memberships[1].members"
 
 
 def test_check_mode_explains_what_the_run_will_grant(inventory: Database) -> None:
@@ -101,7 +101,7 @@ def test_from_16_on_each_membership_decides_about_inheritance(inventory: Databas
     result = inventory.converge(no_set, explain=["app", "team"])
     assert {entry["plan"] for entry in find_entries(result, "app", "table")} == {"lost"}
     lost = find_entry(result, "team", "role", "inventory_editor", privilege="SET")
-    assert (lost["plan"], lost["because"], lost["rule"]) == ("lost", "membership", "memberships[0].members[0]")
+    assert (lost["plan"], lost["status"], lost["entry"]) == ("lost", "membership", "memberships[0].members[0]")
     assert find_entry(result, "team", "role", "inventory_editor", privilege="MEMBER")["plan"] == "gained"
 
 
@@ -118,9 +118,9 @@ def test_lost_privileges_are_explained_with_their_reason(inventory: Database) ->
     result = inventory.converge(manifest, explain=["legacy"])
     by_privilege = {entry["privilege"]: entry for entry in find_entries(result, "legacy", "table")}
     assert {entry["plan"] for entry in by_privilege.values()} == {"lost"}
-    assert (by_privilege["DELETE"]["because"], by_privilege["DELETE"]["rule"]) == ("surplus", "schemas[0]")
-    assert (by_privilege["SELECT"]["because"], by_privilege["SELECT"]["rule"]) == ("absent", "grants[0]")
-    assert (by_privilege["UPDATE"]["because"], by_privilege["UPDATE"]["rule"]) == ("membership", "memberships[2]")
+    assert (by_privilege["DELETE"]["status"], by_privilege["DELETE"]["entry"]) == ("undeclared", "schemas[0]")
+    assert (by_privilege["SELECT"]["status"], by_privilege["SELECT"]["entry"]) == ("absent", "grants[0]")
+    assert (by_privilege["UPDATE"]["status"], by_privilege["UPDATE"]["entry"]) == ("membership", "memberships[2]")
     assert find_entry(result, "legacy", "role", "old", privilege="INHERIT")["plan"] == "lost"
 
 
@@ -130,15 +130,15 @@ def test_undeclared_privileges_that_stay_are_explained(inventory: Database) -> N
     kept = WITH_LEGACY
     result = inventory.converge(kept, explain=["legacy"])
     entry = find_entry(result, "legacy", "table")
-    assert (entry["because"], entry["rule"]) == ("kept", "roles[1].privilege_reconciliation: additive")
+    assert (entry["status"], entry["entry"]) == ("suppressed", "roles[1].privilege_reconciliation: additive")
     inventory.sql('GRANT TRUNCATE ON inventory.orders TO team; GRANT UPDATE ON inventory.orders TO "inventory_editor"')
     result = inventory.converge(kept, explain=["team"], reconciliation_mode="additive")
     entry = find_entry(result, "team", "table", privilege="TRUNCATE")
-    assert (entry["because"], entry["rule"], entry["how"]) == ("left_alone", "mode", "direct")
+    assert (entry["status"], entry["entry"], entry["source"]) == ("skipped", "mode", "direct")
     # A default privilege also permits this existing grant.
     result = inventory.converge(kept, explain=["team"])
     entry = find_entry(result, "team", "table", privilege="UPDATE")
-    assert (entry["because"], entry["rule"]) == (
+    assert (entry["status"], entry["entry"]) == (
         "permitted",
         "default_privileges[0].grant[0]",
     )
@@ -154,17 +154,17 @@ def test_privileges_of_owners_public_and_superusers_are_explained(inventory: Dat
     names = ["deputy", "root", "climber", "public"]
     result = inventory.converge(manifest, explain=names)
     owned = find_entry(result, "deputy", "table", privilege="OWNER")
-    assert (owned["how"], owned["via"]) == ("owner", ["owner"])
+    assert (owned["source"], owned["via"]) == ("owner", ["owner"])
     deleted = find_entry(result, "deputy", "table", privilege="DELETE")
-    assert (deleted["how"], deleted["because"], deleted["grant_option"]) == ("owner", "owner", True)
+    assert (deleted["source"], deleted["status"], deleted["grant_option"]) == ("owner", "owner", True)
     everybody = find_entry(result, "deputy", "function", privilege="EXECUTE")
-    assert (everybody["how"], everybody["via"], everybody["because"]) == ("public", ["PUBLIC"], "unmanaged")
+    assert (everybody["source"], everybody["via"], everybody["status"]) == ("public", ["PUBLIC"], "unmanaged")
     assert find_entry(result, "PUBLIC", "function", privilege="EXECUTE")["via"] == []
     all_of_it = find_entry(result, "root", "*")
-    assert (all_of_it["how"], all_of_it["privilege"], all_of_it["set_role"]) == ("superuser", "ALL", None)
+    assert (all_of_it["source"], all_of_it["privilege"], all_of_it["set_role"]) == ("superuser", "ALL", None)
     # The superuser attribute is not inherited.
     climbed = find_entry(result, "climber", "*")
-    assert (climbed["how"], climbed["via"], climbed["set_role"]) == ("superuser", ["root"], "root")
+    assert (climbed["source"], climbed["via"], climbed["set_role"]) == ("superuser", ["root"], "root")
 
 
 def test_predefined_roles_are_explained_with_all_their_objects(inventory: Database) -> None:
@@ -172,12 +172,12 @@ def test_predefined_roles_are_explained_with_all_their_objects(inventory: Databa
     result = inventory.converge(manifest, explain=["app"])
     entry = find_entry(result, "app", "table", "*", privilege="SELECT")
     assert entry["object"] == {"type": "table", "schema": None, "name": "*", "columns": []}
-    assert (entry["how"], entry["via"], entry["rule"]) == (
+    assert (entry["source"], entry["via"], entry["entry"]) == (
         "predefined",
         ["pg_read_all_data"],
         "memberships[2].members[0]",
     )
-    assert find_entry(result, "app", "schema", "*", privilege="USAGE")["how"] == "predefined"
+    assert find_entry(result, "app", "schema", "*", privilege="USAGE")["source"] == "predefined"
 
 
 def test_unmanaged_schemas_are_explained_too(inventory: Database) -> None:
@@ -185,9 +185,9 @@ def test_unmanaged_schemas_are_explained_too(inventory: Database) -> None:
     inventory.sql("CREATE ROLE app; GRANT SELECT ON other.t TO app; GRANT UPDATE (b, a) ON other.t TO app")
     result = inventory.converge(MANIFEST, explain=["app"])
     entry = find_entry(result, "app", "table", "t", privilege="SELECT")
-    assert (entry["object"]["schema"], entry["because"], entry["rule"]) == (
+    assert (entry["object"]["schema"], entry["status"], entry["entry"]) == (
         "other",
-        "left_alone",
+        "skipped_changes",
         "unmanaged_privilege",
     )
     assert find_entry(result, "app", "table", "t", privilege="UPDATE")["object"]["columns"] == ["a", "b"]
@@ -199,8 +199,8 @@ def test_system_schemas_are_explained_only_for_explicit_grants(db: Database) -> 
     manifest = "roles: [{name: app}]\n" + grant.replace("FUNCTION", "pg_sleep(float8)")
     db.converge(manifest)
     result = db.converge(manifest, explain=["app"])
-    entry = find_entry(result, "app", "function", "pg_sleep(double precision)", how="direct")
-    assert (entry["because"], entry["rule"]) == ("declared", "grants[0]")
+    entry = find_entry(result, "app", "function", "pg_sleep(double precision)", source="direct")
+    assert (entry["status"], entry["entry"]) == ("declared", "grants[0]")
     assert sum(other["count"] for other in find_entries(result, "app", "function") if other["object"]["schema"]) < 100
 
 
@@ -225,8 +225,8 @@ def test_new_and_retired_roles_are_explained(inventory: Database) -> None:
     assert {entry["plan"] for entry in result.explain if entry["role"] == "app"} == {"gained"}
     assert {entry["plan"] for entry in result.explain if entry["role"] == "gone"} == {"lost"}
     lost = find_entry(result, "gone", "table")
-    assert (lost["because"], lost["rule"]) == ("surplus", "schemas[0]")
-    assert find_entry(result, "gone", "database", privilege="CONNECT")["because"] == "retired"
+    assert (lost["status"], lost["entry"]) == ("undeclared", "schemas[0]")
+    assert find_entry(result, "gone", "database", privilege="CONNECT")["status"] == "retired"
     assert inventory.reconcile(manifest, explain=["app", "gone"]).explain == result.explain
     missing = inventory.fails(manifest, "object_missing", 'role "gone" does not exist', explain=["app", "gone"])
     assert missing.problems[0]["path"] == "explain[1]"
@@ -234,7 +234,7 @@ def test_new_and_retired_roles_are_explained(inventory: Database) -> None:
 
 def test_unknown_role_stops_the_run_before_its_first_statement(inventory: Database) -> None:
     failed = inventory.fails(MANIFEST, "object_missing", 'role "ap" does not exist', explain=["ap"])
-    assert failed.plan
+    assert failed.planned_sql
 
 
 def test_nothing_is_explained_by_default(inventory: Database) -> None:

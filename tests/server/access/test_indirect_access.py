@@ -331,7 +331,7 @@ def test_indirect_loss_stops_at_a_guard(db: Database, name: str) -> None:
         db.sql(NO_EXECUTE)
     keeps = [{"name": "keeper", "privilege_reconciliation": "additive"}]
     result = db.reconcile({"schemas": [{"name": "private"}], "roles": keeps})
-    assert result.error_code == "guard"
+    assert result.error_code == "unsafe_plan"
     with db.connect(user="web") as session:
         session.execute(BREAKING[name].statement)
 
@@ -344,4 +344,4 @@ def test_owner_of_a_referencing_table_is_guarded_when_the_schema_changes_owner(d
     manifest = {"schemas": [{"name": "s", "owner": "successor"}], "roles": [{"name": "former"}, {"name": "successor"}]}
     changes = db.reconcile(manifest, check=True).access_changes
     assert any(item["lost"] and "former" in item["roles"] and "s" in item["objects"] for item in changes)
-    assert db.reconcile(manifest).error_code == "guard"
+    assert db.reconcile(manifest).error_code == "unsafe_plan"

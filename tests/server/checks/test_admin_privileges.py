@@ -253,7 +253,7 @@ def test_missing_rights_are_reported_with_working_hints(db: Database, case: Case
     result = db.fails(manifest, "insufficient_privilege", *expected, login_user="adm")
     assert not result.get("sqlstate"), "found before the first statement"
     assert [problem["message"] for problem in result.problems] == expected
-    assert result.plan
+    assert result.planned_sql
     if case.helps and not any(problem["hint"].startswith("Run as a superuser") for problem in result.problems):
         follow_hints(db, result)
         db.converge(manifest, login_user="adm")
@@ -428,7 +428,7 @@ def test_lost_grant_option_rolls_back_the_plan(db: Database, first: str, code: A
         return
     result = db.fails(manifest, code, "so the plan was rolled back", check_too=False, **options)
     assert (result.sqlstate, result.statement) == (sqlstate, 'GRANT SELECT ON TABLE "s"."t" TO "r"')
-    assert result.plan == ['CREATE SCHEMA "made"', result.statement]
+    assert result.planned_sql == ['CREATE SCHEMA "made"', result.statement]
     assert "grant option" in result.hint
 
 

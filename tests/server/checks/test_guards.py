@@ -36,8 +36,8 @@ def check_guard(db: Database, manifest: Any, *words: str) -> Result:
     check = db.reconcile(manifest, check=True)
     assert not check.failed, check
     assert check.changed
-    result = db.fails(manifest, "guard", *words, check_too=False)
-    assert result.plan == check.sql
+    result = db.fails(manifest, "unsafe_plan", *words, check_too=False)
+    assert result.planned_sql == check.sql
     warnings = " ".join(check.warnings)
     for word in words:
         assert word in warnings, f"{word} is not in {warnings}"
@@ -85,7 +85,7 @@ def test_connected_login_is_guarded_however_it_has_access(shop: Database) -> Non
         "roles: [", "roles: [{name: bob, login: true}, {name: old, login: true}, {name: readers}, "
     )
     session = shop.connect(user="bob")
-    shop.fails(declared, "guard", "bob (connected) will lose SELECT on s.t", check_too=False)
+    shop.fails(declared, "unsafe_plan", "bob (connected) will lose SELECT on s.t", check_too=False)
     session.close()
     shop.connect(user="old")
     check_guard(shop, declared, "old (connected) will lose SELECT on s.t")
@@ -218,7 +218,7 @@ def test_omitted_login_of_a_connected_role_is_stopped(db: Database) -> None:
     other = db.connect(user="r")
     check_guard_text = "will lose LOGIN"
     assert any(check_guard_text in text for text in db.reconcile("roles: [{name: r}]", check=True).warnings)
-    db.fails("roles: [{name: r}]", "guard", check_guard_text, check_too=False)
+    db.fails("roles: [{name: r}]", "unsafe_plan", check_guard_text, check_too=False)
     assert db.attribute("r", "rolcanlogin") is True
     db.converge("roles: [{name: r, login: false}]")
     assert db.attribute("r", "rolcanlogin") is False

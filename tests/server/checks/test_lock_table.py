@@ -154,7 +154,7 @@ def test_too_many_named_objects_fail_before_the_first_statement(
         assert not [statement for statement in sent if statement.startswith(("CREATE ROLE", "GRANT"))]
         assert get_lock_count(result) == number + 1
         assert "the manifest in parts" in result.text
-        assert result.plan and not get_lock_warnings(result)
+        assert result.planned_sql and not get_lock_warnings(result)
         script = (tmp_path / "plan.sql").read_text()
         assert "-- An apply would fail (too_many_locks): " in script
         assert '\nCREATE ROLE "r";' in script
@@ -326,7 +326,7 @@ def create_more_tables(db: Database, heir: bool) -> None:
 
 def compare_with_server(db: Database, manifest: Any) -> None:
     result = db.reconcile(manifest, check=True)
-    sql = result.plan or result.sql
+    sql = result.planned_sql or result.sql
     with db.connect() as session, session.transaction(force_rollback=True):
         before = session.execute(COUNT_LOCKS).fetchone()
         for statement in sql:

@@ -163,7 +163,7 @@ def test_missing_rights_are_reported_before_the_first_statement(db: Database) ->
         "roles: [{name: n1}, {name: n2, superuser: true}]", "insufficient_privilege", "n2", "SUPERUSER", login_user="cr"
     )
     assert not result.get("sqlstate")
-    assert result.plan, "a plan was made, so it is shown"
+    assert result.planned_sql, "a plan was made, so it is shown"
 
 
 def test_refusal_by_the_provider_is_reported_and_rolled_back(db: Database) -> None:
@@ -183,7 +183,7 @@ def test_refusal_by_the_provider_is_reported_and_rolled_back(db: Database) -> No
         db.remove_event_trigger()
     assert result.sqlstate == "42501"
     assert result.statement == 'GRANT USAGE ON SCHEMA "s" TO "n"'
-    assert result.statement in result.plan
+    assert result.statement in result.planned_sql
 
 
 def test_database_owner_without_superuser_manages_its_database(db: Database) -> None:

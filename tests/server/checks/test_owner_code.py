@@ -40,7 +40,7 @@ def retire(heir: str) -> dict[str, Any]:
 
 
 def get_reassign_statement(result: Any) -> str:
-    (statement,) = [text for text in result.sql or result.plan if text.startswith("REASSIGN")]
+    (statement,) = [text for text in result.sql or result.planned_sql if text.startswith("REASSIGN")]
     return str(statement)
 
 
@@ -174,7 +174,7 @@ def test_code_that_is_opened_during_the_run_is_not_transferred(db: Database, lat
     run_as_old(db, DEFINER, "REVOKE ALL ON FUNCTION api.run(text) FROM PUBLIC")
     db.add_event_trigger(late)
     use = {"role": "web", "privileges": ["USAGE"], "object": {"type": "schema", "name": "public"}}
-    db.fails({**retire("postgres"), "grants": [use]}, "collision", named, check_too=False)
+    db.fails({**retire("postgres"), "grants": [use]}, "concurrent_update", named, check_too=False)
 
 
 @pytest.mark.parametrize("superuser", [True, False], ids=["superuser", "admin"])

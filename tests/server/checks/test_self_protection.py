@@ -56,7 +56,7 @@ def test_change_that_locks_the_login_out_is_refused(
     result = world.fails(manifest, "self_protection", role, *words, reconciliation_mode=mode, **admin_login)
     assert (result.problems[0]["path"], result.problems[0]["role"]) == ("roles[0]", role)
     assert result.problems[0]["hint"]
-    assert 'CREATE ROLE "fresh"' in result.plan
+    assert 'CREATE ROLE "fresh"' in result.planned_sql
     assert not result.get("sqlstate")
     kept = world.reconcile(manifest, check=True, reconciliation_mode="additive", **admin_login)
     assert kept.sql == ['CREATE ROLE "fresh"'], kept
@@ -143,7 +143,7 @@ def test_last_superuser_is_protected(last_superuser: Database, fields: str, word
     manifest = f"roles: [{{name: admin{', ' if fields else ''}{fields}}}]"
     result = last_superuser.fails(manifest, "self_protection", "admin", words, "no superuser", **ROOT)
     assert len(result.problems) == 1
-    assert len([statement for statement in result.plan if "PASSWORD NULL" not in statement]) == 1
+    assert len([statement for statement in result.planned_sql if "PASSWORD NULL" not in statement]) == 1
     assert last_superuser.reconcile(manifest, check=True, reconciliation_mode="additive", **ROOT).sql == []
 
 
@@ -264,7 +264,7 @@ NO_CONNECT = "grants: [{role: PUBLIC, privileges: [CONNECT], object: {type: data
 
 def test_login_keeps_connect_that_comes_from_public(world: Database) -> None:
     result = world.fails(NO_CONNECT, "self_protection", "lo", "connect to this database", **ROOT)
-    assert result.plan == [f'REVOKE CONNECT ON DATABASE "{world.name}" FROM PUBLIC']
+    assert result.planned_sql == [f'REVOKE CONNECT ON DATABASE "{world.name}" FROM PUBLIC']
     # The run succeeds if the login gets CONNECT in the same run or has it otherwise.
     more = f"roles: [{{name: lo, login: true}}]\n{NO_CONNECT[:-1]}, {{role: lo, privileges: [CONNECT], object: {{type: database}}}}]"
     world.converge(more, approve=True, **ROOT)
@@ -330,7 +330,7 @@ def test_lockout_by_a_trigger_rolls_the_run_back(world: Database) -> None:
     manifest = "schemas: [{name: s}]"
     assert not world.reconcile(manifest, check=True, **ROOT).failed
     result = world.fails(manifest, "self_protection", "connect to this database", check_too=False, **ROOT)
-    assert result.plan
+    assert result.planned_sql
     with pytest.raises(psycopg.errors.InvalidSchemaName):
         world.sql("SET search_path = ''; SELECT 's'::regnamespace")
 

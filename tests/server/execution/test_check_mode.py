@@ -71,7 +71,7 @@ def test_check_mode_predicts_the_run(db: Database, change: str, process: bool) -
 def test_results_are_in_a_stable_order(db: Database) -> None:
     db.sql(SURPLUS)
     runs = [db.reconcile(WANT, check=True, diff=True, process=process) for process in (False, True, True)]
-    for key in ("sql", "left_alone", "counts", "plan_digest", "diff", "suppressed_revokes"):
+    for key in ("sql", "skipped_changes", "counts", "plan_digest", "diff", "suppressed_revokes"):
         assert runs[0][key] == runs[1][key] == runs[2][key], key
 
 

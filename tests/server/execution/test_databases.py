@@ -110,7 +110,7 @@ def test_losses_in_every_database_are_shown_and_guarded(pair: Pair) -> None:
         "An apply would fail: undeclared roles will lose access: bob",
     ]
     refused = pair.run(*manifests)
-    assert refused.error_code == "guard" and "bob (undeclared) will lose SELECT on s.t" in refused.msg
+    assert refused.error_code == "unsafe_plan" and "bob (undeclared) will lose SELECT on s.t" in refused.msg
     assert pair.db.members("readers") == {"bob"}
     plans = {name: {"digest": each["plan_digest"]} for name, each in planned["databases"].items()}
     incomplete = pair.run(*manifests, plan={pair.names[0]: plans[pair.names[0]]})

@@ -45,7 +45,7 @@ def test_every_change_to_an_expiry_needs_approval(db: Database, admin: dict[str,
         done = {"expire": "set an expiry on", "extend": "extended", "shorten": "shortened", "make": "made"}[verb]
         assert any(line.startswith(f"  ~ the run {done} ") and " ann" in line for line in result.summary), result
         assert verb in result.diff[0]["after"]
-    assert result.next_end is None
+    assert result.next_expiry is None
     pass_expiries(db)
     assert not db.reconcile({}, **EXPIRED_ONLY, **admin).changed
 
@@ -61,13 +61,13 @@ def test_approved_grant_cannot_lose_its_expiry(db: Database, admin: dict[str, An
 def test_unrecorded_expiry_is_an_ordinary_revoke(db: Database, admin: dict[str, Any], kind: str, until: str) -> None:
     db.converge(declare(kind, None), **admin)
     manifest = declare(kind, until)
-    for mode in ("additive", "ends_only"):
+    for mode in ("additive", "expired_only"):
         assert not db.reconcile(manifest, reconciliation_mode=mode, **admin).changed
     db.fails(manifest, "not_approved", plan={}, check_too=False, **admin)
     if kind != "login":
-        db.fails(manifest, "plan_too_large", max_revokes=0, max_leaving=0, check_too=False, **admin)
+        db.fails(manifest, "plan_too_large", max_revokes=0, max_member_removals=0, check_too=False, **admin)
     session = db.connect("ann")
-    db.fails(manifest, "guard", "ann", check_too=False, **admin)
+    db.fails(manifest, "unsafe_plan", "ann", check_too=False, **admin)
     assert is_alive(session)
 
     db.converge(manifest, approve=True, **admin)
@@ -80,7 +80,7 @@ def test_recorded_expiry_ignores_an_unapproved_edit(db: Database, admin: dict[st
     db.converge(declare(kind, SOON), approve=True, **admin)
     assert not db.reconcile({}, **admin).changed, "deleting the entry keeps its expiry"
     pass_expiries(db)
-    result = db.reconcile(declare(kind, None), plan={}, max_revokes=0, max_leaving=0, **admin)
+    result = db.reconcile(declare(kind, None), plan={}, max_revokes=0, max_member_removals=0, **admin)
     assert (result.error_code, result.cause, result.changed) == ("partially_applied", "not_approved", True)
     assert len(result.sql) == 1
     assert not has(db, kind)
@@ -91,7 +91,7 @@ def test_recorded_expiry_ignores_an_unapproved_edit(db: Database, admin: dict[st
 def test_check_mode_predicts_a_late_extension(db: Database, admin: dict[str, Any], kind: str) -> None:
     db.converge(declare(kind, SOON), approve=True, **admin)
     pass_expiries(db)
-    trial = db.reconcile(declare(kind, LATER), check=True, rehearse=True, plan={}, **admin)
+    trial = db.reconcile(declare(kind, LATER), check=True, trial_apply=True, plan={}, **admin)
     result = db.converge(declare(kind, LATER), approve=True, **admin)
     assert len(result.sql) == 2
     assert (trial.sql, trial.plan_digest) == (result.sql, result.plan_digest)
@@ -262,7 +262,7 @@ def test_unreachable_database_delays_no_expiry_in_the_others(db: Database, admin
 
 
 def test_last_possible_date(db: Database) -> None:
-    assert db.converge(declare("login", "9999-12-31")).next_end == "9999-12-31 23:59:59+00"
+    assert db.converge(declare("login", "9999-12-31")).next_expiry == "9999-12-31 23:59:59+00"
 
 
 def test_expiring_role_cannot_get_a_grant_option(db: Database, admin: dict[str, Any]) -> None:

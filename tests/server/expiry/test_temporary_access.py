@@ -20,7 +20,7 @@ from tests.support.playbooks import play, read_fences
 MANIFEST = """
 schemas: [{name: shop}]
 roles:
-  - {name: shop_editor, lend: {to: oncall, hours: 8}}
+  - {name: shop_editor, temporary_access: {eligible: oncall, max_duration: 8h}}
   - {name: oncall}
   - {name: alice, login: true}
   - {name: bob, login: true}
@@ -77,19 +77,19 @@ def test_lent_access_ends_by_itself(shop: Database) -> None:
     assert not result.failed, result
     assert len(result.sql) == 1
     assert may_update(shop)
-    assert [(loan["group"], loan["to"], loan["reason"]) for loan in result.lent] == [
+    assert [(loan["group"], loan["member"], loan["reason"]) for loan in result.temporary_access] == [
         ("shop_editor", "alice", "INC-4711")
     ]
     again = reconcile(shop)
     assert again.sql == []
-    assert again.lent == result.lent
+    assert again.temporary_access == result.temporary_access
     pass_hours(shop, 1)
     assert reconcile(shop).sql == []
     pass_hours(shop, 1)
     assert reconcile(shop, check=True).changed
-    ended = reconcile(shop, reconciliation_mode="ends_only")
+    ended = reconcile(shop, reconciliation_mode="expired_only")
     assert len(ended.sql) == 1
-    assert ended.lent == []
+    assert ended.temporary_access == []
     assert not may_update(shop)
     assert shop.value("SELECT revoked_at IS NOT NULL FROM role_reconcile.temporary_access")
     assert reconcile(shop).sql == []
@@ -102,13 +102,13 @@ def test_extension_counts_from_the_first_loan(shop: Database) -> None:
     assert second.sql == []
     assert second.changed
     assert second.summary[0].endswith(": 1 state change")
-    assert second.lent[0]["until"] > first.lent[0]["until"]
-    assert reconcile(shop).lent == second.lent
+    assert second.temporary_access[0]["until"] > first.temporary_access[0]["until"]
+    assert reconcile(shop).temporary_access == second.temporary_access
     refused = lend(shop, 8)
     assert refused.error_code == "manifest_invalid", refused
     assert "Ask for 6 hours or less." in refused.text
     pass_hours(shop, 3)
-    assert reconcile(shop).lent == []
+    assert reconcile(shop).temporary_access == []
     assert not may_update(shop)
     # Half an hour later, it is still the same need.
     assert "Ask for 3 hours or less." in lend(shop, 4).text
@@ -136,7 +136,7 @@ def test_only_what_the_manifest_allows_is_lent(shop: Database) -> None:
     assert "the manifest does not lend it" in lend(shop, group="oncall").text
     assert "is required" in lend(shop, reason=None).text
     assert "Alice cannot approve their own request" in lend(shop, approved_by="Alice").text
-    assert "shop_editor can be lent for 8 hours at most" in lend(shop, 9).text
+    assert "shop_editor can be lent for 8h at most" in lend(shop, 9).text
     assert not may_update(shop)
 
 
@@ -156,20 +156,20 @@ def test_loan_ends_with_its_borrower(shop: Database) -> None:
 
 
 def test_loan_of_a_person_who_leaves_ends_in_each_mode(shop: Database) -> None:
-    roles = "roles: [{name: staff}, {name: shop_editor, lend: {to: staff, hours: 8}}]\n"
+    roles = "roles: [{name: staff}, {name: shop_editor, temporary_access: {eligible: staff, max_duration: 8h}}]\n"
     people = roles + "memberships: [{role: staff, members: [%s], manage_logins: true}]"
     assert not reconcile(shop, people % "alice, bob, carol", approve=True).failed
     request = {"group": "shop_editor", "to": "alice", "hours": 1, "reason": "INC-4711"}
     assert reconcile(shop, people % "alice, bob, carol", lend=request).changed
     pass_hours(shop, 2)
-    assert len(reconcile(shop, people % "bob, carol", reconciliation_mode="ends_only").sql) == 1
+    assert len(reconcile(shop, people % "bob, carol", reconciliation_mode="expired_only").sql) == 1
 
 
 def test_loan_lasts_no_longer_than_the_manifest_says_now(shop: Database) -> None:
     lend(shop, 4)
     pass_hours(shop, 2)
     assert reconcile(shop).sql == []
-    assert reconcile(shop, MANIFEST.replace("hours: 8", "hours: 2")).changed
+    assert reconcile(shop, MANIFEST.replace("max_duration: 8h", "max_duration: 2h")).changed
     assert not may_update(shop)
 
 
@@ -233,7 +233,7 @@ def test_what_the_borrower_created_as_the_group_fails_the_run(shop: Database, op
 
 
 @pytest.mark.versions(max=15)
-@pytest.mark.parametrize("change", [("hours: 8", "hours: 1"), ("members: [alice]", "members: [bob]")])
+@pytest.mark.parametrize("change", [("max_duration: 8h", "max_duration: 1h"), ("members: [alice]", "members: [bob]")])
 def test_sessions_of_the_borrower_end_where_they_can_set_the_role(shop: Database, change: tuple[str, str]) -> None:
     lend(shop)
     pass_hours(shop, 1)
@@ -273,7 +273,7 @@ def test_group_whose_members_could_keep_access_is_not_lent(shop: Database, sql: 
 
 
 def test_guarantees_hold_for_lent_access(shop: Database) -> None:
-    guaranteed = MANIFEST + "guarantees: [{only: [], may: write, object: {schema: shop}}]"
+    guaranteed = MANIFEST + "assertions: [{only: [], may: write, object: {schema: shop}}]"
     request = {"group": "shop_editor", "to": "alice", "hours": 1, "reason": "INC-4711"}
     result = shop.reconcile(guaranteed, lend=request, state_db=shop.name)
     assert result.failed
@@ -285,7 +285,7 @@ def test_another_database_knows_what_is_lent(shop: Database) -> None:
     """Memberships belong to the whole cluster."""
     lend(shop)
     shop.sql(f"CREATE DATABASE {shop.name}_crm")
-    manifest = "roles: [{name: shop_editor, lend: {to: oncall, hours: 8}}]"
+    manifest = "roles: [{name: shop_editor, temporary_access: {eligible: oncall, max_duration: 8h}}]"
     assert reconcile(shop, manifest, login_db=f"{shop.name}_crm").sql == []
     # Without the notes, the membership is one that no manifest declares.
     assert shop.reconcile(manifest, login_db=f"{shop.name}_crm", check=True).sql != []
@@ -295,7 +295,7 @@ def test_admin_without_superuser_lends(shop: Database) -> None:
     admin = create_lender(shop)
     assert lend(shop, **admin).changed, lend(shop, **admin)
     assert may_update(shop)
-    assert reconcile(shop, check=True).lent
+    assert reconcile(shop, check=True).temporary_access
     assert lend(shop, 0, **admin).changed
     assert not may_update(shop)
 
@@ -304,7 +304,7 @@ def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) ->
     lend(shop, approved_by="carol", reason="=INC-4711")
     result = reconcile(shop, explain="alice", output_dir=str(tmp_path))
     (line,) = {
-        (item["because"], item["rule"])
+        (item["status"], item["entry"])
         for item in result.explain
         if item["object"]["type"] == "role" and item["object"]["name"] == "shop_editor"
     }
@@ -410,9 +410,9 @@ def test_admin_who_cannot_end_a_lock_says_so(shop: Database) -> None:
 def test_earlier_end_is_noted_for_runs_without_the_manifest(shop: Database) -> None:
     lend(shop, 6)
     pass_hours(shop, 1)
-    assert reconcile(shop, MANIFEST.replace("hours: 8", "hours: 2")).sql == []
+    assert reconcile(shop, MANIFEST.replace("max_duration: 8h", "max_duration: 2h")).sql == []
     pass_hours(shop, 1)
-    assert shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name).changed
+    assert shop.reconcile({}, reconciliation_mode="expired_only", state_db=shop.name).changed
 
 
 @pytest.mark.versions(min=16)
@@ -434,7 +434,7 @@ def test_one_loan_that_cannot_end_does_not_keep_the_others(shop: Database) -> No
         request = {"group": "shop_editor", "to": to, "hours": 1, "reason": "INC-4711"}
         assert not shop.reconcile(manifest, lend=request, state_db=shop.name, login_user=login).failed
     pass_hours(shop, 2)
-    result = shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name, **admin)
+    result = shop.reconcile({}, reconciliation_mode="expired_only", state_db=shop.name, **admin)
     assert result.failed
     assert "membership of bob in shop_editor" in result.text
     assert (may_update(shop, "alice"), may_update(shop, "bob")) == (False, True)
@@ -457,7 +457,7 @@ def test_several_loans_at_once(shop: Database) -> None:
 def test_manifest_that_does_not_declare_the_group_keeps_the_loan(shop: Database, other: str) -> None:
     lend(shop)
     kept = reconcile(shop, other)
-    assert (kept.sql, len(kept.lent)) == ([], 1)
+    assert (kept.sql, len(kept.temporary_access)) == ([], 1)
     # Those who never lend need no access to the notes.
     blind = shop.reconcile(other, state_db="missing", check=True)
     assert blind.changed
@@ -493,7 +493,7 @@ def test_summary_says_that_a_loan_ends(shop: Database) -> None:
 
 
 def test_another_database_is_no_way_around_guarantees(shop: Database) -> None:
-    guaranteed = MANIFEST + "guarantees: [{only: [], may: write, object: {schema: shop}}]"
+    guaranteed = MANIFEST + "assertions: [{only: [], may: write, object: {schema: shop}}]"
     request = {"group": "shop_editor", "to": "alice", "hours": 1, "reason": "INC-4711"}
     assert "none of the manifest's schemas" in reconcile(shop, guaranteed, lend=request, login_db="postgres").text
     assert not may_update(shop)
@@ -535,7 +535,7 @@ def test_loan_that_was_changed_by_hand_still_expires(shop: Database) -> None:
     lend(shop)
     shop.sql("GRANT shop_editor TO alice WITH ADMIN OPTION")
     pass_hours(shop, 2)
-    result = shop.reconcile({}, reconciliation_mode="ends_only", state_db=shop.name)
+    result = shop.reconcile({}, reconciliation_mode="expired_only", state_db=shop.name)
     assert len(result.sql) == 1
     assert not may_update(shop)
 
@@ -559,7 +559,7 @@ def test_group_that_could_lock_the_notes_for_good_is_not_lent(server: Cluster, r
 def test_commands_of_the_page_lend_and_take_back(shop: Database, tmp_path: Path) -> None:
     """The name of the manifest says which database it is about."""
     (tmp_path / f"{shop.name}.yml").write_text(MANIFEST, encoding="utf-8")
-    command = next(fence.text for fence in read_fences("lend-access.md") if "reconcile.lend " in fence.text)
+    command = next(fence.text for fence in read_fences("temporary-access.md") if "reconcile.lend " in fence.text)
     words = command.replace("\\", "").replace("access/shop", str(tmp_path / shop.name)).split()[2:]
     for playbook, lent in ((words[0], True), ("pg_access.reconcile.take_back", False)):
         played = play(shop, tmp_path, playbook, *words[1:], "-e", f"state_db={shop.name}")

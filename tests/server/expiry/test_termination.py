@@ -68,7 +68,7 @@ def test_only_an_apply_terminates_a_blocker_of_its_own_expiry(db: Database, admi
     db.converge(declare("privilege", SOON), **admin)
     pass_expiries(db)
     ann, idle = block(db, "ann", "t"), db.connect("ann")
-    check_spared(db.reconcile({}, check=True, rehearse=True, **EXPIRED_ONLY, **admin), ann)
+    check_spared(db.reconcile({}, check=True, trial_apply=True, **EXPIRED_ONLY, **admin), ann)
     check_terminated(db.reconcile({}, **EXPIRED_ONLY, **admin), ann)
     assert not has(db, "privilege")
     assert is_alive(idle)
@@ -110,7 +110,7 @@ def test_expiry_terminates_the_sessions_that_could_outlast_it(db: Database, admi
     ann, ben = (db.connect(role, autocommit=False) for role in ("ann", "ben"))
     for session in (ann, ben):
         session.execute("SELECT FROM pg_class")
-    assert db.reconcile({}, check=True, rehearse=True, **admin).changed
+    assert db.reconcile({}, check=True, trial_apply=True, **admin).changed
     assert is_alive(ann)
     check_terminated(db.converge({}, **admin), ann)
     assert is_alive(ben)

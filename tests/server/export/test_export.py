@@ -402,7 +402,7 @@ def test_everything_that_is_not_exported_is_listed(db: Database, tmp_path: Path)
     assert "hush-hush" not in text
     assert "SCRAM" not in text
     for entry in result["not_exported"]:
-        assert set(entry) == {"kind", "role", "object", "what", "reason"}
+        assert set(entry) == {"kind", "role", "object", "description", "reason"}
         if entry["object"] is not None:
             assert set(entry["object"]) == {"type", "schema", "name", "columns"}
 
@@ -503,7 +503,7 @@ def test_privileges_on_toast_tables_are_listed(db: Database, tmp_path: Path) -> 
     )
     result = db.export(tmp_path)
     listed = [entry for entry in result["not_exported"] if entry["reason"] == "toast_table"]
-    assert [(entry["role"], entry["object"], entry["what"]) for entry in listed] == [
+    assert [(entry["role"], entry["object"], entry["description"]) for entry in listed] == [
         (
             role,
             {"type": "table", "schema": "pg_toast", "name": "pg_toast_1255", "columns": columns},

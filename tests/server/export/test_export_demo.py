@@ -49,7 +49,7 @@ class NotExported:
     LETTERS: ClassVar[dict[str, str]] = {"table": "r", "sequence": "S", "function": "f", "type": "T", "schema": "n"}
 
     def __init__(self, entry: dict[str, Any]) -> None:
-        assert set(entry) == {"kind", "role", "object", "what", "reason"}, entry
+        assert set(entry) == {"kind", "role", "object", "description", "reason"}, entry
         self.entry = entry
         self.kind = entry["kind"]
         self.role = entry["role"] or "PUBLIC"
@@ -74,12 +74,12 @@ class NotExported:
         if fact.role != self.role:
             return False
         if self.kind == "membership":
-            return fact.kind == "member" and name in re.split(r"[ (),:]+", self.entry["what"])
+            return fact.kind == "member" and name in re.split(r"[ (),:]+", self.entry["description"])
         if self.kind in ("role", "comment", "config"):
             here = self.entry["reason"] == "database_setting"
             part = {"role": "", "comment": "comment", "config": "config here " if here else "config "}[self.kind]
             return fact.kind == "role" and fact.what.startswith(part) and (here or "config here " not in fact.what)
-        if not re.search(rf"\b{fact.what}\b", self.entry["what"]):
+        if not re.search(rf"\b{fact.what}\b", self.entry["description"]):
             return False
         if self.kind == "default_privilege":
             return fact.kind == "default" and name == self.LETTERS[self.object["type"]]

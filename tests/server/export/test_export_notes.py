@@ -38,6 +38,13 @@ def test_five_of_many_missing_schemas_are_named(db: Database, tmp_path: Path) ->
     assert warnings[5:] == ["2 more schemas are not in the manifest"]
 
 
+def summarize_omissions(db: Database, tmp_path: Path, **filters: list[str]) -> list[str]:
+    """Export the database, and return the summary lines about omitted items without their prefix."""
+    db.export(tmp_path, **filters)
+    summary = db.run_export(dest=str(tmp_path / "summarized.yml"), **filters)["summary"]
+    return [line.removeprefix("Not exported: ") for line in summary[1:]]
+
+
 def test_skipped_entries_are_grouped_by_reason(db: Database, tmp_path: Path) -> None:
     db.sql(*(f"CREATE ROLE r{number} LOGIN PASSWORD 'x{number}'" for number in range(7)))
     db.sql(
@@ -46,12 +53,12 @@ def test_skipped_entries_are_grouped_by_reason(db: Database, tmp_path: Path) -> 
     )
     db.sql(WEIRD.format(s="s"), 'GRANT EXECUTE ON FUNCTION s."Weird(Name)"() TO r1')
     db.sql("REVOKE SELECT, INSERT ON t.a FROM postgres")
-    result = db.export(tmp_path)
-    assert [line for line in result["left_out"] if not line.startswith("password: ")] == [
+    omitted = summarize_omissions(db, tmp_path)
+    assert [line for line in omitted if not line.startswith("password: ")] == [
         "database_setting: role r1",
         "name: schema s",
         "owner_privileges: postgres on table t.a",
     ]
-    (line,) = [line for line in result["left_out"] if line.startswith("password: ")]
+    (line,) = [line for line in omitted if line.startswith("password: ")]
     assert line.endswith(" more") and line.count("role r") == 5
-    assert db.export(tmp_path, roles=["r2"], schemas=["t"])["left_out"] != result["left_out"]
+    assert summarize_omissions(db, tmp_path, roles=["r2"], schemas=["t"]) != omitted

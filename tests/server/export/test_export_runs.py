@@ -186,12 +186,11 @@ def test_result_is_documented(db: Database, tmp_path: Path, documented: Mapping[
         "manifest",
         "yaml",
         "not_exported",
-        "left_out",
         "summary",
         "counts",
         "server",
         "diff",
-        "file",
+        "dest",
     }
     assert result.keys() - ANSIBLE_KEYS == success
     check_documented({name: result[name] for name in success - {"manifest", "diff", "not_exported"}}, documented)
@@ -204,7 +203,7 @@ def test_result_is_documented(db: Database, tmp_path: Path, documented: Mapping[
 def test_every_reason_is_documented(documented: Mapping[str, Any]) -> None:
     folder = CHECKOUT
     description = str(documented["not_exported"]["contains"]["reason"]["description"])
-    page = (folder / "docs/take-over.md").read_text(encoding="utf-8")
+    page = (folder / "docs/adoption.md").read_text(encoding="utf-8")
     reasons = {
         "password", "database_setting", "secret", "unknown_setting", "text", "valid_until", "connection_limit", "name",
         "dangling_grantee", "owner_privileges", "uncovered_type", "toast_table", "untrusted_language", "unknown_kind",

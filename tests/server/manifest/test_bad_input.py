@@ -101,7 +101,7 @@ _RUN = st.fixed_dictionaries(
         "expected_system_identifier": st.sampled_from(("", "x", "\ud800", "1" * 100)),
         "session_role": st.sampled_from(("app", "nobody", "", "x" * 64, "a\0b", "\ud800", "none", 'a"b', "postgres")),
         "login_user": st.sampled_from(("postgres", "app", "nobody", "x" * 100, "a\0b", "\ud800", "é")),
-        "rehearse": st.booleans(),
+        "trial_apply": st.booleans(),
     },
 )
 

@@ -105,7 +105,7 @@ def test_documented_manifests_run(db: Database, example: Example) -> None:
         db.fails(manifest, "unsupported_version")
         return
     result = db.converge(manifest, fingerprint_key="a key that is long enough for it")
-    shows = result.changed or result.suppressed_revokes or "guarantees" in manifest
+    shows = result.changed or result.suppressed_revokes or "assertions" in manifest
     assert shows, "it does nothing, so it shows nothing"
 
 

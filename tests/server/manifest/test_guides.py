@@ -21,7 +21,7 @@ PAGES = {
         CREATE ROLE old_dev LOGIN; GRANT USAGE ON SCHEMA inventory TO old_dev;
         GRANT SELECT ON ALL TABLES IN SCHEMA inventory TO old_dev
     """,
-    "take-over.md": "",
+    "adoption.md": "",
 }
 
 

@@ -65,7 +65,7 @@ def test_ignored_roles_are_never_named(db: Database) -> None:
     db.connect(user="mon_a")
     base = "roles: [{name: r}, {name: o}]\nschemas: [{name: s, owner: o}]\n"
     result = db.converge(base + "ignore_roles: ['mon_*']")
-    assert "mon_" not in str([result.sql, result.left_alone, result.warnings])
+    assert "mon_" not in str([result.sql, result.skipped_changes, result.warnings])
     assert {row[:2] for row in db.edges()} == {("r", "mon_a"), ("mon_b", "r")}
     assert {"mon_a=r/postgres", "mon_b=r/postgres"} <= (db.acl("s.t") or set())
     assert ("o", "s", "r") in db.defaults()
@@ -76,7 +76,7 @@ def test_predefined_and_provider_roles_keep_their_privileges(db: Database) -> No
     db.sql("GRANT SELECT ON s.t TO pg_monitor, rds_superuser, rdsx")
     result = db.converge(S)
     assert db.acl("s.t") == {f"postgres={db.full}/postgres", "pg_monitor=r/postgres", "rds_superuser=r/postgres"}
-    assert {(change["role"], change["reason"]) for change in result.left_alone} == {
+    assert {(change["role"], change["reason"]) for change in result.skipped_changes} == {
         ("pg_monitor", "predefined"),
         ("rds_superuser", "provider"),
     }

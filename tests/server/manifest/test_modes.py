@@ -57,7 +57,7 @@ def test_additive_mode_never_revokes(db: Database) -> None:
     assert "n=U/w" in (db.acl("s", "schema") or ())
     assert db.defaults()[("z", "s2", "r")] == {"n=r/z"}
     assert db.attribute("n", "rolcanlogin") is True
-    reasons = {change["reason"] for change in result.left_alone}
+    reasons = {change["reason"] for change in result.skipped_changes}
     assert "mode" in reasons
     assert {change["role"] for change in result.find_skipped(reason="mode")} >= {"r", "x", "a"}
 
@@ -89,7 +89,7 @@ def test_additive_mode_sends_only_additions(db: Database) -> None:
     # The skipped changes are exactly those that the strictest mode would make. A second run changes nothing and lists
     # the same.
     again = db.changes_nothing(sections, reconciliation_mode="additive", **surplus.KEY)
-    assert again.left_alone == result.left_alone
+    assert again.skipped_changes == result.skipped_changes
     assert {change["change"] for change in result.find_skipped(reason="mode")} == {
         "alter_role",
         "alter_schema_owner",
@@ -120,7 +120,7 @@ def test_undeclared_role_keeps_its_own_attributes_and_objects(db: Database) -> N
     manifest = "roles: [{name: r}, {name: o}]\nschemas: [{name: s, owner: o}]"
     result = db.converge(manifest, reconciliation_mode="adopt", approve=True)
     assert own() == before
-    assert [(item["role"], item["reason"]) for item in result.left_alone] == [("r", "unmanaged_privilege")]
+    assert [(item["role"], item["reason"]) for item in result.skipped_changes] == [("r", "unmanaged_privilege")]
     assert not result.find_statements("DROP|ALTER ROLE|COMMENT")
     assert {entry.partition("=")[0] for entry in db.acl("s.t") or ()} == {"postgres"}
     assert db.column_acl("s.t", "a") in (None, set())

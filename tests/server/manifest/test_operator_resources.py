@@ -364,7 +364,7 @@ def test_connected_role_keeps_its_login_if_a_secret_reference_is_missing(db: Dat
     db.sql("CREATE ROLE app LOGIN")
     file = write_file(tmp_path, format_resource("Role", "app", name="app"))
     session = db.connect(user="app")
-    db.fails([file], "guard", "app", "Give it a passwordSecretRef", check_too=False)
+    db.fails([file], "unsafe_plan", "app", "Give it a passwordSecretRef", check_too=False)
     session.close()
     # The server can take a moment to end the session.
     for _attempt in range(50):

@@ -297,8 +297,8 @@ def test_access_ends(db: Database) -> None:
           - {role: [web, guest], privileges: SELECT, object: {type: table, schema: shop, name: orders}}
     """
     result = db.converge(lines.replace("@", "2099-12-31"), approve=True)
-    assert result.next_end == "2100-01-01 00:00:00+00"
-    assert result.ended == []
+    assert result.next_expiry == "2100-01-01 00:00:00+00"
+    assert result.expired == []
     assert {"  + schema new was created", "  ~ the run set an expiry on role guest at 2100-01-01 00:00:00+00"} <= {
         *result.summary
     }
@@ -311,7 +311,7 @@ def test_access_ends(db: Database) -> None:
     assert db.members("editor") == {"web"}
     assert db.acl("shop.orders") == {f"boss={db.full}/boss", "editor=d/boss", "web=r/boss"}
     assert db.attribute("guest", "rolcanlogin") is False
-    assert len(result.ended) == 3
+    assert len(result.expired) == 3
     assert (
         "  = expired entries that can be removed from the manifest: roles[1], memberships[0].members[1], grants[0]"
         in result.summary
@@ -440,7 +440,7 @@ def test_errors_name_the_file_the_line_and_the_word_to_write(db: Database, tmp_p
             "grants:\n  - {role: web, privileges: SELECT, object: {type: table, schema: shop, name: *}}",
             ["line 2", 'name: "*"'],
         ),
-        ("guarantees:\n  - {role: web, may_not: delete}", ["read, write, execute, connect, own"]),
+        ("assertions:\n  - {role: web, may_not: delete}", ["read, write, execute, connect, own"]),
         ("schemas: [{name: shop}]\ndefault_owner: boss\nroles: [{name: boss, member_of: []}]", ["Write owner in each"]),
         (
             "grants: [{role: web, privileges: EXECUTE, object: {type: routine, schema: shop, name: f}}]",

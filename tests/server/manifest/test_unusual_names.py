@@ -298,7 +298,7 @@ def test_odd_names_work_in_every_section(db: Database) -> None:
     assert result.counts["grants"]["granted"] == 5 * len(odd)
     # Undeclared privileges are recognized under the same names.
     empty = {"roles": manifest["roles"], "schemas": manifest["schemas"]}
-    result = db.converge(empty, max_leaving=100)
+    result = db.converge(empty, max_member_removals=100)
     assert result.counts["grants"]["revoked"] == 4 * len(odd)
     assert result.counts["default_privileges"]["revoked"] == len(odd)
     assert db.defaults() == {}

@@ -19,7 +19,15 @@ from tests.support.paths import CHECKOUT
 #: Added by Ansible.
 ANSIBLE_KEYS = {"msg", "failed", "invocation", "warnings", "exception", "deprecations"}
 
-SUCCESS = {"changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "left_alone", "summary", "plan_digest"}
+SUCCESS = {
+    "changed",
+    "sql",
+    "suppressed_revokes",
+    "suppressed_revoke_count",
+    "skipped_changes",
+    "summary",
+    "plan_digest",
+}
 SUCCESS |= {
     "counts",
     "state_changes",
@@ -27,13 +35,13 @@ SUCCESS |= {
     "access_changes",
     "altered_roles",
     "new_schemas",
-    "temporary",
+    "expiring",
     "other_losses",
     "unneeded_overrides",
     "usage_since",
-    "ended",
-    "lent",
-    "next_end",
+    "expired",
+    "temporary_access",
+    "next_expiry",
     "check_mode",
     "server",
     "timings",
@@ -97,7 +105,7 @@ def test_every_key_of_a_success_is_documented(brownfield: Database, documented: 
     result = brownfield.reconcile(MANIFEST, reconciliation_mode="adopt", diff=True, explain=["other"])
     raw = {name: value for name, value in result.items() if name not in ANSIBLE_KEYS}
     assert raw.keys() == SUCCESS
-    assert raw["suppressed_revokes"] and raw["left_alone"] and raw["diff"] and raw["explain"]
+    assert raw["suppressed_revokes"] and raw["skipped_changes"] and raw["diff"] and raw["explain"]
     check_documented(raw, documented)
     facts = raw["ansible_facts"]["pg_role_reconcile"]
     description = " ".join(documented["ansible_facts"]["contains"]["pg_role_reconcile"]["description"])
@@ -123,7 +131,7 @@ def test_every_key_of_a_failure_is_documented(brownfield: Database, documented: 
         assert result.failed
         check_documented(raw, documented)
         returned |= raw.keys()
-    assert {"error_code", "problems", "sql", "changed", "sqlstate", "plan"} <= returned
+    assert {"error_code", "problems", "sql", "changed", "sqlstate", "planned_sql"} <= returned
 
 
 def test_facts_repeat_the_result_unless_disabled(db: Database) -> None:

@@ -31,7 +31,7 @@ def check_failure(result: Result, code: str) -> None:
     assert result.sql == [] and result.changed is False
     keys = set(result) - ANSIBLES
     assert keys >= ALWAYS
-    assert keys <= {*ALWAYS, "sqlstate", "statement", "detail", "hint", "plan"}
+    assert keys <= {*ALWAYS, "sqlstate", "statement", "detail", "hint", "planned_sql"}
     lines = result.msg.split("\n")
     assert all(line == line.strip() and line for line in lines) and len(lines) < 20
     assert result.problems
@@ -104,7 +104,7 @@ def object_missing(db: Database) -> Result:
     grant = "{role: app, privileges: [SELECT], object: {type: table, schema: %s, name: t}}"
     result = db.reconcile(f"{WITH_PASSWORD}\ngrants: [{grant % 'nowhere'}, {grant % 'public'}]", **KEY)
     assert [problem["object"] for problem in result.problems] == ["nowhere", "public.t"]
-    assert result.plan
+    assert result.planned_sql
     return result
 
 
@@ -112,7 +112,7 @@ def insufficient_privilege(db: Database) -> Result:
     db.sql("CREATE ROLE weak LOGIN", "GRANT CREATE ON DATABASE postgres TO weak")
     result = db.reconcile(WITH_PASSWORD, login_user="weak", **KEY)
     assert result.problems[0]["role"] == "app" and "CREATEROLE" in result.problems[0]["hint"]
-    assert "********" in "".join(result.plan)
+    assert "********" in "".join(result.planned_sql)
     return result
 
 
@@ -128,12 +128,12 @@ def dependent_privileges(db: Database) -> Result:
     return result
 
 
-def guard(db: Database) -> Result:
+def unsafe_plan(db: Database) -> Result:
     db.sql("CREATE ROLE x LOGIN; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO x")
     db.connect(user="x")
     result = db.reconcile(f"{WITH_PASSWORD}\nschemas: [{{name: s}}]", **KEY)
     assert "x (undeclared, connected) will lose USAGE on schema s" in result.msg
-    assert result.plan[-1] == 'REVOKE USAGE ON SCHEMA "s" FROM "x"'
+    assert result.planned_sql[-1] == 'REVOKE USAGE ON SCHEMA "s" FROM "x"'
     return result
 
 
@@ -145,13 +145,13 @@ def self_protection(db: Database) -> Result:
 def plan_too_large(db: Database) -> Result:
     db.sql("CREATE ROLE x; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO x")
     result = db.reconcile(f"{WITH_PASSWORD}\nschemas: [{{name: s}}]", max_revokes=0, **KEY)
-    assert result.plan and result.problems[0]["path"] == "max_revokes"
+    assert result.planned_sql and result.problems[0]["path"] == "max_revokes"
     return result
 
 
 def not_approved(db: Database) -> Result:
     result = db.reconcile(WITH_PASSWORD, approve="sha256:" + "0" * 64, **KEY)
-    assert 'CREATE ROLE "app" LOGIN' in result.plan
+    assert 'CREATE ROLE "app" LOGIN' in result.planned_sql
     return result
 
 
@@ -182,12 +182,12 @@ def grant_on_schema(db: Database) -> Result:
     return db.reconcile(f"{WITH_PASSWORD}\ngrants: [{grant}]", **KEY)
 
 
-def collision(db: Database) -> Result:
+def concurrent_update(db: Database) -> Result:
     """Imitate another session that is faster three times in a row."""
     db.add_event_trigger("RAISE EXCEPTION 'tuple concurrently updated' USING ERRCODE = 'XX000', DETAIL = 'who knows'")
     result = grant_on_schema(db)
     assert (result.sqlstate, result.detail) == ("XX000", "who knows")
-    assert result.statement == 'GRANT USAGE ON SCHEMA "s" TO "app"' == result.plan[-1]
+    assert result.statement == 'GRANT USAGE ON SCHEMA "s" TO "app"' == result.planned_sql[-1]
     return result
 
 
@@ -215,7 +215,7 @@ def not_converged(db: Database) -> Result:
     db.add_event_trigger("REVOKE USAGE ON SCHEMA s FROM app")
     result = grant_on_schema(db)
     assert any('GRANT USAGE ON SCHEMA "s" TO "app"' in problem["message"] for problem in result.problems)
-    assert result.plan
+    assert result.planned_sql
     return result
 
 
@@ -229,7 +229,7 @@ def server_error(db: Database) -> Result:
     assert result.msg == "grants are frozen, said ********\nHint: Ask ********."
     assert (result.sqlstate, result.detail, result.hint) == ("P0042", "until Monday ********", "Ask ********.")
     assert result.statement == 'GRANT USAGE ON SCHEMA "s" TO "app"'
-    assert "ALTER ROLE \"app\" PASSWORD '********'" in result.plan
+    assert "ALTER ROLE \"app\" PASSWORD '********'" in result.planned_sql
     return result
 
 
@@ -268,8 +268,8 @@ ANYWHERE: list[Callable[[Database], Result]] = [
     wrong_cluster, not_approved, fingerprint_key_missing, outcome_unknown, internal_error,
 ]  # fmt: skip
 PROVOKED: list[Callable[[Database], Result]] = [
-    not_supported, object_missing, insufficient_privilege, dependent_privileges, guard, self_protection, plan_too_large,
-    lock_timeout, collision, read_only_server, too_many_locks, not_converged, server_error, state_store_unusable,
+    not_supported, object_missing, insufficient_privilege, dependent_privileges, unsafe_plan, self_protection, plan_too_large,
+    lock_timeout, concurrent_update, read_only_server, too_many_locks, not_converged, server_error, state_store_unusable,
 ]  # fmt: skip
 
 
@@ -298,8 +298,8 @@ def test_every_error_code_before_connecting_has_a_complete_result(
 
 
 def test_every_error_code_is_tested() -> None:
-    # Tested with the retirements and the guarantees.
-    elsewhere = {"drop_blocked", "partially_applied", "guarantee_broken"}
+    # Tested with the retirements and the assertions.
+    elsewhere = {"drop_blocked", "partially_applied", "assertion_failed"}
     assert {function.__name__ for function in [*PROVOKED, *ANYWHERE]} | elsewhere == ERROR_CODES.keys()
     assert PASSWORD != SECRET
 
@@ -341,7 +341,7 @@ def test_server_warning_rolls_back_and_names_its_statement(db: Database, numbers
     assert [problem["message"] for problem in result.problems] == [
         f'P0042: frost on {name}, ******** (answer to: CREATE SCHEMA "{name}")' for name in warned
     ]
-    assert len(result.plan) > 300
+    assert len(result.planned_sql) > 300
 
 
 def test_server_notice_does_not_stop_a_run(db: Database) -> None:
@@ -359,5 +359,5 @@ def test_error_in_a_large_plan_names_its_statement(db: Database) -> None:
     assert result.statement == f'CREATE SCHEMA "{names[2000]}"'
     # The plan is shortened to what AWX accepts.
     assert result.truncated is True
-    assert len(result.plan) > 1000
-    assert result.plan == [f'CREATE SCHEMA "{name}"' for name in names][: len(result.plan)]
+    assert len(result.planned_sql) > 1000
+    assert result.planned_sql == [f'CREATE SCHEMA "{name}"' for name in names][: len(result.planned_sql)]

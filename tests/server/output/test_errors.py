@@ -257,7 +257,7 @@ def test_missing_rights_are_reported_in_check_mode_too(db: Database) -> None:
             manifest, "insufficient_privilege", "s.t" if "grants" in manifest else "n", login_user="plain"
         )
         assert not result.get("sqlstate")
-        assert result.plan
+        assert result.planned_sql
 
 
 def test_missing_objects_are_reported_in_check_mode_too(db: Database) -> None:
@@ -286,7 +286,7 @@ def test_statement_timeout_ends_the_run(db: Database) -> None:
     before = db.snapshot()
     result = db.reconcile(manifest, statement_timeout=1)
     assert result.failed
-    assert result.error_code in ("lock_timeout", "server_error", "collision"), result
+    assert result.error_code in ("lock_timeout", "server_error", "concurrent_update"), result
     assert db.snapshot() == before
     other.rollback()
     db.converge(manifest)
@@ -299,7 +299,7 @@ def test_lock_of_another_session_ends_the_run(db: Database) -> None:
     manifest = R + "\nschemas: [{name: s}]\ngrants: [{role: r, privileges: [USAGE], object: {type: schema, name: s}}]"
     result = db.reconcile(manifest)
     assert result.failed
-    assert result.error_code in ("lock_timeout", "collision"), result
+    assert result.error_code in ("lock_timeout", "concurrent_update"), result
 
 
 def test_misspelled_option_gets_a_suggestion(db: Database) -> None:

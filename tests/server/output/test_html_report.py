@@ -172,7 +172,7 @@ def test_page_equals_the_servers_answers(roles_and_tables: Database, tmp_path: P
     access, before = read_report(path), ServerRights(roles_and_tables)
     check_matrix(access, before, before=True)
     check_reasons(access, before, before=True)
-    roles_and_tables.converge(manifest, max_leaving=100)
+    roles_and_tables.converge(manifest, max_member_removals=100)
     after = ServerRights(roles_and_tables)
     assert after.rights != before.rights
     check_matrix(access, after, before=False)

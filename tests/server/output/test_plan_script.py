@@ -327,7 +327,7 @@ def test_plan_refused_by_a_guard_is_written(table: Database, tmp_path: Path) -> 
     table.sql("CREATE ROLE old LOGIN", "GRANT SELECT ON s.t TO old; GRANT USAGE ON SCHEMA s TO old")
     script = tmp_path / "plan.sql"
     session = table.connect("old")
-    assert table.reconcile(READER, plan_file=str(script)).error_code == "guard"
+    assert table.reconcile(READER, plan_file=str(script)).error_code == "unsafe_plan"
     session.close()
     assert "-- An apply would fail (guard): old (undeclared, connected) will lose" in script.read_text()
     table.runs(script)
@@ -347,7 +347,7 @@ def test_refused_plan_is_written_completely(
     result = table.reconcile(READER, plan_file=str(script), **options)
     assert result.error_code == code
     assert f"-- An apply would fail ({code}): " in script.read_text()
-    assert read_statements(script) == [f"{statement};" for statement in result.plan]
+    assert read_statements(script) == [f"{statement};" for statement in result.planned_sql]
 
 
 def test_plan_without_rights_can_be_run_by_another_login(table: Database, tmp_path: Path) -> None:

@@ -47,7 +47,7 @@ def flatten(entries: list[dict[str, Any]]) -> set[tuple[Any, ...]]:
 
 def _reason(entry: dict[str, Any]) -> tuple[Any, ...]:
     """Return the reason. For a predefined role, `explain` has it in the entry for the membership."""
-    return ("predefined",) if entry["how"] == "predefined" else (entry["because"], entry["rule"])
+    return ("predefined",) if entry["source"] == "predefined" else (entry["status"], entry["entry"])
 
 
 def combine_access(data: dict[str, Any], role: str) -> set[tuple[Any, ...]]:
@@ -157,7 +157,7 @@ def test_report_contains_access_and_its_changes(inventory: Database, tmp_path: P
     behind = dict(data["statements"])
     assert any("profiles.editor.grants[0]" in reason for reasons in behind.values() for reason in reasons)
     lost = [entry for entry in data["held"] if entry["role"] == "intern" and entry["plan"] == "lost"]
-    assert [(entry["privileges"], entry["because"]) for entry in lost] == [(["SELECT"], "surplus")]
+    assert [(entry["privileges"], entry["status"]) for entry in lost] == [(["SELECT"], "undeclared")]
 
 
 def test_report_file_is_private_and_reproducible(inventory: Database, tmp_path: Path) -> None:

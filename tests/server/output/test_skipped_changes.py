@@ -270,7 +270,7 @@ REVOKE SELECT ON TABLES FROM "rds_superuser"
         'revoke auditor schema s [USAGE]: REVOKE USAGE ON SCHEMA "s" FROM "auditor"',
     ),
     "a password": Case(
-        "password_not_ours", "CREATE ROLE r LOGIN PASSWORD 'theirs'", "roles: [{name: r}]",
+        "unmanaged_password", "CREATE ROLE r LOGIN PASSWORD 'theirs'", "roles: [{name: r}]",
         'alter_role r role r []: ALTER ROLE "r" PASSWORD NULL', ['ALTER ROLE "r" NOLOGIN'], {"approve": True},
     ),
     "an unmanaged schema": Case(
@@ -407,12 +407,12 @@ def test_skipped_statements_lead_to_the_declared_state(db: Database, options: di
     """After these statements, the strictest run finds nothing to do."""
     db.sql(SURPLUS.replace("@DB", db.name))
     result = db.converge(LEFT, **options)
-    assert result.left_alone
+    assert result.skipped_changes
     # Change the owner first, because default privileges and revokes depend on it.
-    for change in sorted(result.left_alone, key=lambda change: change["change"] != "alter_schema_owner"):
+    for change in sorted(result.skipped_changes, key=lambda change: change["change"] != "alter_schema_owner"):
         db.sql(change["sql"])
     strict = db.changes_nothing(LEFT)
-    assert strict.left_alone == []
+    assert strict.skipped_changes == []
 
 
 @pytest.mark.versions(min=18)

@@ -213,7 +213,7 @@ def test_role_reached_by_set_role_is_a_user(db: Database, inherit: str) -> None:
     )
     declared = {**manifest, "roles": [{"name": "guest", "external": True}]}
     db.connect(user="gateway")
-    db.fails(declared, "guard", "guest will lose SELECT on api.news", check_too=False)
+    db.fails(declared, "unsafe_plan", "guest will lose SELECT on api.news", check_too=False)
 
 
 def test_cut_summary_says_so_and_keeps_what_matters_most(db: Database, tmp_path: Path) -> None:

@@ -50,7 +50,7 @@ def test_loss_of_a_view_that_mentions_a_row_type_is_guarded(db: Database) -> Non
     db.connect(user="app").execute("TABLE s.v")
     usage = {"role": "PUBLIC", "privileges": "USAGE", "object": {"type": "schema", "name": "s"}}
     result = db.reconcile({"schemas": [{"name": "s"}], "grants": [usage]})
-    assert result.error_code == "guard", show(result)
+    assert result.error_code == "unsafe_plan", show(result)
 
 
 def test_system_column_does_not_count_as_a_user_column(db: Database) -> None:

@@ -36,7 +36,7 @@ def apply_and_undo(db: Database, undo: Path, run: Callable[..., Result], *, user
     result = run(undo_file=str(undo))
     if result.failed:
         unable = "an apply would fail here" in "".join(predicted.warnings)
-        assert unable or result.error_code == "guard", result
+        assert unable or result.error_code == "unsafe_plan", result
         return []
     assert undo.read_text() == preview, "the check run predicted another way back"
     if not result.changed:
@@ -359,7 +359,7 @@ def test_rehearsal_writes_the_same_undo_file_as_check_mode(table: Database, undo
     table.reconcile(READER, check=True, undo_file=str(undo))
     checked = undo.read_text()
     undo.unlink()
-    assert not table.reconcile(READER, check=True, rehearse=True, undo_file=str(undo)).failed
+    assert not table.reconcile(READER, check=True, trial_apply=True, undo_file=str(undo)).failed
     assert undo.read_text() == checked
 
 

@@ -95,7 +95,7 @@ def test_hostile_names_are_escaped_in_every_text(db: Database, tmp_path: Path) -
         *planned.warnings,
         *failed.msg.splitlines(),
         *(problem["message"] for problem in failed.problems),
-        *failed.plan,
+        *failed.planned_sql,
     ]
     lines += [*planned.diff[0]["before"].splitlines(), *file.read_text().split("\n")]
     assert [line for line in lines if not line.isprintable()] == []
@@ -166,7 +166,7 @@ def test_result_for_thousands_of_skipped_changes_is_shortened(db: Database) -> N
     )
     result = db.reconcile("roles: [{name: r}]\nschemas: [{name: s}]", reconciliation_mode="additive")
     assert result.truncated is True
-    assert 100 < len(result.left_alone) < 1400
+    assert 100 < len(result.skipped_changes) < 1400
     assert len(json.dumps(result)) < LARGEST
     # Only a count says how many there were. A failed result is small, too.
     failed = db.reconcile("roles: [{name: r}]\nschemas: [{name: s}]", max_revokes=10)

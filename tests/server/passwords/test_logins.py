@@ -47,7 +47,7 @@ def test_password_does_not_make_an_expired_role_a_login(db: Database) -> None:
 def test_forgotten_passwords_stop_at_a_guard(db: Database) -> None:
     db.sql(f"CREATE ROLE r LOGIN PASSWORD '{SECRET}'")
     assert any("an apply would fail here" in text for text in db.reconcile(OMITTED, check=True).warnings)
-    db.fails(OMITTED, "guard", 'role "r" will lose LOGIN', "passwords", check_too=False)
+    db.fails(OMITTED, "unsafe_plan", 'role "r" will lose LOGIN', "passwords", check_too=False)
     db.changes_nothing(OMITTED, reconciliation_mode="additive")
     assert db.converge(OMITTED, approve=True).sql == ['ALTER ROLE "r" NOLOGIN']
 

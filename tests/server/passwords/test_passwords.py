@@ -39,7 +39,7 @@ def test_omitted_password_is_cleared_with_login(db: Database, admin_login: Admin
     assert db.verifier("r") is None
     assert db.records() == {}
     assert db.comment("r") is None
-    assert result.find_skipped(reason="password_not_ours") == []
+    assert result.find_skipped(reason="unmanaged_password") == []
 
 
 def test_clearing_a_password_needs_no_key(db: Database) -> None:
@@ -68,7 +68,7 @@ def test_password_set_by_hand_stays(db: Database, admin_login: AdminLogin, login
     assert db.attribute("r", "rolcanlogin") is False
     assert db.verifier("r") == stored
     # on_change does not check whether there is a password. It assumes one for each role with LOGIN.
-    assert [change["role"] for change in result.find_skipped(reason="password_not_ours")] == ["r"] * len(result.sql)
+    assert [change["role"] for change in result.find_skipped(reason="unmanaged_password")] == ["r"] * len(result.sql)
 
 
 @pytest.mark.parametrize("password", ["PASSWORD 'by hand'", ""])
@@ -77,7 +77,9 @@ def test_password_set_by_hand_is_reported_only_if_it_exists(db: Database, login:
     db.sql(f"CREATE ROLE r {login} {password}")
     stored = db.verifier("r")
     result = db.converge("roles: [{name: r}]", approve=True, update_password="on_drift", **K)
-    assert [change["role"] for change in result.find_skipped(reason="password_not_ours")] == (["r"] if password else [])
+    assert [change["role"] for change in result.find_skipped(reason="unmanaged_password")] == (
+        ["r"] if password else []
+    )
     assert db.verifier("r") == stored
 
 
@@ -107,7 +109,7 @@ def test_connected_role_does_not_lose_login_with_its_password(db: Database) -> N
     db.converge(R, **K)
     session = psycopg.connect(host="127.0.0.1", port=db.server.port, user="r", password="s3cret", dbname=db.name)
     try:
-        db.fails("roles: [{name: r}]", "guard", "r", check_too=False, **K)
+        db.fails("roles: [{name: r}]", "unsafe_plan", "r", check_too=False, **K)
         assert db.logs_in("r", "s3cret")
         db.converge("roles: [{name: r, login: false}]", **K)
     finally:
@@ -225,7 +227,7 @@ def test_invalid_plpgsql_setting_does_not_stop_a_password(db: Database, setting:
 def test_missing_password_of_the_admin_login_is_not_reported(db: Database) -> None:
     db.sql("CREATE ROLE adm LOGIN CREATEROLE")
     result = db.reconcile("roles: [{name: adm, createrole: true}]", login_user="adm")
-    assert not [change for change in result.left_alone if "PASSWORD" in change["sql"]]
+    assert not [change for change in result.skipped_changes if "PASSWORD" in change["sql"]]
 
 
 def test_password_removed_from_the_manifest_is_cleared(db: Database, admin_login: AdminLogin) -> None:

@@ -394,7 +394,7 @@ def test_waiting_statement_shows_no_password(watch: Watch, admin_login: AdminLog
     assert result["sqlstate"] == "55P03"
     assert any("DO" in query for query in queries), queries
     watch.output += queries
-    assert "'********'" in json.dumps(result["plan"])
+    assert "'********'" in json.dumps(result["planned_sql"])
     watch.check_hidden_everywhere(SECRET)
 
 
@@ -548,7 +548,7 @@ module = engine("tasks.reconcile")
 before = module.result_of
 def after(*arguments, **options):
     result = before(*arguments, **options)
-    result["left_alone"] = [{{"reason": "mode", "sql": "a place that nobody thought of: " + {secret!r}}}]
+    result["skipped_changes"] = [{{"reason": "mode", "sql": "a place that nobody thought of: " + {secret!r}}}]
     return result
 module.result_of = after
 """
@@ -771,7 +771,7 @@ def test_secret_in_the_plan_is_an_error(db: Database, tmp_path: Path, words: str
         for check in (True, False):
             result = db.reconcile(check=check, **options, **secret)
             assert result.error_code == "manifest_invalid", result
-            messages.add(json.dumps([result.msg, result.problems, result.get("plan")]))
+            messages.add(json.dumps([result.msg, result.problems, result.get("planned_sql")]))
     assert len(messages) == 1
     assert words not in messages.pop()
     assert not file.exists()

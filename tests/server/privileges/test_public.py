@@ -32,7 +32,7 @@ CREATE MATERIALIZED VIEW inventory.a_result AS SELECT 1 AS id; CREATE SEQUENCE i
 def test_grants_to_public_in_a_listed_schema_are_revoked(db: Database, grant: str) -> None:
     db.sql(BEFORE, f"GRANT {grant} TO PUBLIC")
     manifest = "schemas: [{name: inventory}]"
-    assert len(db.changes_nothing(manifest, reconciliation_mode="additive").left_alone) == 1
+    assert len(db.changes_nothing(manifest, reconciliation_mode="additive").skipped_changes) == 1
     (statement,) = db.converge(manifest).sql
     assert statement.startswith("REVOKE ") and "PUBLIC" in statement
 

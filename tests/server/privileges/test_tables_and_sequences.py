@@ -131,7 +131,13 @@ def test_table_dropped_during_a_run_leaves_no_partial_plan(db: Database) -> None
     result = run.result()
     granted = {row[0] for row in db.query("SELECT relname FROM pg_class WHERE relacl::text LIKE '%r=r/%'")}
     if result.failed:
-        assert result.error_code in ("collision", "object_missing", "server_error", "lock_timeout", "not_converged")
+        assert result.error_code in (
+            "concurrent_update",
+            "object_missing",
+            "server_error",
+            "lock_timeout",
+            "not_converged",
+        )
         assert granted == set(), "a part of the plan was committed"
     else:
         assert granted == {f"t{number}" for number in range(9) if number != 5}
@@ -156,7 +162,7 @@ def test_temporary_tables_of_others_are_left_alone(db: Database) -> None:
     other = db.connect()
     other.execute("CREATE TEMP TABLE tmp (a int); GRANT SELECT ON tmp TO r")
     result = db.changes_nothing('schemas: [{name: ["*s*", "*_*"]}]')
-    assert not [change for change in result.left_alone if "pg_t" in str(change["object"])]
+    assert not [change for change in result.skipped_changes if "pg_t" in str(change["object"])]
     assert not [name for name in result.counts["managed"] if "pg_" in name]
 
 

@@ -22,7 +22,7 @@ def declare(*grants: dict[str, Any], **role: Any) -> dict[str, Any]:
 
 
 def list_skipped(result: Result) -> set[tuple[str, str]]:
-    return {(item["reason"], item["sql"].replace('"', "")) for item in result.left_alone}
+    return {(item["reason"], item["sql"].replace('"', "")) for item in result.skipped_changes}
 
 
 @pytest.mark.parametrize("more", [{}, {"exclusive": True}])
@@ -31,10 +31,10 @@ def test_entry_revokes_only_the_grant_option(db: Database, more: dict[str, Any])
     db.sql(f"GRANT CONNECT ON DATABASE {db.name} TO r WITH GRANT OPTION")
     connect = {"privileges": "CONNECT", "object": {"type": "database"}, **more}
     revoke = f'REVOKE GRANT OPTION FOR CONNECT ON DATABASE "{db.name}" FROM "r"'
-    assert [item["sql"] for item in db.changes_nothing(declare(connect)).left_alone] == [revoke]
+    assert [item["sql"] for item in db.changes_nothing(declare(connect)).skipped_changes] == [revoke]
     db.rejects(declare({**connect, "with_grant_option": True, "state": "absent"}), "with_grant_option: false")
     result = db.converge(declare({**connect, "with_grant_option": False}, privilege_reconciliation="additive"))
-    assert (result.sql, result.left_alone) == ([revoke], [])
+    assert (result.sql, result.skipped_changes) == ([revoke], [])
 
 
 def test_grant_option_is_revoked_on_columns_and_future_tables(db: Database) -> None:
@@ -100,12 +100,12 @@ def test_deleted_entry_is_reported_next_to_declared_ones(db: Database) -> None:
     db.converge(declare(*kept, deleted))
     result = db.changes_nothing(declare(*kept))
     assert list_skipped(result) == {("unmanaged_privilege", "REVOKE SELECT ON TABLE hr.wages FROM r")}
-    assert db.converge(declare(*kept, {**deleted, "state": "absent"})).left_alone == []
+    assert db.converge(declare(*kept, {**deleted, "state": "absent"})).skipped_changes == []
 
 
 def test_privileges_of_an_owner_are_not_reported(db: Database) -> None:
     db.sql(SETUP, "ALTER TABLE hr.wages OWNER TO r; GRANT ALL ON SCHEMA hr TO r; GRANT SELECT ON hr.wages TO x")
-    assert db.changes_nothing(declare()).left_alone == []
+    assert db.changes_nothing(declare()).skipped_changes == []
 
 
 def test_privilege_that_the_run_expires_is_not_reported(db: Database) -> None:
@@ -114,7 +114,7 @@ def test_privilege_that_the_run_expires_is_not_reported(db: Database) -> None:
     db.state.execute("UPDATE role_reconcile.entry_expiry SET until = '2020-01-01'")
     result = db.converge(declare())
     assert result.find_statements("REVOKE SELECT")
-    assert not any("SELECT" in item["privileges"] for item in result.left_alone)
+    assert not any("SELECT" in item["privileges"] for item in result.skipped_changes)
 
 
 def test_large_unmanaged_schema_does_not_truncate_the_result(db: Database) -> None:
@@ -122,5 +122,5 @@ def test_large_unmanaged_schema_does_not_truncate_the_result(db: Database) -> No
     db.sql("GRANT SELECT ON ALL TABLES IN SCHEMA hr TO r")
     result = db.reconcile(declare())
     assert not result.get("truncated")
-    (item,) = result.left_alone
+    (item,) = result.skipped_changes
     assert item["object"]["name"].endswith("and 1498 more")

@@ -183,7 +183,7 @@ def check_explanation(result: Result, truth: ServerRights, plan: str, names: lis
         expected = truth.of[name] & set(rights)
         assert explained == expected, f"{name}: not said {expected - explained}, not so {explained - expected}"
         if name == "PUBLIC" or name in truth.superusers:
-            assert name == "PUBLIC" or any(entry["how"] == "superuser" for entry in plain)
+            assert name == "PUBLIC" or any(entry["source"] == "superuser" for entry in plain)
             continue
         assert groups["INHERIT"] == truth.inherits[name] - {name}
         assert groups["SET"] == truth.sets[name] - {name}

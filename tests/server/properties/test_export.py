@@ -117,7 +117,7 @@ def test_run_with_an_export_changes_nothing(
             for option in idle:
                 del options[option]
         result = trial.db.run_export(**options)
-        assert not result.failed, f"{result.msg}\n{result.text}\n{result.plan}"
+        assert not result.failed, f"{result.msg}\n{result.text}\n{result.planned_sql}"
         note(result["yaml"])
         assert yaml.safe_load(result["yaml"]) == result["manifest"]
         assert trial.db.run_export(**options)["yaml"] == result["yaml"]
@@ -131,7 +131,7 @@ def test_run_with_an_export_changes_nothing(
         for manifest in runs:
             for user in sorted({"postgres", options.get("login_user", "postgres")}):
                 again = trial.db.reconcile(manifest, login_user=user)
-                assert not again.failed, f"{again.msg}\n{again.text}\n{again.plan}"
+                assert not again.failed, f"{again.msg}\n{again.text}\n{again.planned_sql}"
                 assert (again.sql, again.suppressed_revoke_count) == ([], 0)
         assert oracle.read_catalog(trial.db.connection) == before
         if not options.keys() - {"login_user"}:

@@ -325,12 +325,12 @@ def check_and_run(case: Case, db: Database) -> Result:
     predicted = db.reconcile(case.manifest, check=True, diff=True, login_user=case.admin_login, approve=True)
     assert db.snapshot() == before, "the check run wrote something"
     result = db.reconcile(case.manifest, diff=True, login_user=case.admin_login, approve=True)
-    note(f"{result.error_code} {result.msg}\n" + "\n".join(result.sql or result.plan))
+    note(f"{result.error_code} {result.msg}\n" + "\n".join(result.sql or result.planned_sql))
     if result.failed:
         assert db.snapshot() == before, "a failed run left something behind"
         check_prediction(predicted, result)
         return result
-    for key in ("sql", "counts", "left_alone", "diff", "plan_digest"):
+    for key in ("sql", "counts", "skipped_changes", "diff", "plan_digest"):
         assert result[key] == predicted[key], f"the check run predicted another {key}"
     after = db.snapshot()
     again = db.reconcile(case.manifest, login_user=case.admin_login, approve=True)

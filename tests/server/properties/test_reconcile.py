@@ -94,11 +94,11 @@ class Trial:
         options = {**self.case.options, **changed}
         manifest = options.pop("manifest", self.case.manifest)
         result = self.db.reconcile(manifest, check=check, diff=diff, **options)
-        if result.error_code == "guard":
+        if result.error_code == "unsafe_plan":
             result = self.db.reconcile(manifest, diff=diff, approve=True, **options)
         note(
             f"{'check' if check else 'run'}: {result.error_code or ''} {result.msg}\n"
-            + "\n".join(result.sql or result.plan)
+            + "\n".join(result.sql or result.planned_sql)
         )
         return result
 
@@ -197,7 +197,7 @@ def test_check_mode_predicts_the_run_and_a_second_one_changes_nothing(
             assert trial.db.snapshot() == before, "a failed run left something behind"
             check_prediction(predicted, result)
             return
-        for key in ("changed", "sql", "plan_digest", "counts", "suppressed_revokes", "left_alone", "diff"):
+        for key in ("changed", "sql", "plan_digest", "counts", "suppressed_revokes", "skipped_changes", "diff"):
             assert result[key] == predicted[key], f"the check run predicted another {key}"
         after = trial.db.snapshot()
         assert result.changed == (after != before)

@@ -141,7 +141,7 @@ def test_no_bystander_fails(server: Cluster, runner: Runner, createrole: bool) -
             with backup(db), migration(db):
                 for task in UNBLOCKED:
                     for check in (True, False):
-                        result = db.reconcile(task, check=check, rehearse=check, **admin)
+                        result = db.reconcile(task, check=check, trial_apply=check, **admin)
                         assert result.changed and not result.failed, result
                 pass_expiries(db)
                 assert len(db.reconcile({}, **EXPIRED_ONLY, **admin).sql) == 3

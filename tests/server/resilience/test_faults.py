@@ -249,7 +249,7 @@ def test_interrupted_run_reports_completed_databases(db: Database, module: str, 
         manifest = {"roles": [{"name": "heir"}], "retirements": [retirement]}
         result = db.reconcile(manifest, patch=_ASKED.format(module=module, name=name, when=when))
         assert result.error_code == "partially_applied", result
-        assert result.emptied_databases == [other]
+        assert result.committed_databases == [other]
         assert "SIGTERM" in result.msg
         owner = "SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'mine'"
         assert session.execute(owner).fetchall() == [("heir",)]

@@ -33,7 +33,7 @@ WAVES = 3
 SEED = int(os.environ.get("LOAD_SEED", "5"))
 
 #: Error codes of runs that lost a race. They can simply be repeated.
-RETRIABLE = {"collision", "lock_timeout"}
+RETRIABLE = {"concurrent_update", "lock_timeout"}
 
 #: In seconds: the lock_timeout option, the limit for a single statement, and time to work on a busy machine.
 TURN = 30
@@ -311,9 +311,9 @@ def test_only_changes_of_others_are_a_collision(db: Database, altered: str) -> N
         "roles": [{"name": f"r{number}"} for number in range(1, 5)],
         "grants": [{"role": "r1", "privileges": ["SELECT"], "object": {"type": "table", "schema": "s", "name": "t"}}],
     }
-    code, role = ("not_converged", "r1") if altered == "1" else ("collision", "r3")
+    code, role = ("not_converged", "r1") if altered == "1" else ("concurrent_update", "r3")
     result = db.fails(declared, code, f'still to do: ALTER ROLE "{role}" CONNECTION LIMIT -1', check_too=False)
-    assert result.plan == ['GRANT SELECT ON TABLE "s"."t" TO "r1"']
+    assert result.planned_sql == ['GRANT SELECT ON TABLE "s"."t" TO "r1"']
     db.remove_event_trigger()
     db.converge(declared)
 
@@ -369,7 +369,7 @@ def converge(db: Database, databases: list[str], manifests: list[dict[str, Any]]
 
 def print_row(version: int, outcomes: Counter[str], disturbances: Counter[str], slowest: float) -> None:
     """Print a row of the table in docs/contributing/testing.md."""
-    ended = (outcomes[name] for name in ("changed", "nothing to do", "collision", "lock_timeout"))
+    ended = (outcomes[name] for name in ("changed", "nothing to do", "concurrent_update", "lock_timeout"))
     other = sum(disturbances.values()) - disturbances["committed"]
     cells = [version, ROUNDS, sum(outcomes.values()), *ended, f"{slowest:.1f} s", disturbances["committed"], other]
     print("\n| " + " | ".join(map(str, cells)) + " |", flush=True)

@@ -87,7 +87,7 @@ def refuse_default_privileges(db: Database) -> None:
 ENDS: dict[str, tuple[dict[str, Any], Callable[[Database], None] | None, str | None]] = {
     "applied": ({}, None, None),
     "checked": ({"check": True}, None, None),
-    "rehearsed": ({"check": True, "rehearse": True}, None, None),
+    "rehearsed": ({"check": True, "trial_apply": True}, None, None),
     "session role": ({"login_user": "login", "session_role": "boss"}, None, None),
     "refused by the server": ({}, refuse_default_privileges, "server_error"),
     "not approved": ({"plan": {}}, None, "not_approved"),

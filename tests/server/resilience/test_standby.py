@@ -140,7 +140,7 @@ def test_check_mode_on_a_standby_predicts_the_apply_on_the_primary(db: Database,
     applied = db.reconcile(MANIFEST, diff=True, **KEY)
     assert not applied.failed, applied
     assert applied.server["in_recovery"] is False
-    for key in ("changed", "sql", "plan_digest", "counts", "left_alone"):
+    for key in ("changed", "sql", "plan_digest", "counts", "skipped_changes"):
         assert applied[key] == predicted[key], key
     assert [side["before"] for side in applied.diff] == [side["before"] for side in predicted.diff]
     assert [side["after"] for side in applied.diff] == [side["after"] for side in predicted.diff]
@@ -163,13 +163,13 @@ def test_run_with_changes_fails_on_a_standby(db: Database, standby: servers.Serv
     predicted = db.reconcile(MANIFEST, check=True, **KEY, **connect_to(standby))
     result = db.fails(MANIFEST, "read_only_server", "standby", check_too=False, **KEY, **connect_to(standby))
     assert [problem["message"] for problem in result.problems] == [STANDBY]
-    assert result.plan == predicted.sql
+    assert result.planned_sql == predicted.sql
     assert "sqlstate" not in result, "it found out from the server's refusal"
 
 
 def test_rehearsal_on_a_standby_reports_what_would_stop_it(db: Database, standby: servers.Server) -> None:
     wait_for_replay(db, standby)
-    result = db.reconcile(MANIFEST, check=True, rehearse=True, **KEY, **connect_to(standby))
+    result = db.reconcile(MANIFEST, check=True, trial_apply=True, **KEY, **connect_to(standby))
     assert not result.failed, result
     assert result.changed
     assert any(f"an apply would fail here: {STANDBY}" in warning for warning in result.warnings)

@@ -280,9 +280,9 @@ def test_too_many_revokes_stop_an_apply_and_cause_a_warning_in_check_mode(db: Da
     failed = db.fails(
         manifest, "plan_too_large", "revokes 4 privileges", "max_revokes is 3", check_too=False, max_revokes=3
     )
-    assert failed.plan
+    assert failed.planned_sql
     checked = db.reconcile(manifest, check=True, max_revokes=3)
-    assert checked.sql == failed.plan
+    assert checked.sql == failed.planned_sql
     assert any("max_revokes is 3" in warning for warning in checked.warnings)
     db.converge(manifest, max_revokes=4)
 
@@ -305,7 +305,7 @@ def test_different_plan_is_refused(db: Database) -> None:
     changed = {"roles": [*APP["roles"], {"name": "other"}]}
     result = db.fails(changed, "not_approved", "has changed since it was approved", plan=plan)
     assert "approved: new: role other will be created (Run" in result.msg, result.msg
-    assert result.plan == ['CREATE ROLE "app" LOGIN', 'CREATE ROLE "other"']
+    assert result.planned_sql == ['CREATE ROLE "app" LOGIN', 'CREATE ROLE "other"']
 
 
 def test_statements_without_effect_are_compared_with_the_approved_ones(db: Database) -> None:
@@ -348,7 +348,7 @@ def test_run_on_an_unexpected_cluster_is_refused(db: Database) -> None:
 def test_rehearsal_verifies_the_plan_and_changes_nothing(db: Database) -> None:
     before = db.snapshot()
     role = {"name": "app", "password": "some-password"}
-    result = db.reconcile({"roles": [role]}, check=True, rehearse=True, fingerprint_key="a key of this test")
+    result = db.reconcile({"roles": [role]}, check=True, trial_apply=True, fingerprint_key="a key of this test")
     assert not result.failed, result
     assert result.changed
     assert db.snapshot() == before
@@ -363,13 +363,13 @@ def test_rehearsal_reports_errors_of_the_server(db: Database) -> None:
         "grants": [{"role": "app", "privileges": ["USAGE"], "object": {"type": "schema", "name": "s"}}],
     }
     assert not db.reconcile(manifest, check=True).failed
-    result = db.fails(manifest, "server_error", "grants are frozen", rehearse=True)
+    result = db.fails(manifest, "server_error", "grants are frozen", trial_apply=True)
     assert result.statement == 'GRANT USAGE ON SCHEMA "s" TO "app"'
 
 
 def test_rehearsal_waits_for_its_turn(db: Database) -> None:
     holder(db, TURN)
-    assert db.reconcile(APP, check=True, rehearse=True, lock_timeout=1).error_code == "lock_timeout"
+    assert db.reconcile(APP, check=True, trial_apply=True, lock_timeout=1).error_code == "lock_timeout"
 
 
 # ---- access

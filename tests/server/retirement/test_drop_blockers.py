@@ -294,7 +294,7 @@ def compare_with_server(
     for role in refused:
         plan = []
         if role in managed:
-            plan = db.reconcile(manifest(options, [role], [managed[role]]), check=True, **admin_login).plan
+            plan = db.reconcile(manifest(options, [role], [managed[role]]), check=True, **admin_login).planned_sql
         if (admin_login and names[role] in CAUTIOUS) or names[role] in OF_OTHERS:
             continue
         if find_server_objection(connection, options, role, plan) is None:

@@ -144,7 +144,7 @@ def test_memberships_between_retired_roles_need_no_statements(db: Database) -> N
     )
     result = db.converge({"roles": [{"name": "r"}], "retirements": [{"role": "old"}, {"role": "old2"}]})
     assert result.sql == ['DROP ROLE "old", "old2"']
-    assert result.left_alone == []
+    assert result.skipped_changes == []
 
 
 def test_adopt_and_additive_mode_drop_no_roles(db: Database) -> None:
@@ -153,7 +153,7 @@ def test_adopt_and_additive_mode_drop_no_roles(db: Database) -> None:
     for mode in ("adopt", "additive"):
         result = db.changes_nothing(want, reconciliation_mode=mode)
         assert [
-            (change["change"], change["role"], change["reason"], change["sql"]) for change in result.left_alone
+            (change["change"], change["role"], change["reason"], change["sql"]) for change in result.skipped_changes
         ] == [("drop_role", "old", "mode", 'DROP ROLE "old"')]
         assert [warning.split(": ", 1)[1] for warning in result.warnings] == [
             "role old is to be retired, and the reconciliation mode holds that back"
@@ -253,7 +253,7 @@ def test_diff_shows_dropped_roles_and_their_objects(db: Database) -> None:
 def test_rehearsal_of_a_retirement_keeps_the_role(db: Database) -> None:
     db.sql(OLD)
     before = db.snapshot()
-    result = db.reconcile(build_manifest(reassign_owned_to="heir", drop_owned=True), check=True, rehearse=True)
+    result = db.reconcile(build_manifest(reassign_owned_to="heir", drop_owned=True), check=True, trial_apply=True)
     assert result.changed
     assert db.snapshot() == before
 

@@ -354,10 +354,10 @@ def test_grants_on_transferred_objects_stay(db: Database, others: Others) -> Non
 def test_rehearsal_is_refused(db: Database, others: Others) -> None:
     other = others("_b")
     create_objects(other)
-    result = db.reconcile(MANIFEST, check=True, rehearse=True)
+    result = db.reconcile(MANIFEST, check=True, trial_apply=True)
     assert result.error_code == "not_supported"
     assert f"{db.name}_b" in result.msg
-    assert result.problems[0]["path"] == "rehearse"
+    assert result.problems[0]["path"] == "trial_apply"
     assert get_owner(other) == "old"
     assert db.reconcile(MANIFEST, check=True).changed
 
@@ -369,7 +369,7 @@ def test_approved_plan_covers_other_databases(db: Database, others: Others) -> N
     other.execute("CREATE POLICY more ON public.kept TO old")
     refused = db.fails(MANIFEST, "not_approved", approve=digest)
     assert get_owner(other) == "old"
-    assert "more on public.kept" in "\n".join(refused.plan)
+    assert "more on public.kept" in "\n".join(refused.planned_sql)
     other.execute("DROP POLICY more ON public.kept")
     assert db.reconcile(MANIFEST, approve=digest).plan_digest == digest
     assert db.reconcile(MANIFEST, approve=digest).changed is False
@@ -433,10 +433,10 @@ def check_partial_result(result: Result, db: Database, *, cause: str) -> None:
     assert result.failed
     assert result.changed
     assert result.error_code == "partially_applied"
-    assert result.emptied_databases == [f"{db.name}_b"]
+    assert result.committed_databases == [f"{db.name}_b"]
     assert result.cause == cause
     assert f"database {db.name}_b was emptied" in result.msg
-    assert result.plan[: len(result.sql)] == result.sql
+    assert result.planned_sql[: len(result.sql)] == result.sql
     assert all(f'/* in database "{db.name}_b" */' in statement for statement in result.sql)
     assert result.problems
     check_nothing_remains(db)
@@ -452,7 +452,7 @@ def test_failure_in_a_later_database_reports_completed_ones(db: Database, others
     result = db.reconcile(MANIFEST)
     check_partial_result(result, db, cause="server_error")
     assert result.sql == expect_statements(first)
-    assert result.plan == before.sql
+    assert result.planned_sql == before.sql
     assert result.sqlstate == "P0001"
     assert result.detail == "it is Friday"
     assert result.statement == expect_statements(second)[1]
@@ -475,7 +475,7 @@ def test_failure_in_the_connected_database_reports_completed_ones(db: Database, 
     assert "app" not in db.roles()
     assert (get_owner(first), get_owner(db.connection)) == ("heir", "old")
     allow_statements(db.connection)
-    assert db.reconcile(manifest).sql == result.plan[2:]
+    assert db.reconcile(manifest).sql == result.planned_sql[2:]
 
 
 def test_internal_error_reports_completed_databases(db: Database, others: Others) -> None:
@@ -511,7 +511,7 @@ def test_repeated_collisions_report_completed_databases(db: Database, others: Ot
     create_objects(first)
     refuse_statements(db.connection, sqlstate="XX000")
     result = db.reconcile(MANIFEST)
-    check_partial_result(result, db, cause="collision")
+    check_partial_result(result, db, cause="concurrent_update")
     assert result.sql == expect_statements(first)
     assert (result.sqlstate, result.detail) == ("XX000", "it is Friday")
 
@@ -530,7 +530,7 @@ def test_new_objects_in_another_database_need_a_new_approval(db: Database, other
     waiting.commit()
     result = run.result()
     assert result.error_code == "not_approved", result
-    assert "later" in "\n".join(result.plan)
+    assert "later" in "\n".join(result.planned_sql)
     assert get_owner(other, "mine") == get_owner(other, "later") == "old"
 
 
@@ -560,7 +560,7 @@ def test_run_waits_for_its_turn_in_other_databases(db: Database, others: Others)
 def check_partial_result_of_a_wait(result: Result, db: Database) -> None:
     assert result.error_code == "partially_applied", result
     assert result.cause == "lock_timeout"
-    assert result.emptied_databases == [f"{db.name}_b"]
+    assert result.committed_databases == [f"{db.name}_b"]
     assert "nightly run" in result.msg
 
 
@@ -632,7 +632,7 @@ def test_lost_connection_between_two_databases_reports_completed_ones(db: Databa
     assert result.error_code == "partially_applied", result
     assert result.cause == "connection_failed"
     # Only the main connection was lost. The run notices after it has finished the second database.
-    assert result.emptied_databases == [f"{db.name}_b", f"{db.name}_c"]
+    assert result.committed_databases == [f"{db.name}_b", f"{db.name}_c"]
     assert "old" in db.roles()
     assert db.reconcile(MANIFEST).sql[-3:] == HERE
 

@@ -30,7 +30,7 @@ def test_automatic_membership_is_not_drift(db: Database) -> None:
     db.sql(CREATED_BY_CR)
     result = db.changes_nothing(ROLES)
     assert read_memberships(db) == {AUTOMATIC}
-    assert result.left_alone == []
+    assert result.skipped_changes == []
 
 
 def test_automatic_membership_ends_without_createrole(db: Database) -> None:

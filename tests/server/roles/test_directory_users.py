@@ -60,7 +60,7 @@ def test_declared_login_only_leaves_the_group(db: Database) -> None:
 
 def test_additive_mode_locks_no_login(db: Database) -> None:
     db.reconcile(people("alice", "bob"))
-    for mode in ("additive", "ends_only"):
+    for mode in ("additive", "expired_only"):
         assert db.reconcile(people("alice"), reconciliation_mode=mode).sql == []
 
 
@@ -79,10 +79,10 @@ def test_list_with_gaps_takes_nothing_away(db: Database, left: int, message: str
 
 def test_limit_of_members_that_leave(db: Database) -> None:
     assert not db.reconcile(people("a", "b", "c", "d", "e")).failed
-    assert db.reconcile(people("c", "d", "e"), max_leaving=1).error_code == "plan_too_large"
+    assert db.reconcile(people("c", "d", "e"), max_member_removals=1).error_code == "plan_too_large"
     assert not db.reconcile(people("c", "d", "e")).failed
     assert "staff would lose all of its 3 members" in db.reconcile(people()).text
-    assert not db.reconcile(people(), max_leaving=3).failed
+    assert not db.reconcile(people(), max_member_removals=3).failed
     db.reconcile(people("a"))
     assert "staff would lose its only member" in db.reconcile(people()).text
 
@@ -91,7 +91,9 @@ def test_existing_role_becomes_a_person_only_with_an_approval(db: Database) -> N
     """An account in the directory can have the name of an application, or of an owner."""
     db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE owner; CREATE TABLE t (); ALTER TABLE t OWNER TO owner")
     db.reconcile(people("alice"))
-    refused = db.fails(people("alice", "webshop", "owner"), "guard", "owner, webshop exist already", check_too=False)
+    refused = db.fails(
+        people("alice", "webshop", "owner"), "unsafe_plan", "owner, webshop exist already", check_too=False
+    )
     assert "approve the plan" in refused.text
     assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'owner'")
     db.sql("ALTER ROLE webshop CREATEDB")
@@ -189,7 +191,7 @@ def test_people_in_several_databases(db: Database) -> None:
     result = db.reconcile(databases=databases, login_db=None)
     assert not result.failed, result
     assert result.sql == planned.sql
-    assert result.databases[db.name]["next_end"] is None
+    assert result.databases[db.name]["next_expiry"] is None
     logins = {name for (name,) in db.query("SELECT rolname FROM pg_roles WHERE rolcanlogin AND oid > 16383")}
     assert logins == {"alice", "carol", "webshop"}
     assert db.reconcile(databases=databases, login_db=None).sql == []
@@ -198,9 +200,9 @@ def test_people_in_several_databases(db: Database) -> None:
 def test_members_whom_no_list_ever_had_are_not_locked(db: Database) -> None:
     """The group can be older than the list."""
     db.sql("CREATE ROLE staff; CREATE ROLE editor; CREATE ROLE webshop LOGIN; GRANT staff TO webshop")
-    assert db.reconcile(people("alice"), reconciliation_mode="ends_only").sql == []
+    assert db.reconcile(people("alice"), reconciliation_mode="expired_only").sql == []
     assert not db.reconcile(people("alice"), reconciliation_mode="additive").failed
-    refused = db.fails(people("alice"), "guard", "webshop would lose LOGIN and all groups", check_too=False)
+    refused = db.fails(people("alice"), "unsafe_plan", "webshop would lose LOGIN and all groups", check_too=False)
     assert "take them out of the group first" in refused.text
     assert not db.reconcile(people("alice"), approve=True).failed
     assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'webshop'")
@@ -239,7 +241,9 @@ def test_connected_person_can_change_teams(db: Database) -> None:
     db.reconcile(people("alice", "bob", more=team % "bob"))
     db.connect("bob")
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (); GRANT USAGE ON SCHEMA s TO editor; GRANT SELECT ON s.t TO editor")
-    assert db.reconcile(people("alice", "bob", more=team % "alice" + "\nschemas: [{name: s}]")).error_code == "guard"
+    assert (
+        db.reconcile(people("alice", "bob", more=team % "alice" + "\nschemas: [{name: s}]")).error_code == "unsafe_plan"
+    )
     assert not db.reconcile(people("alice", "bob", more=team % "alice")).failed
 
 

@@ -87,7 +87,7 @@ def directory() -> Iterator[slapd.Directory]:
 
 def play(db: Database, directory: slapd.Directory, folder: Path, *words: str) -> str:
     """Run the playbook, and return its output."""
-    page = (CHECKOUT / "docs" / "lend-access.md").read_text(encoding="utf-8")
+    page = (CHECKOUT / "docs" / "temporary-access.md").read_text(encoding="utf-8")
     shown = re.search(r"^```yaml\n(# people.yml\n.*?)^```", page, re.M | re.S)
     assert shown
     variables = {

@@ -63,7 +63,7 @@ def test_member_of_lists_all_groups_of_a_role(db: Database) -> None:
     result = db.changes_nothing(roles % "")
     assert len(result.find_skipped(reason="unmanaged_membership", role="m")) == 3
     result = db.converge(roles % ", member_of: [g, ext]")
-    assert result.left_alone == []
+    assert result.skipped_changes == []
     assert result.counts["memberships"] == {"added": 1, "altered": 0, "removed": 2}
     assert {row[:2] for row in db.edges()} == {
         ("g", "m"),
@@ -104,7 +104,7 @@ def test_member_of_and_members_keep_protected_memberships(db: Database) -> None:
         "roles: [{name: g}, {name: m, member_of: []}, {name: ex, external: true, member_of: []}]",
         login_user="ex",
     )
-    reasons = {(change["role"], change["object"]["name"]): change["reason"] for change in result.left_alone}
+    reasons = {(change["role"], change["object"]["name"]): change["reason"] for change in result.skipped_changes}
     assert reasons == {
         ("m", "rds_superuser"): "provider",
         ("rds_superuser", "g"): "provider",
@@ -128,7 +128,7 @@ def test_additive_mode_only_adds_members_in_every_notation(db: Database) -> None
     manifest = "roles: [{name: m, member_of: [g]}]\nmemberships: [{role: g, members: [], exclusive: true}]"
     result = db.converge(manifest, reconciliation_mode="additive")
     assert {row[:2] for row in db.edges()} == {("g", "x"), ("other", "m"), ("g", "m")}
-    assert {(change["role"], change["reason"]) for change in result.left_alone} == {("x", "mode"), ("m", "mode")}
+    assert {(change["role"], change["reason"]) for change in result.skipped_changes} == {("x", "mode"), ("m", "mode")}
 
 
 @UNCONNECTED

@@ -263,7 +263,7 @@ def test_members_stay_if_the_admin_who_added_them_leaves(db: Database) -> None:
 def test_chain_of_memberships_is_revoked_in_one_run(db: Database) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE a; CREATE ROLE b; CREATE ROLE c; GRANT g TO a WITH ADMIN OPTION")
     db.sql("SET ROLE a; GRANT g TO b WITH ADMIN OPTION; RESET ROLE; SET ROLE b; GRANT g TO c; RESET ROLE")
-    db.converge("roles: [{name: g}, {name: a}, {name: b}, {name: c}]", max_leaving=3)
+    db.converge("roles: [{name: g}, {name: a}, {name: b}, {name: c}]", max_member_removals=3)
     assert db.edges() == set()
 
 
@@ -296,7 +296,7 @@ def test_external_roles_join_and_leave_managed_groups(db: Database) -> None:
 def test_adopt_removes_members_and_additive_does_not(db: Database) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE m; CREATE ROLE x; GRANT g TO x; GRANT g TO m WITH ADMIN OPTION")
     result = db.changes_nothing(IN_G, reconciliation_mode="additive")
-    assert {(change["role"], change["reason"]) for change in result.left_alone} == {("x", "mode"), ("m", "mode")}
+    assert {(change["role"], change["reason"]) for change in result.skipped_changes} == {("x", "mode"), ("m", "mode")}
     db.converge(IN_G, reconciliation_mode="adopt")
     assert db.edges() == {build_edge(db, "g", "m")}
 

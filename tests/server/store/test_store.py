@@ -273,7 +273,7 @@ def test_publication_stops_the_creation_of_the_store(db: Database, admin: dict[s
     approved = db.reconcile(NEED_THE_STORE[0], check=True, **options).plan_digest
     db.sql(f"CREATE PUBLICATION whole_shop FOR {scope}")
     for task in NEED_THE_STORE[:4]:
-        db.fails(task, "guard", 'publication "whole_shop"', check_too=False, **options)
+        db.fails(task, "unsafe_plan", 'publication "whole_shop"', check_too=False, **options)
     db.fails(NEED_THE_STORE[0], "not_approved", approve=approved, **options)
     assert "published by whole_shop" in str(db.converge(NEED_THE_STORE[0], approve=True, **options).summary)
 

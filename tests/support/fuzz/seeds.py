@@ -73,7 +73,7 @@ _TEXTS = (
       - {name: app, login: true, until: "2030-01-01T18:00+01:00", reason: A project}
       - {name: reader}
       - {name: other, member_of: {name: reader, until: "2030-01-01", reason: A project}}
-      - {name: editor, lend: {to: people, hours: 8}}
+      - {name: editor, temporary_access: {eligible: people, max_duration: 8h}}
       - {name: people}
     memberships:
       - {role: reader, members: {name: app, until: "2030-01-01", reason: A project}}
@@ -81,7 +81,7 @@ _TEXTS = (
     grants:
       - {role: app, privileges: SELECT, object: {type: table, schema: inv, name: t}, exclusive: true, reason: Only it}
       - {role: reader, privileges: SELECT, object: {type: table, schema: inv, name: t}, until: "2030-01-01"}
-    guarantees:
+    assertions:
       - {only: [{name: app, until: "2030-01-01", reason: A test}, reader], may: write, object: {type: table, schema: inv, name: "*", except: log},
          allow: {type: function, schema: api, name: "*", except: f}}
       - {only: postgres, is: superuser}

@@ -55,7 +55,7 @@ def _list_problems(violations: Sequence[Violation]) -> tuple[Problem, ...]:
             object=part.objects[0] if len(part.objects) == 1 else None,
             message=part.message,
             hint=_NEW_HINT if part.new else _EXISTING_HINT,
-            code="guarantee_broken",
+            code="assertion_failed",
         )
         for violation in sorted(violations, key=lambda violation: not violation.new)
         for part in violation.split(size)

@@ -20,7 +20,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "The manifest names something that does not exist, or is of another type.",
         "Correct the name, or create it first.",
     ),
-    "guard": (
+    "unsafe_plan": (
         "Logins would lose access that they may need, or a publication would include the state store.",
         "Declare what they need, or [approve the plan](plans.md).",
     ),
@@ -29,10 +29,10 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "Run with `--check`, read the plan, and run again.",
     ),
     "plan_too_large": (
-        "The plan revokes more than `max_revokes` allows, or takes more members from a group than `max_leaving`.",
+        "The plan exceeds `max_revokes` or `max_member_removals`.",
         "Read the plan. Then raise the limit.",
     ),
-    "guarantee_broken": (
+    "assertion_failed": (
         "The plan would make an assertion fail. `problems` lists the violations.",
         "Correct the manifest or the assertion.",
     ),
@@ -84,7 +84,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "Another run or session was in the way for too long. Nothing was applied.",
         "Run again when it is done. `msg` names it.",
     ),
-    "collision": (
+    "concurrent_update": (
         "Other sessions changed the same things, three times. Nothing was applied.",
         "Run again.",
     ),

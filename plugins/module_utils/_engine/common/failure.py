@@ -158,12 +158,12 @@ class Failure(Exception):
             shown.append(Problem(message=more).as_dict())
         result: dict[str, Any] = {"error_code": self.code, "problems": shown, "sql": _fitting(self.sql, LARGEST_SQL)}
         if self.cause:
-            result.update(emptied_databases=list(self.databases), cause=self.cause)
+            result.update(committed_databases=list(self.databases), cause=self.cause)
         texts = {"sqlstate": self.sqlstate, "statement": self.statement, "detail": self.detail, "hint": self.hint}
         result.update({name: shortened(text, LONGEST_TEXT) for name, text in texts.items() if text is not None})
         if self.plan is not None:
-            result["plan"] = _fitting(self.plan, LARGEST_PLAN)
-        if left or len(result.get("plan", ())) < len(self.plan or ()) or len(result["sql"]) < len(self.sql):
+            result["planned_sql"] = _fitting(self.plan, LARGEST_PLAN)
+        if left or len(result.get("planned_sql", ())) < len(self.plan or ()) or len(result["sql"]) < len(self.sql):
             result["truncated"] = True
         return result
 

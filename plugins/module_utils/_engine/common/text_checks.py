@@ -15,6 +15,7 @@ from datetime import date, datetime, timedelta, timezone
 from typing import Any, Callable
 
 from . import privileges
+from .durations import parse_duration
 from .patterns import is_pattern
 from .timestamps import INFINITY, LATEST_EXPIRY, Timestamp
 
@@ -225,8 +226,18 @@ def _end(text: str) -> datetime:
     return min(moment, LATEST_EXPIRY)
 
 
+def check_duration(text: str) -> str:
+    """Return the text if it is a valid duration, or raise ``Refused``."""
+    try:
+        parse_duration(text)
+    except ValueError as error:
+        raise Refused(str(error)) from None
+    return text
+
+
 #: What a text may be, by the spec's ``judge``: returns the value to use, or raises with what is wrong.
 TEXTS: Mapping[str, Callable[[str], Any]] = {
+    "duration": check_duration,
     "name": check_name,
     "role": _role,
     "declared_role": check_declared_role,

@@ -87,7 +87,7 @@ def _failure_from_warnings(warnings: Sequence[_Warning], sql: Sequence[str]) -> 
     if first.sqlstate in _FUTILE:
         code, hint = "insufficient_privilege", "The login must own the object, or hold the privilege with grant option."
     elif first.sqlstate == "01000" and _REVOKES_MEMBERSHIP.match(first.statement):
-        code = "collision"  # another session has already revoked the membership
+        code = "concurrent_update"  # another session has already revoked the membership
     return Failure(
         code,
         f"The server answered a statement with a warning, so the plan was rolled back: {first.message}",
@@ -200,7 +200,7 @@ def failure_from_error(
     # An error that a block raises again has empty texts instead of none.
     hint = exc.diag.message_hint or None
     if exc.sqlstate in (_COLLISIONS if plan is not None else _ALWAYS_COLLISIONS):
-        code, message = "collision", COLLISION.format(message)
+        code, message = "concurrent_update", COLLISION.format(message)
     elif exc.sqlstate == "2BP01" and statement is not None and statement.startswith("DROP "):
         code = "drop_blocked"
     elif code == "lock_timeout":

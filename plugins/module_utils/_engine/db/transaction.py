@@ -133,7 +133,7 @@ def read_only(connection: Connection, options: RunOptions) -> Iterator[None]:
     if connection.info.transaction_status != psycopg.pq.TransactionStatus.IDLE:
         connection.execute("ROLLBACK")
     with ending(connection):
-        begin(connection, replace(options, check_mode=True, rehearse=False))
+        begin(connection, replace(options, check_mode=True, trial_apply=False))
         yield
 
 

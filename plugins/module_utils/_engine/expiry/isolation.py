@@ -42,7 +42,7 @@ def split_failed_batch(batch: Sequence[DueRecord], failure: Failure, busy: Colle
         failure: Why it failed.
         busy: The result of ``read_busy_relations``.
     """
-    if failure.code in ("lock_timeout", "collision"):
+    if failure.code in ("lock_timeout", "concurrent_update"):
         by_lock = group_by(batch, lambda record: isinstance(record, Expiry) and record.object_oid in busy)
         if len(by_lock) == 2:
             return [by_lock[False], by_lock[True]]

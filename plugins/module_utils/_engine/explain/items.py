@@ -44,11 +44,11 @@ def describe_privilege(item: Explanation, *, brief: bool) -> dict[str, Any]:
         "privilege": answer.privilege,
         "grant_option": answer.grant_option,
         "grantor": answer.grantor,
-        "how": answer.source,
+        "source": answer.source,
         "via": list(answer.via),
         "set_role": answer.set_role,
-        "because": answer.status,
-        "rule": answer.entry,
+        "status": answer.status,
+        "entry": answer.entry,
         "plan": answer.plan,
     }
 

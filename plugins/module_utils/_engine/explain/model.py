@@ -16,9 +16,9 @@ from ..model.snapshot import Object
 DIRECT, GROUP, OWNER, BY_PUBLIC, SUPERUSER, PREDEFINED = "direct", "group", "owner", "public", "superuser", "predefined"
 
 #: What stands behind it. The last four: why the plan takes it.
-DECLARED, PERMITTED, SUPPRESSED, SKIPPED, UNMANAGED = "declared", "permitted", "kept", "left_alone", "unmanaged"
+DECLARED, PERMITTED, SUPPRESSED, SKIPPED, UNMANAGED = "declared", "permitted", "suppressed", "skipped", "unmanaged"
 TEMPORARY = "lent"
-ABSENT, UNDECLARED, RETIRED, MEMBERSHIP = "absent", "surplus", "retired", "membership"
+ABSENT, UNDECLARED, RETIRED, MEMBERSHIP = "absent", "undeclared", "retired", "membership"
 
 #: What the plan does about it.
 UNCHANGED, GAINED, LOST = "unchanged", "gained", "lost"

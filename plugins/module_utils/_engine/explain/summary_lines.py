@@ -30,7 +30,7 @@ def format_explanations(items: Sequence[Mapping[str, Any]], questions: Sequence[
     ``reasons``: whether to name the lines of the manifest.
     """
     roles = {text.lower() for text in questions}
-    supers = [item["role"] for item in items if item["how"] == "superuser" and item["role"].lower() not in roles]
+    supers = [item["role"] for item in items if item["source"] == "superuser" and item["role"].lower() not in roles]
     found: dict[tuple[str, ...], list[str]] = {}
     for item in items:
         about_role = item["role"].lower() in roles and not item["parent_of"]
@@ -39,9 +39,9 @@ def format_explanations(items: Sequence[Mapping[str, Any]], questions: Sequence[
         title, name = (item["role"], _name_object(item)) if about_role else (_name_object(item), item["role"])
         how = _describe_way(item)
         if reasons:
-            how += f": {item['because']}" + (f" ({item['rule']})" if item["rule"] else "")
+            how += f": {item['status']}" + (f" ({item['entry']})" if item["entry"] else "")
         privilege = item["privilege"] + (
-            " with grant option" if item["grant_option"] and item["how"] != "owner" else ""
+            " with grant option" if item["grant_option"] and item["source"] != "owner" else ""
         )
         if item["parent_of"]:
             title += f" (includes the rows of {item['parent_of']})"
@@ -62,7 +62,7 @@ def format_explanations(items: Sequence[Mapping[str, Any]], questions: Sequence[
 
 def _describe_unusable(item: Mapping[str, Any]) -> str:
     # Every owner holds the privileges that have no effect, which is not worth a line.
-    reasons = [one for one in item["unusable"] if (item["how"], one["reason"]) != ("owner", "no_effect")]
+    reasons = [one for one in item["unusable"] if (item["source"], one["reason"]) != ("owner", "no_effect")]
     if not reasons:
         return ""
     return f"  [unusable: {'; '.join(one['message'] for one in reasons)}]"
@@ -80,7 +80,7 @@ def _name_object(item: Mapping[str, Any]) -> str:
 
 
 def _describe_way(item: Mapping[str, Any]) -> str:
-    via = f"member of {' > '.join(item['via'])}" if item["via"] and item["how"] != "public" else ""
-    how = _HOW.get(item["how"], "")
+    via = f"member of {' > '.join(item['via'])}" if item["via"] and item["source"] != "public" else ""
+    how = _HOW.get(item["source"], "")
     after = f"after SET ROLE {item['set_role']}" if item["set_role"] is not None else ""
     return ", ".join(text for text in (via, how if how != _HOW["direct"] or not via else "", after) if text)

@@ -220,5 +220,5 @@ def _order(item: Skipped) -> tuple[str, ...]:
         str(about.get("name") or ""),
         ",".join(about.get("columns") or ()),
         item.reason,
-        item.what,
+        item.description,
     )

@@ -17,7 +17,7 @@ class Skipped(NamedTuple):
     kind: str
     role: str | None
     object: dict[str, Any] | None
-    what: str
+    description: str
     reason: str
 
 

@@ -35,7 +35,7 @@ def _name(item: Skipped) -> str:
     """Whose it is and on what, in words where it has no name."""
     about = item.object
     if about is None:
-        return shortened(item.what if item.role is None else f"role {item.role}", LONGEST_NAME) or ""
+        return shortened(item.description if item.role is None else f"role {item.role}", LONGEST_NAME) or ""
     dotted = ".".join(name for name in (about["schema"], about["name"]) if name is not None)
     columns = f" ({', '.join(about['columns'])})" if about["columns"] else ""
     who = "" if item.role is None else f"{item.role} on "
@@ -46,7 +46,7 @@ def _schemas_left_out(flat: ExportedManifest) -> Iterator[str]:
     found = [item for item in flat.skipped if item.kind == "schema" and item.object is not None]
     for item in found[:_NAMED]:
         name = (item.object or {})["name"]
-        yield f"schema {name} is not in the manifest: {item.what}"
+        yield f"schema {name} is not in the manifest: {item.description}"
     more = len(found) - _NAMED
     if more > 0:
         yield "1 more schema is not in the manifest" if more == 1 else f"{more} more schemas are not in the manifest"

@@ -14,11 +14,12 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from datetime import datetime, timedelta
+from datetime import datetime
 from itertools import product
 from typing import Any, Callable, Optional
 
 from ..common import privileges
+from ..common.durations import parse_duration
 from ..common.patterns import is_pattern
 from ..common.signatures import split_signature
 from ..common.text_checks import Refused, check_name, no_text, show
@@ -78,7 +79,7 @@ class Builder:
             ("grants", self.add_grant),
             ("default_privileges", self.add_default_privilege),
             ("retirements", self.add_retirement),
-            ("guarantees", self.add_guarantee),
+            ("assertions", self.add_guarantee),
         ):
             for item in fields.items(section):
                 add(item.value)
@@ -164,7 +165,7 @@ class Builder:
                 until=fields["until"],
                 password_encryption=fields["password_encryption"] or "scram-sha-256",
                 has_password_source=bool(fields["password"]),
-                temporary_access=self._read_lending(fields["lend"]),
+                temporary_access=self._read_lending(fields["temporary_access"]),
             )
         )
         if fields["member_of"] is not None:
@@ -173,7 +174,7 @@ class Builder:
     def _read_lending(self, fields: Fields | None) -> TemporaryAccessPolicy | None:
         if fields is None or fields.broken:
             return None
-        return TemporaryAccessPolicy(self.name_roles(fields, "to"), timedelta(hours=fields["hours"]))
+        return TemporaryAccessPolicy(self.name_roles(fields, "eligible"), parse_duration(fields["max_duration"]))
 
     def add_groups(self, name: str, fields: Fields, key: str) -> None:
         """Add all memberships of a role."""
@@ -237,7 +238,7 @@ class Builder:
         self._declared.declare_once("retirement of", role, fields.path, role)
 
     def add_guarantee(self, fields: Fields) -> None:
-        """Add an entry of ``guarantees``."""
+        """Add an entry of ``assertions``."""
         given = {key for key in ("only", "may", "is", "role", "may_not", "tables_have") if not fields.omitted(key)}
         valid = ({"only", "may"}, {"only", "is"}, {"role", "may_not"}, {"tables_have"}, {"only", "tables_have"})
         if given not in valid:
@@ -257,7 +258,7 @@ class Builder:
         if verb is not None and not fields.broken:
             places = _read_guaranteed([fields["object"]]) or (ObjectSelector(),)
             allowed = _read_guaranteed(fields.texts("allow"))
-            self._declared.guarantees.append(Assertion(fields.path, verb, only, role, places, allowed, ends))
+            self._declared.assertions.append(Assertion(fields.path, verb, only, role, places, allowed, ends))
 
     # -- rules --
 
@@ -438,7 +439,7 @@ class Builder:
 
 
 def _read_guaranteed(items: Iterable[Fields | None]) -> tuple[ObjectSelector, ...]:
-    """Return the places that objects of guarantees mean."""
+    """Return the places that objects of assertions mean."""
     return tuple(
         ObjectSelector(type_, schema, name, item.texts("except"))
         for item in items

@@ -79,7 +79,7 @@ class Declarations:
         #: Where an owner has to be if there is no default owner, and why.
         self.ownerless: dict[str, str] = {}
         self.retirements: dict[str, DesiredRetirement] = {}
-        self.guarantees: list[Assertion] = []
+        self.assertions: list[Assertion] = []
         self.ignore_roles: tuple[str, ...] = ()
         #: What files of other tools make managed by naming it, see ``Policy.claims``.
         self.claims: list[tuple[str, str | None, str]] = []

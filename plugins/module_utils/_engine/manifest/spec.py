@@ -377,21 +377,24 @@ ROLE_OPTIONS: Options = {
             "Lines with C(state: absent) still revoke.",
         ],
     },
-    "lend": {
+    "temporary_access": {
         "type": "dict",
-        "in_effect": "nothing lends the role",
-        "description": ["Who can borrow the role, and for how long, such as V({to: oncall, hours: 8})."],
+        "in_effect": "no temporary membership",
+        "description": [
+            "Allows temporary membership in the role, for example V({eligible: oncall, max_duration: 8h})."
+        ],
         "options": {
-            "to": _required(
+            "eligible": _required(
                 _or_list({"type": "str", "judge": "role", "description": ["Logins, and groups of logins."]})
             ),
-            "hours": {
-                "type": "int",
+            "max_duration": {
+                "type": "str",
                 "required": True,
-                "minimum": 1,
-                "maximum": 8760,
+                "judge": "duration",
                 "description": [
-                    "The most hours. A loan that begins less than an hour after the end of the last one continues it.",
+                    "The longest membership, such as V(30m), V(8h) or V(7d). The unit is required, and the limit is"
+                    " V(365d).",
+                    "A membership granted less than an hour after the previous one ended counts as a renewal of it.",
                 ],
             },
         },
@@ -410,7 +413,9 @@ _GUARANTEED_OBJECT: Options = {
 }
 
 #: What the entry of an external role may have: someone else decides about the rest.
-EXTERNAL_ROLE_OPTIONS = frozenset({"name", "external", "privilege_reconciliation", "member_of", "lend", "reason"})
+EXTERNAL_ROLE_OPTIONS = frozenset(
+    {"name", "external", "privilege_reconciliation", "member_of", "temporary_access", "reason"}
+)
 
 #: The sections of a manifest: options of the module, and the keys of a YAML file.
 SECTIONS: Options = {
@@ -507,7 +512,7 @@ SECTIONS: Options = {
                 "Whether the members are people with a login, who need no entry in O(roles). The run creates missing"
                 " logins. Who is no longer listed loses LOGIN and all groups. So one manifest has to list all people of"
                 " a cluster. A person whose C(until) has passed counts as not listed, here and in groups with the same"
-                " C(until). The mode C(ends_only) does not lock them."
+                " C(until). The mode C(expired_only) does not lock them."
             ),
             "terminate_sessions": _flag("Whether their sessions end, too."),
             "except": _or_list(
@@ -666,7 +671,7 @@ SECTIONS: Options = {
             },
         },
     },
-    "guarantees": {
+    "assertions": {
         "type": "list",
         "elements": "dict",
         "in_effect": "none",
@@ -686,7 +691,7 @@ SECTIONS: Options = {
                     **_ENDS,
                 },
                 "description": [
-                    "The allowed roles, including their members. V([]) means none. With O(guarantees[].tables_have),"
+                    "The allowed roles, including their members. V([]) means none. With O(assertions[].tables_have),"
                     " the roles that may use C(BYPASSRLS).",
                 ],
             },

@@ -92,7 +92,7 @@ class RunOptions:
     """
 
     check_mode: bool = False
-    rehearse: bool = False
+    trial_apply: bool = False
     session_role: str | None = None
     lock_timeout: int = 30
     statement_timeout: int = 0
@@ -104,7 +104,7 @@ class RunOptions:
     preparing: bool = False
     only_own: bool = False
     max_revokes: int | None = None
-    max_leaving: int | None = None
+    max_member_removals: int | None = None
     plan_file: str | None = None
     undo_file: str | None = None
     page_file: str | None = None
@@ -144,4 +144,4 @@ class RunOptions:
     @property
     def writes(self) -> bool:
         """Whether statements are sent that write, be it to roll them back afterwards."""
-        return self.rehearse or not self.check_mode
+        return self.trial_apply or not self.check_mode

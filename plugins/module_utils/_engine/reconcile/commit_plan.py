@@ -111,7 +111,9 @@ def _read_pending_write(connection: Connection, run: RunResult, policy: Policy, 
         expected.update(record.row_version for record in run.records.temporary_access if record.id in grant.replaces)
         matching = [row for row in rows if row[0] in expected or len(rows) == 1]
         if not matching:
-            raise Failure("collision", COLLISION.format(f"the membership of {grant.member} in {grant.group} changed"))
+            raise Failure(
+                "concurrent_update", COLLISION.format(f"the membership of {grant.member} in {grant.group} changed")
+            )
         membership = grant.group, grant.member
         row_versions[membership], grantors[membership] = matching[0]
 

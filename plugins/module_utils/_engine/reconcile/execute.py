@@ -250,7 +250,7 @@ def _find_problems(
     """Find what would make the statements fail."""
     problems: list[Problem] = []
     databases = list(dict.fromkeys(statement.database for statement in statements if statement.database is not None))
-    if databases and options.check_mode and options.rehearse:
+    if databases and options.check_mode and options.trial_apply:
         problems.append(refuse_rehearsal(databases))
     if connection.info.parameter_status("server_encoding") == "SQL_ASCII":
         # Without an encoding the server takes no escapes for characters that are not ASCII.
@@ -269,7 +269,10 @@ def _find_changed_people(
     connection: Connection, plan: Plan, policy: DesiredState, state: Snapshot, options: RunOptions
 ) -> list[Problem]:
     """Return problems with lists of members that may be wrong."""
-    problems = [*check_member_removals(plan, state, policy, options.max_leaving), *find_unlisted_members(plan, policy)]
+    problems = [
+        *check_member_removals(plan, state, policy, options.max_member_removals),
+        *find_unlisted_members(plan, policy),
+    ]
     joining = find_joining_roles(plan, state, policy)
     if joining:
         problems += find_adopted_roles(joining, read_used_roles(connection, [role.oid for role in joining]), state)
@@ -284,7 +287,7 @@ def _warn_about_removed_users(
         return []
     logins = {role.name for role in state.roles.values() if role.login}
     disabled = sorted((policy.removed_users - policy.unrecorded_users) & logins)
-    if not disabled or {problem.code for problem in guards} != {"guard"}:
+    if not disabled or {problem.code for problem in guards} != {"unsafe_plan"}:
         return []
     return [f"an apply would still disable the logins of removed directory users: {', '.join(disabled)}"]
 

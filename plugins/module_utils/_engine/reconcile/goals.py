@@ -89,7 +89,7 @@ class ApplyManifest(Goal):
         self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
     ) -> Plan:
         plan, mode = decision.plan, options.policy_options.mode
-        if mode == "ends_only":
+        if mode == "expired_only":
             return plan
         state_changes: list[StateChange] = []
         scheduled: list[Change] = []
@@ -104,7 +104,7 @@ class ApplyManifest(Goal):
         state_changes += plan_directory_users(decision.policy, decision.after, plan.changes, records.directory_users)
         warnings = list(plan.warnings)
         if skipped:
-            warnings.append("additive mode does not add or shorten an expiry on existing access (see left_alone)")
+            warnings.append("additive mode does not add or shorten an expiry on existing access (see skipped_changes)")
         return replace(
             plan,
             state_changes=tuple(state_changes),

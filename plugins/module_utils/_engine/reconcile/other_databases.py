@@ -49,7 +49,7 @@ def read_other_databases(connection: Connection, policy: Policy, state: Snapshot
     unread: dict[str, str] = {}
     for database, roles in find_databases_to_clean(policy, state, candidates(policy, state)).items():
         try:
-            with _connect(connection, database, replace(options, check_mode=True, rehearse=False)) as other:
+            with _connect(connection, database, replace(options, check_mode=True, trial_apply=False)) as other:
                 elsewhere[database] = _read(other, database, roles, policy)
         except Failure as failure:
             unread[database] = failure.message
@@ -81,7 +81,7 @@ def empty_roles(
                 plan_database_cleanup(database, state, run.plan.changes) != planned
                 or state.role_dependencies.acls != acls
             ):
-                raise Failure("collision", "Another session changed what the plan is about, run again")
+                raise Failure("concurrent_update", "Another session changed what the plan is about, run again")
             with watch_plan(other, state.server, run.plan.changes, options):
                 run_plan(other, sql, {})
             verify_handed_code(other, changes, state)
@@ -142,8 +142,8 @@ def _verify(state: Snapshot, plan: Plan) -> None:
 def refuse_rehearsal(databases: Iterable[str]) -> Problem:
     """Return the problem of a rehearsal that would have to commit in other databases: it is always rolled back."""
     return Problem(
-        path="rehearse",
+        path="trial_apply",
         message=f"a rehearsal cannot drop roles that have something in other databases: {', '.join(databases)}",
-        hint="Check without rehearse.",
+        hint="Check without trial_apply.",
         code="not_supported",
     )

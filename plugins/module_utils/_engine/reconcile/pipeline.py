@@ -91,7 +91,7 @@ def reconcile(connection: Connection, store: Store, goal: Goal, options: RunOpti
                 run = _attempt(connection, store, goal, options, progress)
             break
         except Failure as failure:
-            if connection.closed or failure.code not in ("collision", "not_converged"):
+            if connection.closed or failure.code not in ("concurrent_update", "not_converged"):
                 raise progress.explain(name_read_blockers(failure, connection, options)) from None
             if attempt == ATTEMPTS:
                 raise progress.explain(_blame_others(failure, earlier)) from None
@@ -117,7 +117,7 @@ def _blame_others(failure: Failure, earlier: Failure | None) -> Failure:
         if earlier.problems == failure.problems:
             return failure
     message = COLLISION.format(failure.problems[0].message)
-    return Failure("collision", message, problems=failure.problems, plan=failure.plan)
+    return Failure("concurrent_update", message, problems=failure.problems, plan=failure.plan)
 
 
 def _begin(connection: Connection, options: RunOptions, progress: Progress) -> Sequence[Change]:
@@ -128,7 +128,7 @@ def _begin(connection: Connection, options: RunOptions, progress: Progress) -> S
         return options.assumed.changes
     # A run that is stuck while it holds the advisory lock must not delay an expiry.
     if not options.enforces_expiry:
-        progress.start("turn")
+        progress.start("lock")
         take_turn(connection, options)
     if options.assumed.sql:
         # A trial apply has rolled these statements back, but its main plan builds on them.

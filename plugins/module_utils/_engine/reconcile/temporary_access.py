@@ -174,7 +174,7 @@ def check_retained_access(connection: Connection, run: RunResult, options: RunOp
         if given:
             message = f"{record.member} may still have access through objects that {record.group} now owns: {given}"
             hint = "Drop them, or change their owner."
-            problems.append(Problem(role=record.member, message=message, hint=hint, code="guard"))
+            problems.append(Problem(role=record.member, message=message, hint=hint, code="unsafe_plan"))
     return problems
 
 

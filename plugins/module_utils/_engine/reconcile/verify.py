@@ -49,7 +49,7 @@ def verify(
     """Inspect again after the plan's statements, and raise Failure if something of the plan is left to do.
 
     What appeared since the first inspection is the next run's work. But if a statement has reached it, this run has to
-    start again. The codes are ``not_converged`` and ``collision``.
+    start again. The codes are ``not_converged`` and ``concurrent_update``.
     """
     options = replace(options, passwords=verifying(options.passwords))
     state = read_roles(connection, policy, options)
@@ -103,7 +103,7 @@ def _check_reach(before: Snapshot, after: Snapshot, statements: Sequence[Stateme
         schema = "" if group.schema is None else after.schemas[group.schema].name
         new = [item.name for item in group.members.objects() if item.oid not in known] if schema in schemas else []
         if new:
-            raise Failure("collision", COLLISION.format(f"{schema}.{new[0]} was created while the plan ran"))
+            raise Failure("concurrent_update", COLLISION.format(f"{schema}.{new[0]} was created while the plan ran"))
 
 
 def _object_oids(state: Snapshot) -> set[int]:
@@ -138,7 +138,7 @@ def _limit(change: Change, objects: Set[int], roles: Set[int]) -> Change | None:
 def verify_handed_code(connection: Connection, changes: Sequence[Change], before: Snapshot) -> None:
     """Check that heirs got the code that the plan names, and that no more roles can use it than before.
 
-    Until REASSIGN OWNED the owner can change the code and grant privileges on it. Raises Failure ``collision``.
+    Until REASSIGN OWNED the owner can change the code and grant privileges on it. Raises Failure ``concurrent_update``.
     """
     moved = select(changes, ReassignOwned)
     if not moved:
@@ -156,7 +156,7 @@ def verify_handed_code(connection: Connection, changes: Sequence[Change], before
         | {name for oid, name, grantee, _privilege in granted if oid not in touched and grantee not in heirs}
     )
     if changed:
-        raise Failure("collision", COLLISION.format(f"{join_names(changed)} changed before its owner did"))
+        raise Failure("concurrent_update", COLLISION.format(f"{join_names(changed)} changed before its owner did"))
 
 
 def _touched_oids(changes: Sequence[Change], before: Snapshot) -> set[int]:

@@ -51,7 +51,7 @@ LONGEST_SUMMARY = 150_000
 FACTS = ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count")
 
 #: The least characters of an object in these lists: a name with quotes, or the keys of an item.
-SHORTEST = {"suppressed_revokes": 5, "left_alone": 90}
+SHORTEST = {"suppressed_revokes": 5, "skipped_changes": 90}
 
 
 def count_suppressed(changes: Iterable[Revoke | RevokeDefault]) -> dict[str, int]:
@@ -135,17 +135,17 @@ def list_loans(loans: Iterable[TemporaryMembership]) -> list[dict[str, Any]]:
     return [
         {
             "group": loan.group,
-            "to": loan.member,
+            "member": loan.member,
             "until": format_timestamp(loan.until),
             "reason": loan.reason,
-            "asked_by": loan.requested_by,
+            "requested_by": loan.requested_by,
             "approved_by": loan.approved_by,
         }
         for loan in sorted(loans, key=lambda loan: (loan.until, loan.group, loan.member))
     ]
 
 
-def _find_next_end(run: RunResult) -> str | None:
+def _find_next_expiry(run: RunResult) -> str | None:
     """Return when the next access ends: by a line, also a deleted one, or because it is lent."""
     planned = select(run.plan.state_changes, SetExpiry)
     replaced = {row for change in planned for row in change.replaces}
@@ -189,7 +189,7 @@ def _list_changes(runs: Sequence[RunResult], lines: Sequence[PlanLine], applied:
         "state_changes": list_all_state_changes(runs),
         "altered_roles": list_altered_roles(changes),
         "new_schemas": [change.name for change in select(changes, model.CreateSchema)],
-        "temporary": {name: format_timestamp(end) for name, end in expiring.items()},
+        "expiring": {name: format_timestamp(end) for name, end in expiring.items()},
         "other_losses": [describe(line, applied=applied) for line in other_losses],
     }
 
@@ -244,9 +244,9 @@ def result_of(
         "usage_since": _find_usage_since(run),
         **_list_changes(runs, lines, applied),
         "counts": counts,
-        "lent": list_loans(run.loans),
-        "ended": list(run.ended),
-        "next_end": _find_next_end(run),
+        "temporary_access": list_loans(run.loans),
+        "expired": list(run.ended),
+        "next_expiry": _find_next_expiry(run),
         "plan_digest": compute_digest(run.server, options, run.sql, run.behind, run.impact.digest, plan.state_changes),
         "server": get_server_facts(run.state),
         "state_store": _describe_store(run.records.status),
@@ -262,7 +262,7 @@ def result_of(
     sql = [text for each in runs for text in each.sql]
     least = sum(map(len, sql)) + SHORTEST["suppressed_revokes"] * _count(plan.suppressed)
     grouped = find_grouped_reasons(plan.skipped)
-    least += SHORTEST["left_alone"] * _count(item.change for item in plan.skipped if item.reason not in grouped)
+    least += SHORTEST["skipped_changes"] * _count(item.change for item in plan.skipped if item.reason not in grouped)
     result = {**common, **_lists(run, sql, brief=False)} if 2 * least <= largest else {}
     if not result or size(result) > largest:
         result = _shorten(runs, common, rank_importance(lines), largest)
@@ -279,7 +279,7 @@ def _count(changes: Iterable[model.Change]) -> int:
 def _lists(run: RunResult, sql: Iterable[str], *, brief: bool, largest: float = inf) -> dict[str, Any]:
     """Return the lists of the result. ``largest``: make no more items than fit into so many characters."""
     plan = run.plan
-    lists: dict[str, Any] = {"sql": list(sql), "suppressed_revokes": [], "left_alone": []}
+    lists: dict[str, Any] = {"sql": list(sql), "suppressed_revokes": [], "skipped_changes": []}
     if run.explained is not None:
         lists["explain"] = build_items(run.explained, brief=brief)
     if plan.suppressed:
@@ -287,9 +287,9 @@ def _lists(run: RunResult, sql: Iterable[str], *, brief: bool, largest: float = 
     if plan.skipped:
         items = list_skipped_changes(plan.skipped, brief=brief)
         number = len(items)
-        while number > 1 and 2 * SHORTEST["left_alone"] * number > largest:
+        while number > 1 and 2 * SHORTEST["skipped_changes"] * number > largest:
             number //= 2
-        lists["left_alone"] = items.first(number)
+        lists["skipped_changes"] = items.first(number)
     return lists
 
 

@@ -65,8 +65,8 @@ def list_rows(result: Mapping[str, Any], body: Body, temporary_access: Iterable[
 def list_temporary_access(result: Mapping[str, Any]) -> list[Row]:
     """Return a row for each temporary membership that remains active."""
     rows = []
-    for access in result["lent"]:
-        member, group = quote_role(access["to"]), quote_role(access["group"])
+    for access in result["temporary_access"]:
+        member, group = quote_role(access["member"]), quote_role(access["group"])
         reason = f" ({access['reason']})" if access["reason"] else ""
         rows.append(Row("=", visible(f"{member} has temporary membership in {group} until {access['until']}{reason}")))
     return rows
@@ -79,12 +79,12 @@ def _describe_remaining(result: Mapping[str, Any]) -> Iterator[str]:
         ranked = sorted(suppressed.items(), key=lambda item: (-item[1], item[0]))
         backlog = [f"{quote_role(role)} keeps {_count(count, 'undeclared privilege')}" for role, count in ranked]
         yield f"{join_names(backlog)}{_count_unused(result)} (see suppressed_revokes)"
-    if result["left_alone"]:
-        reasons = ", ".join(sorted({change["reason"] for change in result["left_alone"]}))
+    if result["skipped_changes"]:
+        reasons = ", ".join(sorted({change["reason"] for change in result["skipped_changes"]}))
         at_least = "at least " if result.get("truncated") else ""
-        yield f"{at_least}{_count(len(result['left_alone']), 'change')} skipped: {reasons} (see left_alone)"
-    if result["ended"]:
-        yield f"expired entries that can be removed from the manifest: {join_names(result['ended'])}"
+        yield f"{at_least}{_count(len(result['skipped_changes']), 'change')} skipped: {reasons} (see skipped_changes)"
+    if result["expired"]:
+        yield f"expired entries that can be removed from the manifest: {join_names(result['expired'])}"
 
 
 def _count_unused(result: Mapping[str, Any]) -> str:

@@ -68,7 +68,7 @@ class Store:
 
     def __init__(self, identity: Identity, options: RunOptions) -> None:
         self._identity = identity
-        self._options = replace(options, rehearse=False)
+        self._options = replace(options, trial_apply=False)
         self._database = options.state_db
         self._connection: Connection | None = None
         self._process = 0
@@ -140,7 +140,7 @@ class Store:
         with self._transaction(writing=True) as (connection, status):
             if not status.exists:
                 if CreateStore(self._database, status.publications) not in write.changes:
-                    raise Failure("collision", COLLISION.format("the store or its publications have changed"))
+                    raise Failure("concurrent_update", COLLISION.format("the store or its publications have changed"))
                 self._create(connection, status)
             send(connection, statements)
             try:
@@ -247,7 +247,7 @@ class Store:
             send(connection, statements)
         except Failure as failure:
             if failure.sqlstate in _ALREADY_CREATED:
-                raise Failure("collision", COLLISION.format(failure.message)) from None
+                raise Failure("concurrent_update", COLLISION.format(failure.message)) from None
             raise
         # Event triggers can change the owners or privileges of new objects.
         _raise_problem(check_store(connection, self._database, self._options.state_owner).read_problem)

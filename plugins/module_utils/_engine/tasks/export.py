@@ -95,21 +95,22 @@ def export_manifest(task: Task, signals: Signals) -> dict[str, Any]:
         task.warn(f"{where}the export omits recorded expiries, so applying it would make that access permanent")
     result = _result(state, flat)
     if dest:
-        _write_manifest(task, dest, result)
+        _write_manifest(task, dest, result, flat)
     return fitting(result, dest, task.check_mode, lambda text: task.warn(f"{where}{text}"))
 
 
-def _write_manifest(task: Task, dest: str, result: dict[str, Any]) -> None:
+def _write_manifest(task: Task, dest: str, result: dict[str, Any], flat: ExportedManifest) -> None:
     """Write the manifest to ``dest``, except in check mode, and add what changed to the result."""
     from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.files import write  # noqa: PLC0415
 
     before, after = read_existing_file(dest), result["yaml"]
-    # Not as ``dest`` or ``path``, which Ansible would take as a request to describe the file.
-    result.update(file=dest, changed=before.content != after.encode("utf-8"))
+    result.update(dest=dest, changed=before.content != after.encode("utf-8"))
     state_of_file = "is up to date"
     if result["changed"]:
         state_of_file = "would be written" if task.check_mode else "was written"
-    result["summary"] = [f"{dest} {state_of_file}", *(f"Not exported: {text}" for text in result["left_out"])]
+    result["summary"] = [f"{dest} {state_of_file}"]
+    for text in summarize_omissions(flat.skipped):
+        result["summary"].append(f"Not exported: {visible(text)}")
     if result["changed"] and not task.check_mode:
         write("dest", dest, after)
     if task.diff:
@@ -147,7 +148,6 @@ def _result(state: Snapshot, flat: ExportedManifest) -> dict[str, Any]:
         "manifest": flat.manifest,
         "yaml": to_yaml(flat.manifest),
         "not_exported": [_visible(item._asdict()) for item in flat.skipped],
-        "left_out": [visible(text) for text in summarize_omissions(flat.skipped)],
         "summary": [],
         "counts": {**count_entries(flat.manifest), "not_exported": len(flat.skipped)},
         "server": get_server_facts(state),

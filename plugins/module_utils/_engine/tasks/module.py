@@ -40,6 +40,10 @@ class _Module(AnsibleModule):  # type: ignore[misc]
             raise SystemExit(1) from None
         self.arguments = {name: self.params.pop(name) for name in names}
 
+    def add_path_info(self, kwargs: dict[str, Any]) -> dict[str, Any]:
+        """Do not add the owner, mode and size of ``dest``, so that the result is the same as from the local worker."""
+        return kwargs
+
 
 def run_module(options: Options, work: Callable[[Task, Signals], dict[str, Any]]) -> None:
     """Do the work of a module with these options, and print its result."""

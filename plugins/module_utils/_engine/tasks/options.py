@@ -22,12 +22,12 @@ from .task import Task
 
 #: Options that ``RunOptions`` has under the same name.
 _SAME = (
-    "rehearse",
+    "trial_apply",
     "session_role",
     "lock_timeout",
     "statement_timeout",
     "max_revokes",
-    "max_leaving",
+    "max_member_removals",
     "state_db",
     "state_owner",
 )
@@ -48,8 +48,8 @@ def read_options(task: Task) -> tuple[RunOptions, list[Problem]]:
     for name in ("output_dir", "expected_system_identifier"):
         if params[name] == "":
             problems.append(Problem(path=name, message="is empty", hint="Set it, or remove the option."))
-    if params["lend"] is not None and params["lend"]["hours"] and params["reconciliation_mode"] == "ends_only":
-        message = "cannot grant temporary access in the mode ends_only"
+    if params["lend"] is not None and params["lend"]["hours"] and params["reconciliation_mode"] == "expired_only":
+        message = "cannot grant temporary access in the mode expired_only"
         problems.append(Problem(path="lend", message=message, hint="Remove reconciliation_mode."))
     identifier = params["expected_system_identifier"]
     options = RunOptions(
@@ -69,7 +69,7 @@ def read_options(task: Task) -> tuple[RunOptions, list[Problem]]:
 def find_approved(task: Task, database: str) -> tuple[Mapping[str, Any], ...] | None:
     """Return the approved plans for databases of this name, or None if no approval is needed."""
     plans = task.params["plan"]
-    if plans is None or task.params["reconciliation_mode"] == "ends_only":
+    if plans is None or task.params["reconciliation_mode"] == "expired_only":
         return None
     approved = []
     for key, plan in plans.items():

@@ -56,6 +56,14 @@ OPTIONS: Options = {**MANIFEST_OPTIONS, **RUN_OPTIONS, **CONNECTION_OPTIONS}
 _NOTHING = "the manifest is empty, so this run manages nothing"
 
 
+def _default_manifest(task: Task) -> Mapping[str, Any]:
+    """Return the task's arguments, with an empty manifest if the mode ``expired_only`` omits it."""
+    omitted = task.raw.get("manifest") is None and task.raw.get("databases") is None
+    if omitted and task.params["reconciliation_mode"] == "expired_only":
+        return {**task.raw, "manifest": {}}
+    return task.raw
+
+
 def reconcile_access(task: Task, signals: Signals) -> dict[str, Any]:
     """Do what a task asks for, and return its result. Raises Failure and ManifestInvalid."""
     from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import (  # noqa: PLC0415
@@ -64,7 +72,7 @@ def reconcile_access(task: Task, signals: Signals) -> dict[str, Any]:
 
     options, problems = read_options(task)
     try:
-        policies = read_policies(task.raw, task.secrets)
+        policies = read_policies(_default_manifest(task), task.secrets)
     except ManifestInvalid as invalid:
         raise ManifestInvalid((*invalid.problems, *problems)) from None
     if task.params["lend"] is not None and task.raw.get("databases") is not None:
@@ -82,7 +90,9 @@ def reconcile_access(task: Task, signals: Signals) -> dict[str, Any]:
     try:
         result = runs[0].reconcile() if task.raw.get("databases") is None else _reconcile_all(task, runs)
     except Failure as failure:
-        if not (task.check_mode or task.params["lend"]) and {problem.code for problem in failure.problems} == {"guard"}:
+        if not (task.check_mode or task.params["lend"]) and {problem.code for problem in failure.problems} == {
+            "unsafe_plan"
+        }:
             runs[0].disable_removed_users()
         failed = failure.with_problems([problem for run in runs for problem in run.problems])
         committed = [earlier for run in runs for earlier in run.unreported if earlier.changed]
@@ -220,7 +230,7 @@ class _DatabaseRun:
         until the plan is approved, because their views can depend on them.
         """
         mode = self.options.policy_options.mode
-        if not self._policy.directory_groups or mode in ("additive", "ends_only"):
+        if not self._policy.directory_groups or mode in ("additive", "expired_only"):
             return
         try:
             with self._connected() as (connection, store, options):
@@ -236,7 +246,7 @@ class _DatabaseRun:
     def prepare(self) -> None:
         """Plan the database as an apply does, without files and warnings. Raises Failure if the apply would fail."""
         with self._connected() as (connection, store, options):
-            options = replace(options, check_mode=True, preparing=True, rehearse=False)
+            options = replace(options, check_mode=True, preparing=True, trial_apply=False)
             options = replace(options, plan_file=None, undo_file=None, page_file=None, explain=None)
             run = reconcile(connection, store, ApplyManifest(self._policy, self.cutoff), options)
         self.store_creation = select(run.plan.state_changes, CreateStore)
@@ -304,7 +314,7 @@ class _DatabaseRun:
         """Return the records whose access this task revokes. Raises Failure if that is all it does, and it cannot."""
         request = self._request
         only_observes = self._policy.is_empty and (options.explain or options.records_usage)
-        only_revokes = options.policy_options.mode == "ends_only" or (request is not None and request.hours == 0)
+        only_revokes = options.policy_options.mode == "expired_only" or (request is not None and request.hours == 0)
         if not only_revokes and (request is not None or only_observes):
             return []
         state = None
@@ -335,7 +345,7 @@ class _DatabaseRun:
         task, policy = self._task, self._policy
         self._warn_about(run, options)
         has_other_purpose = options.explain or options.records_usage or self._request is not None
-        if policy.is_empty and not has_other_purpose and options.policy_options.mode != "ends_only":
+        if policy.is_empty and not has_other_purpose and options.policy_options.mode != "expired_only":
             options.warn(_NOTHING)
         earlier = [each for each in self.unreported if each.changed]
         self.unreported = []

@@ -21,7 +21,7 @@ SECTION_NAMES = (
     "profiles",
     "role_pattern",
     "retirements",
-    "guarantees",
+    "assertions",
     "ignore_roles",
 )
 

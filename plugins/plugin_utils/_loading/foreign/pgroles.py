@@ -6,7 +6,7 @@
 
 """pgroles' manifests: what they may contain, and what the same word means there.
 
-docs/move.md has the differences.
+docs/migration.md has the differences.
 """
 
 from __future__ import annotations

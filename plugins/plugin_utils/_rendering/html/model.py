@@ -142,7 +142,8 @@ def rows(items: Iterable[Item]) -> list[Row]:
         target = item["object"]
         whole = target["schema"] is not None and target["name"] == "*"
         told = (
-            target["type"], tuple(item["privileges"]), item["grant_option"], item["how"], item["because"], item["rule"],
+            target["type"], tuple(item["privileges"]), item["grant_option"], item["source"], item["status"],
+            item["entry"],
             item["plan"], item["set_role"], tuple(item["via"]),
         )  # fmt: skip
         found.setdefault((*told, -1 if whole else number), []).append(item)

@@ -125,7 +125,7 @@ def _origin(role: Item, links: Mapping[str, str]) -> str:
     """What the manifest says of the role itself."""
     if role["name"] == PUBLIC:
         return "Everybody. What is granted to PUBLIC no role can be without."
-    rule = f" (<code>{escaped(role['rule'])}</code>)" if role.get("rule") else ""
+    rule = f" (<code>{escaped(role['entry'])}</code>)" if role.get("entry") else ""
     if role.get("profile"):
         text = f"Generated from the profile {named(role['profile'])} for the schema {named(role['schema'])}{rule}."
     elif role.get("external"):
@@ -156,7 +156,7 @@ def _own(own: Sequence[Row], name: str, links: Mapping[str, str]) -> list[str]:
     }
     found: dict[str, list[Row]] = {}
     for row in own:
-        found.setdefault(titles.get(row.item["how"], "directly"), []).append(row)
+        found.setdefault(titles.get(row.item["source"], "directly"), []).append(row)
     parts: list[str] = []
     for title, held in sorted(found.items(), key=lambda item: (item[0] != "directly", item[0])):
         parts += _body(title, [_line(row, links) for row in held[:OWN]], len(held) - OWN, "row")
@@ -165,10 +165,10 @@ def _own(own: Sequence[Row], name: str, links: Mapping[str, str]) -> list[str]:
 
 def _line(row: Row, links: Mapping[str, str]) -> str:
     item = row.item
-    option = " with grant option" if item["grant_option"] and item["how"] not in (OWNER, SUPERUSER) else ""
+    option = " with grant option" if item["grant_option"] and item["source"] not in (OWNER, SUPERUSER) else ""
     later = f" after SET ROLE {_linked(item['set_role'], links)}" if item["set_role"] else ""
     marked = f' class="{row.plan}"' if row.plan in _SIGNS else ""
-    because = _TAKEN if row.plan == LOST and item["plan"] != LOST else behind(item["because"], item["rule"])
+    because = _TAKEN if row.plan == LOST and item["plan"] != LOST else behind(item["status"], item["entry"])
     return (
         f"<tr{marked}><td>{_target(row)}{tag(row.plan)}</td>"
         f"<td>{escaped(', '.join(item['privileges']))}{option}{later}</td><td>{because}</td></tr>"
@@ -211,7 +211,7 @@ def _memberships(items: Sequence[Item], links: Mapping[str, str]) -> list[str]:
         marked = f' class="{item["plan"]}"' if item["plan"] in _SIGNS else ""
         lines.append(
             f"<tr{marked}><td>{_linked(item['objects'][0], links)}{way}{tag(item['plan'])}</td>"
-            f"<td>{escaped(', '.join(item['privileges']))}</td><td>{behind(item['because'], item['rule'])}</td></tr>"
+            f"<td>{escaped(', '.join(item['privileges']))}</td><td>{behind(item['status'], item['entry'])}</td></tr>"
         )
     return _body("member of", lines[:OWN], len(lines) - OWN, "group")
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that the tasks and the manifest of docs/move.md lead to the same catalog.
+"""Check that the tasks and the manifest of docs/migration.md lead to the same catalog.
 
 Both playbooks are read from the page. After the tasks, the manifest has nothing to change. On a new database, it
 creates the same as the tasks.
@@ -17,7 +17,7 @@ import psycopg
 import yaml
 from playbooks import INTEGRATION, Sandbox, open_sandbox, say
 
-PAGE = (INTEGRATION.parents[1] / "docs" / "move.md").read_text(encoding="utf-8")
+PAGE = (INTEGRATION.parents[1] / "docs" / "migration.md").read_text(encoding="utf-8")
 
 ROLES = "'app_owner', 'old_batch', 'app', 'reporting'"
 
@@ -93,7 +93,7 @@ def main() -> None:
         assert len(set(after_tasks) ^ set(empty)) > 20, "the tasks did nearly nothing"
         check = sandbox.play(after, "--check").results
         assert check["sql"] == [] and check["changed"] is False, check["sql"]
-        assert check["left_alone"] == [], check["left_alone"]
+        assert check["skipped_changes"] == [], check["skipped_changes"]
 
         create_example(sandbox)
         assert run_sql(sandbox, CATALOG) == empty

@@ -62,7 +62,7 @@ def check_export(sandbox: Sandbox) -> None:
 def check_guarantees(sandbox: Sandbox) -> None:
     """A merge request is judged without a server."""
     grant = "grants: [{role: etl, privileges: UPDATE, object: {type: table, schema: shop, name: orders}}]\n"
-    guarantee = "guarantees: [{only: web, may: write, object: {schema: shop}}]\n"
+    guarantee = "assertions: [{only: web, may: write, object: {schema: shop}}]\n"
     manifest = sandbox.write(
         "shop.yml", "roles: [{name: etl, login: true}, {name: web, login: true}]\n" + grant + guarantee
     )
@@ -72,7 +72,7 @@ def check_guarantees(sandbox: Sandbox) -> None:
         broken.output
     )
     sandbox.write("shop.yml", grant.replace("etl", "web") + guarantee)
-    assert "All guarantees are true (1)." in sandbox.play(Path(f"{NAME}.check_guarantees"), *words).output
+    assert "All assertions are true (1)." in sandbox.play(Path(f"{NAME}.check_guarantees"), *words).output
 
 
 if __name__ == "__main__":

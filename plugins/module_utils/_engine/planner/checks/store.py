@@ -42,7 +42,7 @@ def check_store_use(decision: Decision, status: StoreStatus, options: RunOptions
             warnings.append(f"recorded expiries and temporary access were not evaluated: {status.read_problem.text}")
     else:
         # Creating the store with the manifest that allows temporary access reveals problems before the first incident.
-        prepares = policy.allows_temporary_access and options.policy_options.mode != "ends_only"
+        prepares = policy.allows_temporary_access and options.policy_options.mode != "expired_only"
         exists = status.exists or bool(select(options.assumed.state_changes, CreateStore))
         if not exists and (plan.state_changes or prepares):
             creation = CreateStore(status.database, status.publications)
@@ -98,7 +98,7 @@ def find_publication_guards(plan: Plan) -> list[Problem]:
             hint = (
                 "Set state_db to another database, or approve the plan and then create the tables on each subscriber."
             )
-            problems.append(Problem(path="state_db", message=message, hint=hint, code="guard"))
+            problems.append(Problem(path="state_db", message=message, hint=hint, code="unsafe_plan"))
     return problems
 
 

@@ -81,7 +81,7 @@ def apply_ends(
             edges[key] = edge
 
     rules = tuple(part for rule in policy.grants for part in _expire_rule(rule, gone, expiries))
-    guarantees = tuple(_expire_exceptions(guarantee, expiries) for guarantee in policy.assertions)
+    assertions = tuple(_expire_exceptions(guarantee, expiries) for guarantee in policy.assertions)
     warnings = [
         f'role "{name}" has expired, so the entries that name it grant nothing' for name in sorted(expired_roles)
     ]
@@ -92,7 +92,7 @@ def apply_ends(
         memberships=edges,
         grants=rules,
         default_privileges=tuple(rule for rule in policy.default_privileges if rule.role not in gone),
-        assertions=guarantees,
+        assertions=assertions,
         expired_memberships=frozenset(ended_edges),
         expired_entries=tuple(dict.fromkeys(expiries.passed)),
         warnings=(*policy.warnings, *warnings),

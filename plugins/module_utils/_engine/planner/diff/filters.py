@@ -75,7 +75,7 @@ def _keep_own_login(change: Change, context: Context) -> str | None:
 
 
 def _check_mode(change: Change, options: PolicyOptions) -> str | None:
-    if options.mode == "ends_only":
+    if options.mode == "expired_only":
         return "mode"
     if options.mode == "additive" and not (change.only_adds or change.created):
         return "mode"
@@ -157,7 +157,7 @@ def _keep_attributes(change: RoleChange, context: Context) -> str | None:
             or (isinstance(change, SetConfig) and change.value is None and change.name == "createrole_self_grant")
         ):
             return "self_protection"
-    return "password_not_ours" if isinstance(change, SetPassword) and not change.managed else None
+    return "unmanaged_password" if isinstance(change, SetPassword) and not change.managed else None
 
 
 def _find_origin(role: RoleRef) -> str | None:

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
+from ...common.durations import format_duration
 from ...common.grouping import select
 from ...common.patterns import matches_any
 from ...common.privileges import is_predefined
@@ -123,7 +124,7 @@ def judge_request(
     lending = role.temporary_access if role is not None else None
     if lending is None:
         known = sorted(name for name, other in policy.roles.items() if other.temporary_access is not None)
-        hint = f"It lends {join_names(known)}." if known else "A role there needs lend: {to: [...], hours: ...}."
+        hint = f"It lends {join_names(known)}." if known else "Set temporary_access on the role."
         message = f"the manifest does not lend it in {state.server.database}"
         yield Problem(path="lend.group", role=request.group, message=message, hint=hint)
         return
@@ -146,7 +147,7 @@ def judge_request(
     yield from _check_justification(request)
     schemas = [schema.name for schema in state.schemas.values()]
     if policy.assertions and policy.schemas and not any(matches_any(name, [*policy.schemas]) for name in schemas):
-        message = f"{state.server.database} has none of the manifest's schemas, so its guarantees cannot be checked"
+        message = f"{state.server.database} has none of the manifest's schemas, so its assertions cannot be checked"
         yield Problem(path="login_db", message=message, hint="Name the database that the manifest is about.")
     yield from _find_ways_to_keep(request, state, reached.find_groups(group), owned, lasting)
 
@@ -158,7 +159,7 @@ def _check_duration(
     began = now if first is None else first
     left = (began + max_duration - now) // timedelta(hours=1)
     if request.hours > left:
-        message = f"{request.group} can be lent for {max_duration // timedelta(hours=1)} hours at most"
+        message = f"{request.group} can be lent for {format_duration(max_duration)} at most"
         if first is not None:
             message += f", and {request.to} has had it since {format_timestamp(first)[:16]} UTC"
         most = f"{left} hours or less" if left > 1 else "1 hour"

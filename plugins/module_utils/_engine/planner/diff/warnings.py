@@ -118,7 +118,7 @@ def expiring(policy: Policy, state: Snapshot) -> list[str]:
     now = state.server.clock
     warnings: list[str] = []
     for desired in policy.roles.values():
-        # What ends by `until` is in `ended` and `next_end`.
+        # What ends by `until` is in `ended` and `next_expiry`.
         until = desired.attributes.get("valid_until") if desired.until is None and not desired.expired else None
         if not isinstance(until, datetime) or until > now + EXPIRY_NOTICE:
             continue

@@ -111,7 +111,7 @@ def _role(asked: ComparedRole, run: RunResult, survey: AccessOverview, policy: P
         item["attributes"] = [word.upper() for word in _WORDS if getattr(role, word)]
         item["comment"] = role.comment
     if desired is not None:
-        item["rule"] = desired.source
+        item["entry"] = desired.source
         if desired.profile is not None:
             item.update(profile=desired.profile, schema=desired.schema)
         item.update({name: True for name in ("external", "additive") if getattr(desired, name)})

@@ -15,7 +15,7 @@ from .shared import CONNECTION_NAMES, LONGEST_WAIT, STORE_OPTIONS
 MANIFEST_OPTIONS: Options = {
     "manifest": {
         "type": "raw",
-        "in_effect": "none, but then O(databases) is required",
+        "in_effect": "none, which requires O(databases) or O(reconciliation_mode=expired_only)",
         "description": [
             "Who can do what: a YAML file, a folder of such files, the sections themselves as a dict, or a list of"
             " these. Several parts make one manifest.",
@@ -39,14 +39,14 @@ MANIFEST_OPTIONS: Options = {
 RUN_OPTIONS: Options = {
     "reconciliation_mode": {
         "type": "str",
-        "choices": ["authoritative", "adopt", "additive", "ends_only"],
+        "choices": ["authoritative", "adopt", "additive", "expired_only"],
         "default": "authoritative",
         "description": [
             "How far the run can go.",
             "V(authoritative) makes what the manifest manages exactly what it says.",
             "V(adopt) drops no role, and gives an existing schema another owner only with O(adopt_schema_owners=true).",
             "V(additive) only adds access. It neither adds nor shortens an expiry on existing access.",
-            "V(ends_only) applies nothing from the manifest.",
+            "V(expired_only) applies nothing from the manifest, which is then optional.",
             "In every mode, the run first revokes access whose recorded expiry has passed.",
         ],
     },
@@ -104,7 +104,7 @@ RUN_OPTIONS: Options = {
         "in_effect": "the run does what the manifest says",
         "description": [
             "Make a login a member of a group for some hours, and change nothing else. The group's entry in C(roles)"
-            " has to allow it with C(lend).",
+            " has to allow it with C(temporary_access).",
         ],
         "options": {
             "group": {"type": "str", "required": True, "judge": "role", "description": ["The group."]},
@@ -174,7 +174,7 @@ RUN_OPTIONS: Options = {
             "Refuse a plan that revokes more privileges, even an approved one. Each object, or column, counts.",
         ],
     },
-    "max_leaving": {
+    "max_member_removals": {
         "type": "int",
         "minimum": 0,
         "in_effect": "V(10), and a group of three or more does not lose all of them",
@@ -191,7 +191,7 @@ RUN_OPTIONS: Options = {
             "The system identifier of the cluster that this must be, as RV(server.system_identifier) returns it.",
         ],
     },
-    "rehearse": {
+    "trial_apply": {
         "type": "bool",
         "default": False,
         "description": [

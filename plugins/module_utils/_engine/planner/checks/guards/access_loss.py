@@ -146,7 +146,9 @@ class AccessLossGuard:
             message = "; ".join([describe(line) + reason, *found])
             role = line.roles[0] if len(line.roles) == 1 else None
             hint = self._advise(line)
-            problems.append(Problem(role=role, roles=line.roles, message=message, hint=hint, code="guard", brief=brief))
+            problems.append(
+                Problem(role=role, roles=line.roles, message=message, hint=hint, code="unsafe_plan", brief=brief)
+            )
         return problems
 
     def _describe_dependents(self, line: PrivilegeLine) -> list[str]:

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Stop plans that are larger than ``max_revokes`` and ``max_leaving`` allow."""
+"""Stop plans that are larger than ``max_revokes`` and ``max_member_removals`` allow."""
 
 from __future__ import annotations
 
@@ -57,8 +57,10 @@ def check_member_removals(plan: Plan, state: Snapshot, policy: Policy, most: int
         if count > (MOST_LEAVING if most is None else most) or (most is None and count >= part and count > few):
             lost_part = f"{'all' if count == total else count} of its {total} members"
             message = f"{name} would lose {lost_part if total > 1 else 'its only member'}"
-            hint = f"If the list of members is right, approve the plan, or set max_leaving to {count}."
-            problems.append(Problem(path="max_leaving", role=name, message=message, hint=hint, code="plan_too_large"))
+            hint = f"If the list of members is right, approve the plan, or set max_member_removals to {count}."
+            problems.append(
+                Problem(path="max_member_removals", role=name, message=message, hint=hint, code="plan_too_large")
+            )
     return problems
 
 
@@ -98,7 +100,7 @@ def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: Sn
     names = join_names(sorted(role.name for role in roles), most=5)
     message = f"{names} {'exists' if len(roles) == 1 else 'exist'} already, and would become the login of a person"
     hint = "If it belongs to this person, approve the plan. If not, leave the name out of the list of people."
-    return [Problem(role=roles[0].name if len(roles) == 1 else None, message=message, hint=hint, code="guard")]
+    return [Problem(role=roles[0].name if len(roles) == 1 else None, message=message, hint=hint, code="unsafe_plan")]
 
 
 def find_unlisted_members(plan: Plan, policy: DesiredState) -> list[Problem]:
@@ -109,4 +111,4 @@ def find_unlisted_members(plan: Plan, policy: DesiredState) -> list[Problem]:
     names = join_names(sorted(strangers), most=5)
     message = f"{names} would lose LOGIN and all groups, because the list of people has no such name"
     hint = "If these people have left, approve the plan. If not, list them, or take them out of the group first."
-    return [Problem(message=message, hint=hint, code="guard")]
+    return [Problem(message=message, hint=hint, code="unsafe_plan")]

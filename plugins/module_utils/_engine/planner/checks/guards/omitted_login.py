@@ -28,5 +28,5 @@ def find_omitted_logins(plan: Plan) -> list[Problem]:
         if change.removes_login_by_omission:
             name = change.role.name
             message = f'role "{name}" will lose LOGIN, because it has neither login: true nor an entry in passwords'
-            problems.append(Problem(path=change.source, role=name, message=message, hint=_HINT, code="guard"))
+            problems.append(Problem(path=change.source, role=name, message=message, hint=_HINT, code="unsafe_plan"))
     return problems

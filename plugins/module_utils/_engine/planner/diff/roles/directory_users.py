@@ -28,7 +28,7 @@ from .memberships import with_membership_changes
 def leave_out_expired(policy: Policy, now: datetime) -> Policy:
     """Return the policy as if its lists had no ends, and only had the people whose time is not over.
 
-    So they leave like all others, within ``max_leaving``. Their other memberships with the same end count as a part of
+    So they leave like all others, within ``max_member_removals``. Their other memberships with the same end count as a part of
     the list. ``now``: the server's time.
     """
     ends = {(edge.member, edge.until) for edge in policy.memberships.values() if edge.group in policy.directory_groups}

@@ -151,8 +151,8 @@ ONLY = {"path": None, "file": None, "line": None, "role": None, "object": None, 
 
 
 def test_a_failure_returns_only_what_it_knows() -> None:
-    assert Failure("collision", "x", hint="y").as_result() == {
-        "error_code": "collision",
+    assert Failure("concurrent_update", "x", hint="y").as_result() == {
+        "error_code": "concurrent_update",
         "problems": [{**ONLY, "hint": "y"}],
         "sql": [],
         "hint": "y",
@@ -162,13 +162,13 @@ def test_a_failure_returns_only_what_it_knows() -> None:
 def test_a_failure_of_any_size_reaches_awx() -> None:
     problems = [Problem(message=f"{number} {'x' * 100}") for number in range(10_000)]
     plan = [f"GRANT {number} {'x' * 300}" for number in range(10_000)]
-    result = Failure("guard", "x", problems=problems, plan=plan).as_result()
+    result = Failure("unsafe_plan", "x", problems=problems, plan=plan).as_result()
     assert len(json.dumps(result)) <= LARGEST
     assert result["truncated"] is True
-    assert result["plan"] and result["plan"] == plan[: len(result["plan"])]
+    assert result["planned_sql"] and result["planned_sql"] == plan[: len(result["planned_sql"])]
     assert 0 < len(result["problems"]) < 10_000
     one = Failure("server_error", "x", plan=["x" * LARGEST]).as_result()
-    assert one["plan"] == [] and one["truncated"] is True
+    assert one["planned_sql"] == [] and one["truncated"] is True
 
 
 def test_a_failure_returns_all_that_it_knows() -> None:
@@ -181,7 +181,7 @@ def test_a_failure_returns_all_that_it_knows() -> None:
         "statement": "GRANT",
         "detail": "d",
         "hint": "",
-        "plan": [],
+        "planned_sql": [],
     }
 
 
@@ -189,7 +189,7 @@ def test_one_failure_stands_for_all_problems() -> None:
     first = Problem(path="roles[0]", message="is wrong", hint="Mend it.", code="object_missing", role="a")
     one = as_failure([first])
     assert (one.code, one.message) == ("object_missing", "roles[0]: is wrong (Mend it.)")
-    both = as_failure([first, Problem(message="other", code="guard")], plan=["SELECT"])
+    both = as_failure([first, Problem(message="other", code="unsafe_plan")], plan=["SELECT"])
     assert (both.code, both.message) == ("object_missing", "2 problems:")
     assert both.text == "2 problems:\nroles[0]: is wrong (Mend it.)\nother"
     assert both.plan == ["SELECT"]

@@ -24,7 +24,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sourc
 from ansible_collections.pg_access.reconcile.tests.support.paths import CHECKOUT
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
 
-PAGE = CHECKOUT / "docs" / "move.md"
+PAGE = CHECKOUT / "docs" / "migration.md"
 
 #: The section in which people write the options of a module, and an item of it.
 SECTIONS: dict[str, tuple[str, dict[str, Any]]] = {

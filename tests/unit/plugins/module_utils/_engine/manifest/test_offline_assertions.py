@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Judge guarantees without a server."""
+"""Judge assertions without a server."""
 
 from __future__ import annotations
 
@@ -21,25 +21,25 @@ grants:
 
 
 def judge(*lines: str) -> list[str]:
-    """Return the ways around the guarantees that stand in the last line, without the guarantee."""
+    """Return the ways around the assertions that stand in the last line, without the guarantee."""
     found = judge_manifest({"a.yml": MANIFEST, "b.yml": "\n".join(lines)})
-    assert all(text.startswith(f"b.yml: guarantees[0] (line {len(lines)}): assertion failed: ") for text in found)
+    assert all(text.startswith(f"b.yml: assertions[0] (line {len(lines)}): assertion failed: ") for text in found)
     return [text.partition("assertion failed: ")[2].partition("; expected: ")[0] for text in found]
 
 
 def test_a_manifest_that_keeps_its_guarantees() -> None:
     assert (
-        judge("guarantees: [{only: writer, may: write, object: {schema: billing}}, {role: etl, may_not: read}]") == []
+        judge("assertions: [{only: writer, may: write, object: {schema: billing}}, {role: etl, may_not: read}]") == []
     )
 
 
 def test_lines_that_open_a_way_are_named() -> None:
     grants = "grants: [{role: team, privileges: UPDATE, object: {type: table, schema: billing, name: invoices}}]"
-    only = "guarantees: [{only: writer, may: write, object: {schema: billing}}]"
+    only = "assertions: [{only: writer, may: write, object: {schema: billing}}]"
     assert judge(grants, only) == [
         'role "etl" has UPDATE on billing.invoices through "team", see b.yml: grants[0] (line 1)'
     ]
-    assert judge('guarantees: [{only: [], may: read, object: {schema: "tenant_*"}}]') == [
+    assert judge('assertions: [{only: [], may: read, object: {schema: "tenant_*"}}]') == [
         'role "writer" has SELECT on tenant_*.*, see a.yml: grants[1] (line 7)',
         'role "writer" has SELECT on future tables in tenant_* (created by "t_owner")',
     ]
@@ -49,25 +49,25 @@ def test_settings_need_no_server() -> None:
     profile = "profiles: {reader: {config: {search_path: '{schema}'}}}"
     role = "roles: [{name: web, login: true, config: {work_mem: 64MB}}]"
     assert (
-        judge(profile, "schemas: [{name: shop, profiles: reader}]", role, "guarantees: [{role: web, may_not: read}]")
+        judge(profile, "schemas: [{name: shop, profiles: reader}]", role, "assertions: [{role: web, may_not: read}]")
         == []
     )
 
 
 def test_mistakes_are_reported_with_their_file() -> None:
     with pytest.raises(ManifestInvalid) as caught:
-        judge("guarantees: [{only: writer, may_not: write}]")
-    assert caught.value.problems[0].text.startswith("b.yml: guarantees[0] (line 1): must have only with may")
+        judge("assertions: [{only: writer, may_not: write}]")
+    assert caught.value.problems[0].text.startswith("b.yml: assertions[0] (line 1): must have only with may")
 
 
 def test_attributes_and_server_file_roles_need_no_server() -> None:
     roles = "roles: [{name: capture, replication: true}]"
     members = "memberships: [{role: capture, members: etl}, {role: pg_read_server_files, members: team}]"
-    assert judge(roles, members, "guarantees: [{only: writer, may: read, object: {schema: billing}}]") == [
+    assert judge(roles, members, "assertions: [{only: writer, may: read, object: {schema: billing}}]") == [
         'role "etl" can read server files through "team" > "pg_read_server_files", which can lead to superuser access',
         'role "etl" has REPLICATION through "capture", which exposes all data',
     ]
 
 
 def test_only_a_server_knows_whether_row_security_is_enabled() -> None:
-    assert judge("guarantees: [{tables_have: row_security, object: {schema: billing}}]") == []
+    assert judge("assertions: [{tables_have: row_security, object: {schema: billing}}]") == []

@@ -256,12 +256,13 @@ def test_a_failure_after_a_part_is_done() -> None:
     assert progress.warnings == ["DROP OWNED BY old in database b destroys what no role inherits: t", "w"]
     result = progress.explain(failure).masked(str.upper).as_result()
     assert {
-        name: result[name] for name in ("error_code", "emptied_databases", "sql", "plan", "cause", "sqlstate", "hint")
+        name: result[name]
+        for name in ("error_code", "committed_databases", "sql", "planned_sql", "cause", "sqlstate", "hint")
     } == {
         "error_code": "partially_applied",
-        "emptied_databases": ["b"],
+        "committed_databases": ["b"],
         "sql": ["first"],
-        "plan": ["first", "second"],
+        "planned_sql": ["first", "second"],
         "cause": "server_error",
         "sqlstate": "P0001",
         "hint": "H",

@@ -189,7 +189,7 @@ def test_a_plan_that_something_else_than_rights_stops_is_all_comments() -> None:
 
 
 def test_the_first_of_many_problems_are_shown() -> None:
-    problems = [Problem(message=f"problem {number}", code="guard") for number in range(25)]
+    problems = [Problem(message=f"problem {number}", code="unsafe_plan") for number in range(25)]
     text = write_plan_script(frame(World()), [], problems)
     assert text.count("-- An apply would fail") == 20
     assert "-- and 5 more" in text

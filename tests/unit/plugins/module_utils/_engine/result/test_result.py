@@ -339,11 +339,11 @@ def test_what_is_withheld_says_what_whose_where_and_why(
 def test_a_withheld_password_shows_what_would_have_been_done_with_it() -> None:
     held = [
         SkippedChange(SetPassword(A, ""), "mode"),
-        SkippedChange(SetPassword(B, "", clear=True), "password_not_ours"),
+        SkippedChange(SetPassword(B, "", clear=True), "unmanaged_password"),
     ]
     assert [(item["sql"], item["reason"]) for item in list_skipped_changes(held, brief=False).first()] == [
         ("ALTER ROLE \"a\" PASSWORD '********'", "mode"),
-        ('ALTER ROLE "b" PASSWORD NULL', "password_not_ours"),
+        ('ALTER ROLE "b" PASSWORD NULL', "unmanaged_password"),
     ]
 
 

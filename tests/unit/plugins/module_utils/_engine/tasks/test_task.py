@@ -110,8 +110,8 @@ def test_defaults(server: Server) -> None:
         ({"state_db": "admin"}, "state_db", "admin"),
         ({"state_owner": "dba"}, "state_owner", "dba"),
         ({"lock_timeout": "5"}, "lock_timeout", 5),
-        ({"rehearse": "yes"}, "rehearse", True),
-        ({"rehearse": "False"}, "rehearse", False),
+        ({"trial_apply": "yes"}, "trial_apply", True),
+        ({"trial_apply": "False"}, "trial_apply", False),
         ({"explain": "app"}, "explain", ("app",)),
         ({"expected_system_identifier": 7412}, "expected_system_identifier", "7412"),
         ({"session_role": ""}, "session_role", None),
@@ -135,7 +135,7 @@ def test_options_reach_the_run(server: Server, given: dict[str, Any], field: str
         ({"max_revokes": -1}, "must be at least 0"),
         ({"max_revokes": "1e99"}, "must be a whole number"),
         ({"max_revokes": float("inf")}, "must be a whole number"),
-        ({"rehearse": "maybe"}, "must be true or false"),
+        ({"trial_apply": "maybe"}, "must be true or false"),
         ({"reconciliation_mode": ""}, "must be one of authoritative"),
         ({"output_dir": ""}, "is empty"),
         ({"expected_system_identifier": ""}, "is empty"),
@@ -254,7 +254,7 @@ def test_a_password_that_is_also_a_comment_is_masked(server: Server) -> None:
 
 
 def test_names_are_shown_although_they_contain_a_secret(server: Server) -> None:
-    server.failure = Failure("guard", f"role {HUSH} is connected", problems=[Problem(role=HUSH, message=HUSH)])
+    server.failure = Failure("unsafe_plan", f"role {HUSH} is connected", problems=[Problem(role=HUSH, message=HUSH)])
     assert run_task(APP)["msg"] == f"role {MASK} is connected"
     world = World()
     world.role(f"{HUSH}_reader")
@@ -270,13 +270,13 @@ def test_a_failure_is_a_result(server: Server) -> None:
     result = run_task(APP)
     expected = {"failed": True, "changed": False, "error_code": "server_error", "sqlstate": "XX001", "sql": []}
     assert {name: result[name] for name in expected} == expected
-    assert result["plan"] == ["ALTER ROLE"]
+    assert result["planned_sql"] == ["ALTER ROLE"]
 
 
 def test_a_failure_is_smaller_than_what_awx_takes(server: Server) -> None:
     result = run_task({"grants": [{"nonsense": 1, "role": "é" * 5000}] * 3000, "login_host": "x" * 10**6})
     assert len(json.dumps(result)) < 500_000
     assert result["problems"][-1]["message"].endswith(" more problems are not shown: correct these first")
-    server.failure = Failure("guard", "Stop", problems=[Problem(message="Stop")], plan=["SELECT 1"] * 100_000)
+    server.failure = Failure("unsafe_plan", "Stop", problems=[Problem(message="Stop")], plan=["SELECT 1"] * 100_000)
     result = run_task(APP)
-    assert 10_000 < len(result["plan"]) < 100_000 and result["truncated"] is True
+    assert 10_000 < len(result["planned_sql"]) < 100_000 and result["truncated"] is True

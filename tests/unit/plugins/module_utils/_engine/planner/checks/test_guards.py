@@ -46,7 +46,7 @@ def manifest(grants: list[Any], *names: str) -> dict[str, Any]:
 
 def guards(world: World, raw: dict[str, Any], *connected: str, **more: Any) -> list[str]:
     problems = world.losses(raw, *connected, **more).find_guards()
-    assert {problem.code for problem in problems} <= {"guard"} and all(problem.hint for problem in problems)
+    assert {problem.code for problem in problems} <= {"unsafe_plan"} and all(problem.hint for problem in problems)
     return [problem.message for problem in problems]
 
 

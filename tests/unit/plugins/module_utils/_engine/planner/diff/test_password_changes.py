@@ -308,7 +308,7 @@ def test_a_password_that_is_not_ours_is_only_reported(
     assert taken_out(case) == [SetPassword(case.app, "roles[0]", clear=True, managed=False)] * reported
     done, held = case.plan()
     assert done == []
-    assert held == ({"SetPassword": "password_not_ours"} if reported else {})
+    assert held == ({"SetPassword": "unmanaged_password"} if reported else {})
 
 
 def test_with_login_true_the_stored_password_is_left_alone() -> None:

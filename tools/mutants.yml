@@ -802,8 +802,8 @@ model/terminations.py:
 model/state_changes.py:
   - fault: An expiry date is changed after the approval
     in: SetExpiry.approval_key
-    replace: self.until, self.before
-    with: self.before
+    replace: _to_key(self.until), _to_key(self.before)
+    with: _to_key(self.before)
     tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
 reconcile/goals.py:

@@ -191,7 +191,7 @@ def test_plan_contains_every_change(db: Database) -> None:
     for change_type in (changes.GrantDefault, changes.RevokeDefault):
         assert {change.schema for change in planned if isinstance(change, change_type)} == {None, "s"}
     assert contains("Grant", with_grant_option=True, upgrade=True)
-    assert contains("Grant", again=True, late=True)
+    assert contains("Grant", compensating=True, late=True)
     assert contains("Revoke", option_only=True)
     assert contains("RevokeDefault", option_only=True)
     assert any(change.run_as for change in planned if isinstance(change, changes.Revoke))

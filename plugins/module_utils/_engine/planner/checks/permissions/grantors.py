@@ -260,7 +260,7 @@ class _Settlement:
         again = acl.find_missing(acl.merge_grantors(self._owner, self._planned), acl.merge_grantors(self._owner, left))
         target, state = self._target, self._state
         # After what runs in the name of grantors further down, before the owner's own.
-        flags = {"option_only": True, "depth": 1, "cascade": True, "again": True}
+        flags = {"option_only": True, "depth": 1, "cascade": True, "compensating": True}
         changes: list[Change] = [
             *make_grants(target, lent, state, compensating=True, transient=True),
             *make_revokes(target, revoked, state, **flags),

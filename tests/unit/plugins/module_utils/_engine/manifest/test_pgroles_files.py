@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import from_microseconds
 
 pytest.importorskip("yaml")
 
@@ -239,7 +240,7 @@ def test_every_field_of_a_role(tmp_path: Path) -> None:
         """,
     ).roles["a"]
     flags = dict.fromkeys(("login", "superuser", "createdb", "createrole", "replication", "bypassrls"), True)
-    valid_until = 1801350000 * 10**6
+    valid_until = from_microseconds(1801350000 * 10**6)
     assert role.attributes == {**flags, "inherit": False, "connection_limit": 0, "valid_until": valid_until}
     assert role.comment == "text"
 

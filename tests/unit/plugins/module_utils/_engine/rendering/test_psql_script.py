@@ -109,8 +109,8 @@ def test_many_rules_are_a_few_and_a_count() -> None:
 @pytest.mark.parametrize(
     "flags, reason",
     [
-        ({"lent": True}, "only until the revoke that needs it has run"),
-        ({"again": True, "late": True}, "keeps what another statement revokes too"),
+        ({"transient": True}, "only until the revoke that needs it has run"),
+        ({"compensating": True, "late": True}, "keeps what another statement revokes too"),
         ({"sources": ("grants[1]",)}, "grants[1]"),
     ],
 )
@@ -123,7 +123,7 @@ def test_a_grant_that_no_rule_asks_for_says_why(flags: dict[str, Any], reason: s
 @pytest.mark.parametrize(
     "flags, reason",
     [
-        ({"again": True}, "so that another statement can run"),
+        ({"compensating": True}, "so that another statement can run"),
         ({"explicit": True, "sources": ("grants[1]",)}, "grants[1]"),
         ({"sources": ("schemas[0]", "grants[0]", "grants[1]", "and 4 more")},
          "not declared, and managed by schemas[0], grants[0], grants[1] and 4 more"),

@@ -134,7 +134,7 @@ def table_of(world: World) -> Any:
         (("SELECT", "INSERT"), {}, False),
         (("SELECT",), {}, True),
         (("SELECT", "INSERT"), {"option_only": True}, True),
-        (("SELECT", "INSERT"), {"again": True}, False),
+        (("SELECT", "INSERT"), {"compensating": True}, False),
     ],
 )
 def test_only_revoking_all_privileges_unblocks_a_drop(privileges: Any, flags: Any, stays: bool) -> None:

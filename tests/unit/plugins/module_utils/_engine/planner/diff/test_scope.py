@@ -12,6 +12,7 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.patterns import matches
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import ExpectedDatabase, Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.databases import (
     find_wrong_databases,
@@ -96,7 +97,7 @@ def tenants() -> World:
 
 def test_a_policy_without_patterns_stays_as_it_is() -> None:
     raw = {"schemas": [{"name": "new"}], "grants": [rule("a", "SELECT", "table", "other", "*")]}
-    assert tenants().policy(raw) == read_policy(raw)
+    assert tenants().policy(raw) == DesiredState.from_policy(read_policy(raw))
 
 
 def test_patterns_mean_schemas_that_are_there() -> None:

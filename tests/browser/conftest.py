@@ -12,13 +12,13 @@ from pathlib import Path
 import companions
 import pytest
 
-from tests.support import harness
 from tests.support.browser import Chromium
+from tests.support.downloads import fetch_or_skip
 
 
 @pytest.fixture(scope="session")
 def chromium() -> Iterator[Chromium]:
-    with Chromium(harness.fetch_or_skip(companions.fetch_chromium)) as browser:
+    with Chromium(fetch_or_skip(companions.fetch_chromium)) as browser:
         yield browser
 
 

@@ -11,6 +11,7 @@ import re
 from collections import Counter
 from typing import Any
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -24,7 +25,7 @@ from tests.support.fuzz.generators import (
     manifest,
     other_options,
 )
-from tests.support.harness import ERROR_CODES, MODULE, Runner, module_environment
+from tests.support.harness import MODULE, Runner, module_environment
 
 #: Other addresses could lead to another machine.
 _ADDRESS = ("login_host", "login_unix_socket", "connect_params", "ssl_mode", "ca_cert", "ssl_cert", "ssl_key")

@@ -13,7 +13,7 @@ import companions
 import pytest
 
 from tests.support.browser import Chromium
-from tests.support.harness import fetch_or_skip
+from tests.support.downloads import fetch_or_skip
 from tests.support.paths import CHECKOUT
 
 

@@ -14,8 +14,7 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from tests.support.harness import CHECKOUT
-from tests.support.paths import DATA
+from tests.support.paths import CHECKOUT, DATA
 
 #: The sections of a manifest.
 SECTIONS = frozenset(json.loads((CHECKOUT / "docs/manifest.schema.json").read_text(encoding="utf-8"))["properties"])

@@ -22,7 +22,8 @@ from typing import Any
 import yaml
 
 from tests.support import servers
-from tests.support.harness import CHECKOUT, Cluster, Database, Runner
+from tests.support.harness import Cluster, Database, Runner
+from tests.support.paths import CHECKOUT
 
 PAGE = (CHECKOUT / "docs" / "migration.md").read_text(encoding="utf-8")
 

@@ -14,7 +14,8 @@ import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.support.harness import CHECKOUT, COLLECTIONS, Database
+from tests.support.harness import COLLECTIONS, Database
+from tests.support.paths import CHECKOUT
 from tests.support.playbook_zygote import Zygote
 
 #: The database and server as the pages call them.

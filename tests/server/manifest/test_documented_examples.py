@@ -28,7 +28,8 @@ from tests.support.documented_examples import (
     read_examples,
     read_register,
 )
-from tests.support.harness import CHECKOUT, Database
+from tests.support.harness import Database
+from tests.support.paths import CHECKOUT
 from tests.support.playbooks import Played, adapt_to_database, play
 
 EXAMPLES = read_examples()

@@ -10,10 +10,12 @@ import json
 from collections.abc import Callable
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 
 from tests.server.output.test_errors import OldServer
 from tests.server.resilience.test_unattended import TURN, holder
-from tests.support.harness import ERROR_CODES, PASSWORD, Database, Result
+from tests.support.harness import Database, Result
+from tests.support.servers import PASSWORD
 
 SECRET = "pa55-w0rd-of-this-test"
 APP = "roles: [{name: app}]"

@@ -24,8 +24,9 @@ from tests.server.resilience.test_unattended import APP, TURN, holder, through_p
 from tests.support import faults
 from tests.support.fault_plans import FaultPlan
 from tests.support.faults import AtMoment, Fault, Trial
-from tests.support.harness import Cluster, Database, Runner, as_arguments, start_another_server
+from tests.support.harness import Cluster, Database, Runner, start_another_server
 from tests.support.passwords import KEY
+from tests.support.unit.arguments import as_arguments
 from tests.support.wire import Stop
 from tests.support.zygote import engine
 

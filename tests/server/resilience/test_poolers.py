@@ -20,7 +20,8 @@ import psycopg
 import pytest
 
 from tests.support import pgbouncer, servers
-from tests.support.harness import Background, Cluster, Database, fetch_or_skip, parse
+from tests.support.downloads import fetch_or_skip
+from tests.support.harness import Background, Cluster, Database, parse
 
 KEY = {"fingerprint_key": "the key of the poolers' tests"}
 MANIFEST = """

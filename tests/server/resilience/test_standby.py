@@ -17,17 +17,8 @@ import pytest
 
 from tests.server.resilience.test_unattended import Proxy
 from tests.support import servers
-from tests.support.harness import (
-    MODULE,
-    PASSWORD,
-    Background,
-    Cluster,
-    Database,
-    Result,
-    Runner,
-    module_environment,
-    parse,
-)
+from tests.support.harness import MODULE, Background, Cluster, Database, Result, Runner, module_environment, parse
+from tests.support.servers import PASSWORD
 
 STANDBY = "this server is a standby and there is something to do"
 ALONE = "synchronous_standby_names is set and no synchronous standby is attached: COMMIT waits until one is"

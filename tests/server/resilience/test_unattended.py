@@ -16,7 +16,8 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.support.harness import PASSWORD, UNCONNECTED, Cluster, Database, Runner, start_another_server
+from tests.support.harness import UNCONNECTED, Cluster, Database, Runner, start_another_server
+from tests.support.servers import PASSWORD
 
 TURN = "SELECT pg_advisory_xact_lock(1885823346, 1953854062)"
 APP = {"roles": [{"name": "app", "login": True}]}

@@ -14,7 +14,8 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.support.harness import CHECKOUT, Database
+from tests.support.harness import Database
+from tests.support.paths import CHECKOUT
 from tests.support.playbooks import play
 
 TASK = "pg_access.reconcile.pg_role_reconcile"

@@ -21,7 +21,9 @@ import pytest
 import yaml
 
 from tests.support import slapd
-from tests.support.harness import CHECKOUT, COLLECTIONS, Database, fetch_or_skip
+from tests.support.downloads import fetch_or_skip
+from tests.support.harness import COLLECTIONS, Database
+from tests.support.paths import CHECKOUT
 
 PEOPLE, GROUPS = 5000, 200
 

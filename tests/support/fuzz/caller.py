@@ -24,6 +24,7 @@ from unittest import mock
 import psycopg
 from ansible.module_utils import basic
 from ansible.module_utils.common import warnings as ansible_warnings
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import MASK
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import join
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
@@ -38,7 +39,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.
 )
 
 from tests.support.fuzz.generators import MARKER, Call
-from tests.support.harness import ERROR_CODES
 from tests.support.unit.arguments import as_arguments
 
 #: Limits for one input: processor time, and memory in addition to the highest use so far.

@@ -1,0 +1,153 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run a task several times, and check the rules that hold for every run."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from tests.support import side_effects
+from tests.support.harness.results import Result
+from tests.support.harness.tasks import Manifest, TaskDatabase
+from tests.support.servers import VERSIONS
+
+#: Versions on which `converge` also repeats the check run. The apply is repeated on all of them.
+CHECKED_AGAIN = frozenset({VERSIONS[0], VERSIONS[-1]})
+
+
+#: Input that is refused before the run connects: the PostgreSQL version makes no difference, so test one.
+UNCONNECTED = pytest.mark.versions(min=VERSIONS[-1])
+
+
+class Database(TaskDatabase):
+    """The ``db`` fixture: a new database, with methods that run tasks and assert their outcome."""
+
+    def converge(self, manifest: Manifest | None = None, **options: Any) -> Result:
+        """Apply the manifest and check the rules for every run.
+
+        Check mode predicts the result and changes nothing. The apply has exactly the effect of the planned statements
+        and state changes, and terminates no session without saying so. A second run finds nothing to do.
+        """
+        sessions = self._find_sessions()
+        before = self.snapshot()
+        predicted = self.reconcile(manifest, check=True, **options)
+        assert not predicted.failed, predicted
+        assert self.snapshot() == before, "the check run wrote something"
+        assert self._find_sessions() >= sessions, "the check run terminated a session"
+        arguments = self.build_arguments(manifest, check=True, **options)["ANSIBLE_MODULE_ARGS"]
+        expected = self._replay(predicted, before, arguments.get("login_user") or "postgres")
+        result = self.reconcile(manifest, **options)
+        assert not result.failed, result
+        for key in (
+            "changed",
+            "sql",
+            "state_changes",
+            "plan_digest",
+            "counts",
+            "suppressed_revokes",
+            "skipped_changes",
+        ):
+            assert result[key] == predicted[key], f"the check run predicted another {key}"
+        after = self.snapshot()
+        if expected is not None:
+            side_effects.check_catalog(expected, side_effects.without_random_values(after, before))
+        if not result.get("truncated"):
+            side_effects.check_state_changes(before, after, result)
+        for process in sessions - self._find_sessions():
+            assert any(item["action"] == "terminate" for item in predicted.access_changes), (
+                "the plan terminates no session"
+            )
+            assert any(f"terminated session {process} " in text for text in result.warnings), result.warnings
+        if result.sql == [] and after == before:
+            # Both runs saw this state and left it alone. A third would learn nothing new.
+            assert result.changed is False
+            return result
+        for check in (True, False) if self.version in CHECKED_AGAIN else (False,):
+            again = self.reconcile(manifest, check=check, **options)
+            assert not again.failed, again
+            assert again.sql == [], "a second run still had something to do"
+            assert again.changed is False
+        assert self.snapshot() == after, "the second run wrote something"
+        return result
+
+    def _find_sessions(self) -> set[int]:
+        """Return the process IDs of the test's own sessions that are still running."""
+        opened = [connection.info.backend_pid for connection in self._connections[1:] if not connection.closed]
+        if not opened:
+            return set()
+        return {pid for (pid,) in self.query("SELECT pid FROM pg_stat_activity WHERE pid = ANY(%s)", opened)}
+
+    def _replay(self, plan: Result, before: dict[str, str], login: str) -> dict[str, str] | None:
+        """Return the catalog as the plan's statements leave it, or None if they cannot run in one transaction here."""
+        if not plan.sql:
+            return side_effects.without_random_values(before, before)
+        if plan.server["database"] != self.name or not side_effects.can_replay(plan):
+            return None
+        with side_effects.replayed(self.connection, plan, login):
+            return side_effects.without_random_values(self.snapshot(), before)
+
+    def changes_nothing(self, manifest: Manifest | None = None, **options: Any) -> Result:
+        """Check that the database is already in the declared state."""
+        result = self.converge(manifest, **options)
+        assert result.sql == []
+        return result
+
+    def fails(
+        self,
+        manifest: Manifest | None,
+        code: str | tuple[str, ...],
+        *words: str,
+        check_too: bool = True,
+        **options: Any,
+    ) -> Result:
+        """Check that the run fails with this code (or one of them) and these words, and changes nothing."""
+        codes = (code,) if isinstance(code, str) else code
+        before = self.snapshot()
+        for check in (True, False) if check_too else (False,):
+            result = self.reconcile(manifest, check=check, **options)
+            if check and "insufficient_privilege" in codes and not result.failed:
+                # A login that can only read makes plans, too.
+                assert "an apply would fail here" in "".join(result.warnings), result
+                continue
+            if check and "not_approved" in codes:
+                continue
+            assert result.failed, result
+            assert result.error_code in codes, result
+            for word in words:
+                assert word in result.text, f"{word!r} is not in {result.text}"
+            assert self.snapshot() == before, "a failed run left something behind"
+        return result
+
+    def rejects(self, manifest: Manifest, *words: str, code: str = "manifest_invalid", **options: Any) -> Result:
+        """Check that the manifest is refused before the run connects: there is no server at this address."""
+        result = self.fails(manifest, code, *words, login_unix_socket="/nonexistent", **options)
+        if code == "manifest_invalid":
+            assert result.problems, result
+        return result
+
+    def export(self, folder: Path, **options: Any) -> Result:
+        """Export and check the rules for every export: it writes nothing, a second one is identical, and reconciling
+        with its manifest, as options or as a file, finds nothing to do.
+        """
+        before = self.snapshot()
+        result = self.run_export(**options)
+        assert not result.failed, json.dumps(result, indent=1)
+        assert self.run_export(**options)["yaml"] == result["yaml"], "the second export differs"
+        assert self.snapshot() == before, "the export wrote something"
+        assert yaml.safe_load(result["yaml"]) == result["manifest"]
+        file = folder / "access.yml"
+        file.write_text(result["yaml"], encoding="utf-8")
+        for manifest in (result["manifest"], [str(file)]):
+            again = self.reconcile(manifest or {"roles": []})
+            assert not again.failed, again
+            assert again.sql == []
+            assert again.suppressed_revoke_count == 0
+        assert self.snapshot() == before, "applying the export wrote something"
+        return result

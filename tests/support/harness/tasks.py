@@ -1,0 +1,227 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run the collection's modules against a test's database."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, TypeAlias
+
+import yaml
+from ansible.module_utils.common.parameters import PASS_VARS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
+
+from tests.support.harness.catalog import Catalog
+from tests.support.harness.cluster import Cluster
+from tests.support.harness.invariants import check_shape
+from tests.support.harness.results import Result, parse
+from tests.support.harness.runners import MODULE, Runner, module_environment
+from tests.support.unit.arguments import as_arguments
+
+#: Sections, as a dict or as YAML, or the paths of files.
+Manifest: TypeAlias = "dict[str, Any] | str | list[str]"
+
+
+class TaskDatabase(Catalog):
+    """A database with methods that run a task once.
+
+    Attributes:
+        runner: Starts the modules.
+    """
+
+    def __init__(self, cluster: Cluster, runner: Runner) -> None:
+        super().__init__(cluster)
+        self.runner = runner
+        self._processes: list[subprocess.Popen[str]] = []
+
+    def close(self) -> None:
+        """Kill the modules that are still running, then drop the database."""
+        for process in self._processes:
+            if process.poll() is None:
+                process.kill()
+                process.wait()
+        super().close()
+
+    def build_arguments(
+        self,
+        manifest: Manifest | None = None,
+        *,
+        check: bool = False,
+        diff: bool = False,
+        verbosity: int = 0,
+        remote_tmp: str = "~/.ansible/tmp",
+        approve: bool | str = False,
+        **options: Any,
+    ) -> dict[str, Any]:
+        """Return the arguments that Ansible would pass to the module. Options set to None are left out.
+
+        ``approve``: the digest of the approved plan. True makes a plan first and approves it. It can stand in the
+        manifest, too, and so can other options.
+        """
+        given = yaml.safe_load(manifest) if isinstance(manifest, str) else manifest
+        if isinstance(given, list):
+            given = {"manifest": given}
+        if given is not None:
+            given = {**given, **{name: options.pop(name) for name in [*options] if name in SECTIONS}}
+            approve = given.pop("approve", approve)
+        if approve and not check:
+            if approve is True:
+                # Not through the proxy of a test.
+                direct = {name: options[name] for name in options if name not in ("login_unix_socket", "login_host")}
+                approve = self.reconcile(given, check=True, **direct).get("plan_digest", "")
+            options["plan"] = {options.get("login_db") or self.name: {"digest": approve}}
+        values = {
+            "login_unix_socket": self.server.socket_directory,
+            "login_port": self.server.port,
+            "login_user": "postgres",
+            "login_db": self.name,
+            **({} if given is None else as_arguments(given)),
+            **options,
+        }
+        return {
+            "ANSIBLE_MODULE_ARGS": {
+                **{key: value for key, value in values.items() if value is not None},
+                "_ansible_check_mode": check,
+                "_ansible_diff": diff,
+                "_ansible_module_name": f"pg_access.reconcile.{MODULE}",
+                "_ansible_no_log": False,
+                "_ansible_debug": False,
+                "_ansible_verbosity": verbosity,
+                # From 2.19 on, the result only has an invocation if this asks for it, as -vvv does.
+                **({"_ansible_inject_invocation": verbosity >= 3} if "inject_invocation" in PASS_VARS else {}),
+                "_ansible_keep_remote_files": False,
+                "_ansible_remote_tmp": remote_tmp,
+                "_ansible_syslog_facility": "LOG_USER",
+                "_ansible_shell_executable": "/bin/sh",
+                "_ansible_version": "2.0",
+            }
+        }
+
+    def run_module(
+        self,
+        manifest: Manifest | None = None,
+        *,
+        process: bool = False,
+        environment: dict[str, str] | None = None,
+        blocked: tuple[str, ...] = (),
+        prelude: str = "",
+        patch: str = "",
+        timeout: float = 60,
+        started: Callable[[int], object] | None = None,
+        **options: Any,
+    ) -> tuple[str, str, int]:
+        """Run the module once and return standard output, standard error and exit code.
+
+        ``process`` runs it as a program of its own. Libraries in ``blocked`` are missing. ``prelude``: see
+        `Runner.start_process`. ``patch`` is Python that runs after the module is imported, for this run only.
+        ``started`` is called with the process ID. ``plan_file`` and ``undo_file`` are copies of what the run writes into
+        `output_dir`, ``report_file`` that of the data for the page.
+        """
+        if options.get("report_file"):
+            patch = f"import importlib; importlib.import_module('ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.reports').page = str\n{patch}"
+        with self._copy_output(options):
+            return self._run_module(manifest, process, environment, blocked, prelude, patch, timeout, started, options)
+
+    @contextmanager
+    def _copy_output(self, options: dict[str, Any]) -> Iterator[None]:
+        names = {"plan_file": "{}.sql", "undo_file": "{}-undo-*.sql", "report_file": "{}.html"}
+        database = options.get("login_db") or self.name
+        copies = {names[name].format(database): Path(options.pop(name)) for name in names if options.get(name)}
+        if not copies:
+            yield
+            return
+        with tempfile.TemporaryDirectory() as folder:
+            options["output_dir"] = folder
+            yield
+            for pattern, path in copies.items():
+                for file in Path(folder).glob(pattern):
+                    shutil.copy2(file, path)
+
+    def _run_module(
+        self,
+        manifest: Manifest | None,
+        process: bool,
+        environment: dict[str, str] | None,
+        blocked: tuple[str, ...],
+        prelude: str,
+        patch: str,
+        timeout: float,
+        started: Callable[[int], object] | None,
+        options: dict[str, Any],
+    ) -> tuple[str, str, int]:
+        arguments = self.build_arguments(manifest, **options)
+        variables = module_environment(**(environment or {}))
+        if process or blocked or prelude:
+            program = self.runner.start_process(arguments, variables, MODULE, blocked, prelude)
+            self._processes.append(program)
+            if started is not None:
+                started(program.pid)
+            stdout, stderr = program.communicate(timeout=timeout)
+            return stdout, stderr, program.returncode
+        return self.runner.run_forked(arguments, variables, MODULE, timeout, patch, started)
+
+    def reconcile(
+        self,
+        manifest: Manifest | None = None,
+        *,
+        check: bool = False,
+        diff: bool = False,
+        **options: Any,
+    ) -> Result:
+        """Run the module once and return its result. Takes the options of `run_module` and of the module."""
+        result = parse(*self.run_module(manifest, check=check, diff=diff, **options))
+        check_shape(result, check=check, diff=diff)
+        return result
+
+    def run_export(self, *, environment: dict[str, str] | None = None, patch: str = "", **options: Any) -> Result:
+        """Run pg_role_export once."""
+        arguments = self.build_arguments(None, **options)
+        arguments["ANSIBLE_MODULE_ARGS"]["_ansible_module_name"] = "pg_access.reconcile.pg_role_export"
+        variables = module_environment(**(environment or {}))
+        result = parse(*self.runner.run_forked(arguments, variables, "pg_role_export", 60, patch))
+        if result.failed:
+            assert result.get("msg"), result
+            assert result.error_code in ERROR_CODES, result
+        return result
+
+    def start_reconcile(self, manifest: Manifest | None = None, *, check: bool = False, **options: Any) -> Background:
+        """Start the module without waiting for it."""
+        program = self.runner.start_process(
+            self.build_arguments(manifest, check=check, **options), module_environment(), MODULE, ()
+        )
+        self._processes.append(program)
+        return Background(program)
+
+
+class Background:
+    """A module that runs in the background."""
+
+    def __init__(self, program: subprocess.Popen[str]) -> None:
+        self.program = program
+
+    def running(self) -> bool:
+        return self.program.poll() is None
+
+    def wait_for(self, db: Catalog, query: str, seconds: float = 8) -> int:
+        """Wait until the query returns a row, and return its first value as a number."""
+        deadline = time.monotonic() + seconds
+        while time.monotonic() < deadline:
+            rows = db.query(query)
+            if rows:
+                return int(rows[0][0])
+            assert self.running(), f"it did not wait: {self.result()}"
+            time.sleep(0.02)
+        raise AssertionError("nobody waits")
+
+    def result(self, timeout: float = 60) -> Result:
+        stdout, stderr = self.program.communicate(timeout=timeout)
+        return parse(stdout, stderr, self.program.returncode)

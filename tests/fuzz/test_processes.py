@@ -9,12 +9,14 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
+from functools import partial
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support import preludes
 from tests.support.fuzz.caller import OUTCOMES
 from tests.support.fuzz.generators import (
     MARKER,
@@ -79,7 +81,7 @@ def test_invalid_arguments() -> None:
             {},
             module_environment(),
             MODULE,
-            prelude=f"import io\nsys.stdin = io.TextIOWrapper(io.BytesIO({text.encode()!r}))",
+            prelude=partial(preludes.replace_stdin, text),
         )
         stdout, stderr = program.communicate(timeout=300)
         assert program.returncode == 1

@@ -29,7 +29,7 @@ import traceback
 from dataclasses import dataclass, field
 from typing import Any
 
-COLLECTION = "ansible_collections.pg_access.reconcile"
+from tests.support.module_program import COLLECTION, apply_patch
 
 #: Signals that a run handles.
 SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
@@ -76,7 +76,7 @@ def run(request: dict[str, object]) -> int:
         basic._ANSIBLE_PROFILE = "legacy"  # type: ignore[attr-defined]
         sys.argv = [str(request["module"])]
         module = importlib.import_module(f"{COLLECTION}.plugins.modules.{request['module']}")
-        exec(str(request["patch"]), {"engine": engine})  # noqa: S102
+        apply_patch(str(request["patch"]))
         module.main()
     except SystemExit as leaving:
         return leaving.code if isinstance(leaving.code, int) else int(bool(leaving.code))

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,7 @@ import psycopg
 import pytest
 import yaml
 
+from tests.support import patches
 from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
 
 #: max_locks_per_transaction, max_connections, and the number of locks that they guarantee.
@@ -424,16 +426,8 @@ def test_server_error_about_locks_gets_the_counts(server: Cluster, runner: Runne
 def test_view_created_during_a_run_gets_no_grants(db: Database) -> None:
     """ALL TABLES IN SCHEMA would include it, but no line does."""
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t1 (a int); CREATE TABLE s.t2 (a int)")
-    meanwhile = f"""
-import psycopg
-execute = engine("reconcile.execute")
-real = execute.run_plan
-def run_plan(*given):
-    with psycopg.connect({psycopg.conninfo.make_conninfo(**db.cluster.address(db.name))!r}) as other:
-        other.execute("CREATE OR REPLACE VIEW s.salaries AS SELECT 1 AS a")
-    real(*given)
-execute.run_plan = run_plan
-"""
+    conninfo = psycopg.conninfo.make_conninfo(**db.cluster.address(db.name))
+    meanwhile = partial(patches.run_sql_before_apply, conninfo, "CREATE OR REPLACE VIEW s.salaries AS SELECT 1 AS a")
     rule = {"role": "r", "privileges": ["SELECT"], "object": {"type": "base_table", "schema": "s", "name": "*"}}
     result = db.reconcile({"roles": [{"name": "r"}], "grants": [rule]}, patch=meanwhile)
     assert not result.failed, result

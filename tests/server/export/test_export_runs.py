@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,7 @@ import pytest
 import yaml
 
 from tests.server.output.test_documented_results import ANSIBLE_KEYS, check_documented, read_documentation
+from tests.support import patches
 from tests.support.harness import Database
 from tests.support.paths import CHECKOUT
 
@@ -141,8 +143,8 @@ def test_incorrect_manifest_is_not_returned(db: Database, tmp_path: Path) -> Non
     db.sql(SETUP)
     file = tmp_path / "access.yml"
     for patch, word in (
-        ("engine('result.grant_entries').GrantEntries.join = lambda self, counts, schemas: []", "REVOKE SELECT"),
-        ("engine('result.grant_entries').order_privileges = lambda names, kind: ('NONSENSE',)", "NONSENSE"),
+        (patches.omit_exported_grants, "REVOKE SELECT"),
+        (partial(patches.export_invalid_privilege, "NONSENSE"), "NONSENSE"),
     ):
         result = db.run_export(patch=patch, dest=str(file))
         assert (result.failed, result.error_code) == (True, "not_converged")

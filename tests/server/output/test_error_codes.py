@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from functools import partial
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 
 from tests.server.output.test_errors import OldServer
 from tests.server.resilience.test_unattended import TURN, holder
+from tests.support import patches, preludes
 from tests.support.harness import Database, Result
 from tests.support.servers import PASSWORD
 
@@ -74,7 +76,7 @@ def missing_library(db: Database) -> Result:
 
 
 def library_too_old(db: Database) -> Result:
-    return db.reconcile(WITH_PASSWORD, prelude="import psycopg; psycopg.__version__ = '3.1.19'", **KEY)
+    return db.reconcile(WITH_PASSWORD, prelude=partial(preludes.set_psycopg_version, "3.1.19"), **KEY)
 
 
 def unsupported_version(db: Database) -> Result:
@@ -237,29 +239,12 @@ def server_error(db: Database) -> Result:
 
 def outcome_unknown(db: Database) -> Result:
     """Break the connection during COMMIT, without a server to ask afterwards."""
-    prelude = """
-commit = engine("db.commit")
-import psycopg
-plain = psycopg.Connection.execute
-def execute(self, query, *rest, **more):
-    if query == 'COMMIT' and self.info.dbname != 'postgres':
-        self.close()
-    return plain(self, query, *rest, **more)
-psycopg.Connection.execute = execute
-commit._read_outcome = lambda *_: None
-"""
-    return db.reconcile(WITH_PASSWORD, prelude=prelude, **KEY)
+    return db.reconcile(WITH_PASSWORD, patch=patches.lose_connection_and_outcome, **KEY)
 
 
 def internal_error(db: Database) -> Result:
     """Cause a bug in the collection. The result has its type and location, but no text that could contain a secret."""
-    prelude = f"""
-reconcile = engine("reconcile.pipeline")
-def broken(*_, **__):
-    raise KeyError({SECRET!r})
-reconcile.make_plan = broken
-"""
-    result = db.reconcile(WITH_PASSWORD, prelude=prelude, **KEY)
+    result = db.reconcile(WITH_PASSWORD, patch=partial(patches.raise_in_step, "plan", KeyError, SECRET), **KEY)
     assert result.msg.startswith("Internal error: KeyError at ")
     return result
 

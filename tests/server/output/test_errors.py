@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.support.harness import UNCONNECTED, Database
+from tests.support.harness import COLLECTIONS, UNCONNECTED, Database
 from tests.support.paths import CHECKOUT
 from tests.support.servers import PASSWORD
 
@@ -323,7 +323,7 @@ def test_invalid_value_is_reported_with_its_option(db: Database, option: str, va
 def test_failure_of_a_separate_process_is_one_json_object(db: Database) -> None:
     program = db.runner.start_process(
         db.build_arguments("roles: [{name: none}]"),
-        {**os.environ, "PYTHONPATH": str(_collections())},
+        {**os.environ, "PYTHONPATH": str(COLLECTIONS)},
         "pg_role_reconcile",
         (),
     )
@@ -331,12 +331,6 @@ def test_failure_of_a_separate_process_is_one_json_object(db: Database) -> None:
     assert program.returncode == 0
     assert yaml.safe_load(stdout)["failed"] is True
     assert stderr == ""
-
-
-def _collections() -> Path:
-    from tests.support.harness import COLLECTIONS
-
-    return COLLECTIONS
 
 
 # An unsupported server

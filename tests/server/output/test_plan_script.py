@@ -18,6 +18,7 @@ from hypothesis import event, given, note
 from hypothesis import strategies as st
 
 from tests.server.properties.test_reconcile import Trial, examples
+from tests.support import preludes
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.scripts import find_differences, read_access, read_statements
 from tests.support.strategies import cases
@@ -399,16 +400,9 @@ def test_folder_that_cannot_be_created_is_refused(table: Database, tmp_path: Pat
 
 
 def test_full_disk_is_reported_before_the_first_statement(table: Database, tmp_path: Path) -> None:
-    # This imitates a full disk when the file is written.
-    prelude = (
-        "import os\nreal = os.fsync\n"
-        "def full(handle):\n"
-        "    raise OSError(28, 'No space left on device')\n"
-        "os.fsync = full"
-    )
     for option in ("plan_file", "undo_file"):
         before = table.snapshot()
-        result = table.reconcile(READER, prelude=prelude, **{option: str(tmp_path / "x.sql")})
+        result = table.reconcile(READER, prelude=preludes.simulate_full_disk, **{option: str(tmp_path / "x.sql")})
         assert result.error_code == "manifest_invalid", result
         assert '.sql": No space left on device' in result.msg
         assert table.snapshot() == before

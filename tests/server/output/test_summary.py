@@ -10,12 +10,14 @@ import html
 import json
 import re
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
 
+from tests.support import patches
 from tests.support.harness import Database
 from tests.support.playbooks import play
 from tests.support.summaries import grant, list_lines, write_playbook
@@ -224,7 +226,7 @@ def test_cut_summary_says_so_and_keeps_what_matters_most(db: Database, tmp_path:
         "roles": [{"name": "zed", "bypassrls": True}, {"name": "zoe"}],
         "grants": [*(grant(f"a{n}", "SELECT", "s", f"t{n}") for n in range(40)), grant("PUBLIC", "DELETE", "s", "pay")],
     }
-    patch = "engine('tasks.reconcile').LONGEST_SUMMARY = 300"
+    patch = partial(patches.limit_summary_length, 300)
     result = db.reconcile(manifest, check=True, patch=patch, output_dir=str(tmp_path))
     lines = list_lines(result)
     assert re.fullmatch(r"INCOMPLETE: showing \d of 44 lines.*\. Set output_dir for the full plan\.", lines[0])

@@ -7,11 +7,13 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from tests.support import patches
 from tests.support.harness import Database, Result
 from tests.support.playbooks import play
 from tests.support.summaries import grant, list_lines, write_playbook
@@ -244,9 +246,7 @@ def test_long_line_does_not_displace_superuser_from_a_cut_summary(db: Database) 
     manifest = {"roles": [{"name": "mallory", "login": True, "superuser": True}]}
     manifest["grants"] = [grant("PUBLIC", "SELECT", "s", names[:20])]
     full = db.reconcile(manifest, check=True).access_changes[0]["text"]
-    text = show(
-        db.reconcile(manifest, check=True, patch=f"engine('tasks.reconcile').LONGEST_SUMMARY = {len(full) + 20}")
-    )
+    text = show(db.reconcile(manifest, check=True, patch=partial(patches.limit_summary_length, len(full) + 20)))
     assert "SUPERUSER" in text, text
 
 

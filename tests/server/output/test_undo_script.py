@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,7 @@ from hypothesis import strategies as st
 
 from tests.server.properties import test_memberships as edges
 from tests.server.properties.test_reconcile import Trial, examples
+from tests.support import patches
 from tests.support.harness import Cluster, Database, Result, Runner
 from tests.support.scripts import OTHER_GRANTOR, find_differences, read_access, read_not_undone
 from tests.support.strategies import cases
@@ -346,9 +348,8 @@ def test_failed_run_keeps_the_last_undo_file(table: Database, undo: Path) -> Non
 
 
 def test_undo_file_is_written_before_the_commit(table: Database, undo: Path) -> None:
-    # The process ends just before it would send the COMMIT.
-    prelude = "import os\nengine('reconcile.commit_plan').commit = lambda *a, **k: os._exit(9)"
-    stdout, stderr, code = table.run_module(READER, prelude=prelude, undo_file=str(undo))
+    patch = partial(patches.exit_before_commit, 9)
+    stdout, stderr, code = table.run_module(READER, patch=patch, undo_file=str(undo))
     assert (stdout, stderr, code) == ("", "", 9)
     assert 'DROP ROLE "app";' in undo.read_text()
     assert "app" not in table.roles()

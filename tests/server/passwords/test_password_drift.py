@@ -10,6 +10,7 @@ import re
 
 import pytest
 
+from tests.support import preludes
 from tests.support.harness import Database
 from tests.support.passwords import (
     AdminLogin,
@@ -91,21 +92,11 @@ def test_password_is_scram_with_any_server_setting(db: Database, setting: str) -
 
 
 #: Imitates a Python whose OpenSSL has no MD5.
-FIPS = """
-import hashlib, _hashlib
-def _no_md5(*arguments, **options):
-    raise ValueError("[digital envelope routines] unsupported")
-_new = hashlib.new
-def _some(name, *arguments, **options):
-    return _no_md5() if name.lower() == "md5" else _new(name, *arguments, **options)
-hashlib.md5 = _hashlib.openssl_md5 = _no_md5
-hashlib.new = _some
-"""
 
 
 @pytest.mark.parametrize("how", ["on_change", "on_drift"])
 def test_passwords_work_if_python_has_no_md5(db: Database, how: str) -> None:
-    result = db.converge(R, update_password=how, prelude=FIPS, **K)
+    result = db.converge(R, update_password=how, prelude=preludes.disable_md5, **K)
     assert len(find_password_statements(result)) == 1
     assert db.logs_in("r", "s3cret")
 
@@ -113,7 +104,10 @@ def test_passwords_work_if_python_has_no_md5(db: Database, how: str) -> None:
 def test_stored_md5_is_replaced_if_python_has_no_md5(db: Database) -> None:
     db.sql("CREATE ROLE r LOGIN")
     set_verifier(db, make_md5_verifier("s3cret", "r"))
-    assert len(find_password_statements(db.converge(R, update_password="on_drift", prelude=FIPS, **K))) == 1
+    assert (
+        len(find_password_statements(db.converge(R, update_password="on_drift", prelude=preludes.disable_md5, **K)))
+        == 1
+    )
     assert db.logs_in("r", "s3cret")
 
 

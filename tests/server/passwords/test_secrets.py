@@ -19,6 +19,7 @@ import time
 import urllib.parse
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +29,7 @@ import yaml
 from ansible.parsing.vault import VaultLib, VaultSecret
 from psycopg import sql
 
+from tests.support import patches, preludes
 from tests.support.harness import Cluster, Database, Runner, parse, start_another_server
 from tests.support.passwords import AdminLogin, declare_password, make_scram_verifier
 from tests.support.playbooks import play
@@ -494,24 +496,12 @@ def test_timeout_of_the_server_shows_no_password(watch: Watch) -> None:
     watch.check_hidden_everywhere(SECRET)
 
 
-#: A bug in the collection whose message contains everything that the run knows.
-FAULT = """
-module = engine("{module}")
-module.{function}  # fails here if it no longer exists
-def fault(*arguments, **options):
-    raise {exception}(repr((arguments, options, {secret!r})))
-module.{function} = fault
-"""
-
-
 @one_version
 @pytest.mark.slow
-@pytest.mark.parametrize("exception", ["RuntimeError", "KeyError", "ValueError", "UnicodeError"])
-@pytest.mark.parametrize(
-    ("module", "function"), [("reconcile.execute", "verify"), ("reconcile.pipeline", "inspect_objects"), ("reconcile.execute", "run_plan"), ("tasks.reconcile", "result_of"), ("tasks.reconcile", "connect")]
-)  # fmt: skip
-def test_internal_error_shows_no_secret(watch: Watch, module: str, function: str, exception: str) -> None:
-    patch = FAULT.format(module=module, function=function, exception=exception, secret=SECRET)
+@pytest.mark.parametrize("exception", [RuntimeError, KeyError, ValueError, UnicodeError])
+@pytest.mark.parametrize("step", ["connect", "inspect", "apply", "verify", "build result"])
+def test_internal_error_shows_no_secret(watch: Watch, step: str, exception: type[Exception]) -> None:
+    patch = partial(patches.raise_in_step, step, exception, SECRET)
     result = watch.run(declare_password(SECRET), patch=patch)
     check_failure(result)
     for text in (*watch.output, watch.log):
@@ -543,23 +533,12 @@ def test_verbose_server_log_contains_no_password(watch: Watch, kind: str) -> Non
     watch.check_hidden_everywhere(SECRET)
 
 
-LEAK = """
-module = engine("tasks.reconcile")
-before = module.result_of
-def after(*arguments, **options):
-    result = before(*arguments, **options)
-    result["skipped_changes"] = [{{"reason": "mode", "sql": "a place that nobody thought of: " + {secret!r}}}]
-    return result
-module.result_of = after
-"""
-
-
 def test_password_anywhere_in_the_result_is_masked(db: Database) -> None:
     password = "Zk3-un-guess-able-9vWq"
     stdout, stderr, _code = db.run_module(
-        declare_password(password), check=True, fingerprint_key=KEY, patch=LEAK.format(secret=password)
+        declare_password(password), check=True, fingerprint_key=KEY, patch=partial(patches.leak_into_result, password)
     )
-    assert "nobody thought of" in stdout, stderr
+    assert "an unexpected place" in stdout, stderr
     assert password not in stdout
 
 
@@ -612,17 +591,6 @@ def test_pg_stat_statements_contains_no_password(
 
 # Files, and the log of the machine
 
-WRITES = """
-import os, sys
-_seen = os.open({path!r}, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
-def _hook(event, arguments):
-    if event == "open" and isinstance(arguments[2], int) and arguments[2] & (os.O_WRONLY | os.O_RDWR | os.O_CREAT):
-        os.write(_seen, f"open {{arguments[0]}}\\n".encode())
-    elif event in ("tempfile.mkstemp", "tempfile.mkdtemp", "os.mkdir", "subprocess.Popen", "os.system", "os.exec", "os.rename"):
-        os.write(_seen, f"{{event}} {{arguments}}\\n".encode())
-sys.addaudithook(_hook)
-"""
-
 
 @pytest.mark.parametrize("manifest", ["options", "files"])
 def test_run_writes_no_file(watch: Watch, tmp_path: Path, manifest: str) -> None:
@@ -638,7 +606,7 @@ def test_run_writes_no_file(watch: Watch, tmp_path: Path, manifest: str) -> None
         "remote_tmp": str(folder / "remote"),
     }
     seen = tmp_path / "writes"
-    prelude = WRITES.format(path=str(seen))
+    prelude = partial(preludes.log_writes, str(seen))
     for check in (True, False):
         check_success(watch.run(source, check=check, prelude=prelude, **options))
     wrong = {**declare_password(SECRET), "nope": 1} if manifest == "options" else {**source, "nope": 1}

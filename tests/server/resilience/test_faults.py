@@ -15,13 +15,14 @@ import os
 import random
 import signal
 import time
+from functools import partial
 from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
 
 from tests.server.resilience.test_unattended import APP, TURN, holder, through_proxy
-from tests.support import faults
+from tests.support import faults, patches
 from tests.support.fault_plans import FaultPlan
 from tests.support.faults import AtMoment, Fault, Trial
 from tests.support.harness import Cluster, Database, Runner, start_another_server
@@ -111,13 +112,8 @@ def test_server_crash_applies_all_or_nothing(server: Cluster, runner: Runner) ->
 
 def test_lost_transaction_is_not_reported_as_committed(db: Database) -> None:
     """After a crash or a failover, the transaction's number can lie in the future."""
-    later = (
-        "module = engine('db.commit')\n"
-        "real = module._read_outcome\n"
-        "module._read_outcome = lambda number, *rest: real(str(int(number) + 1000000), *rest)"
-    )
     with through_proxy(db, deliver=False) as address:
-        result = db.reconcile(APP, patch=later, **address)
+        result = db.reconcile(APP, patch=patches.ask_for_future_transaction, **address)
     assert result.error_code == "connection_failed", result
     assert db.roles() == set()
     assert db.reconcile(APP).changed
@@ -215,32 +211,16 @@ def test_plan_converges_for_each_admin_login(db: Database) -> None:
 # ---- other databases, which are committed before the rest
 
 
-#: Sends a signal to the module while it commits in the other database, or when it starts the rest.
-_ASKED = """
-import os, signal
-{module} = engine("reconcile.{module}")
-real = {module}.{name}
-def asked(connection, *rest, **more):
-    if "{when}" == "before":
-        os.kill(os.getpid(), signal.SIGTERM)
-    result = real(connection, *rest, **more)
-    if "{when}" == "after":
-        os.kill(os.getpid(), signal.SIGTERM)
-    return result
-{module}.{name} = asked
-"""
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("module", "name", "when"),
+    ("step", "when"),
     [
-        pytest.param("other_databases", "commit", "after", id="when the other database is committed"),
-        pytest.param("execute", "run_plan", "before", id="before the rest"),
-        pytest.param("execute", "verify", "after", id="after the rest"),
+        pytest.param("commit other database", "after", id="when the other database is committed"),
+        pytest.param("apply", "before", id="before the rest"),
+        pytest.param("verify", "after", id="after the rest"),
     ],
 )
-def test_interrupted_run_reports_completed_databases(db: Database, module: str, name: str, when: str) -> None:
+def test_interrupted_run_reports_completed_databases(db: Database, step: str, when: str) -> None:
     other = db.cluster.create_database()
     try:
         db.sql("CREATE ROLE old; CREATE ROLE heir; CREATE SCHEMA mine AUTHORIZATION old")
@@ -248,7 +228,7 @@ def test_interrupted_run_reports_completed_databases(db: Database, module: str, 
         session.execute("CREATE SCHEMA mine AUTHORIZATION old")
         retirement = {"role": "old", "reassign_owned_to": "heir", "drop_owned": True}
         manifest = {"roles": [{"name": "heir"}], "retirements": [retirement]}
-        result = db.reconcile(manifest, patch=_ASKED.format(module=module, name=name, when=when))
+        result = db.reconcile(manifest, patch=partial(patches.send_sigterm, step, when))
         assert result.error_code == "partially_applied", result
         assert result.committed_databases == [other]
         assert "SIGTERM" in result.msg

@@ -11,12 +11,14 @@ Every query and script must keep its meaning.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 from tests.server.resilience.test_unattended import APP, TURN, holder, through_proxy
 from tests.server.retirement.test_retirements_in_all_databases import MANIFEST, Others, create_objects, others  # noqa: F401
+from tests.support import preludes
 from tests.support.fault_plans import FaultPlan
 from tests.support.harness import Database
 from tests.support.hostile_database import set_traps
@@ -80,10 +82,7 @@ def test_transaction_timeout_of_the_database_is_ignored(db: Database) -> None:
 
 def test_session_timeout_of_the_database_is_reported(db: Database) -> None:
     db.sql(f"ALTER DATABASE {db.name} SET idle_session_timeout = '1ms'")
-    result = db.reconcile(
-        APP,
-        patch="import psycopg, time; real = psycopg.connect\ndef connect(*a, **b):\n    c = real(*a, **b); time.sleep(0.1); return c\npsycopg.connect = connect",
-    )
+    result = db.reconcile(APP, patch=partial(preludes.pause_after_connecting, 0.1))
     assert result.error_code == "connection_failed", result
     assert "timeout" in result.hint
 

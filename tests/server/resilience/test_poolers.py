@@ -12,6 +12,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +20,7 @@ import companions
 import psycopg
 import pytest
 
-from tests.support import pgbouncer, servers
+from tests.support import pgbouncer, preludes, servers
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import Background, Cluster, Database, parse
 
@@ -48,26 +49,6 @@ SELECT jsonb_build_object(
     'locks', (SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'advisory'),
     'temporary', (SELECT count(*) FROM pg_class WHERE relnamespace = pg_my_temp_schema())
 )
-"""
-
-#: Writes the state of the module's session to a file, before the run uses it and at the end.
-WATCHED = """
-import json, psycopg
-def look(connection):
-    connection.execute("ROLLBACK") if connection.info.transaction_status else None
-    return connection.execute({query!r}).fetchone()[0]
-connect, close = psycopg.connect, psycopg.Connection.close
-def watched(**parameters):
-    connection = connect(**parameters)
-    connection.before = look(connection)
-    return connection
-def closing(connection):
-    if not connection.closed and hasattr(connection, "before"):
-        status = connection.info.transaction_status.name
-        with open({path!r}, "a") as stream:
-            stream.write(json.dumps([connection.before, look(connection), status]) + chr(10))
-    close(connection)
-psycopg.connect, psycopg.Connection.close = watched, closing
 """
 
 
@@ -105,7 +86,11 @@ def test_session_state_is_restored(shop: Database, tmp_path: Path, end: str) -> 
     path = tmp_path / "sessions"
     result = parse(
         *shop.run_module(
-            MANIFEST, prelude=WATCHED.format(query=SESSION, path=str(path)), statement_timeout=50, **KEY, **options
+            MANIFEST,
+            prelude=partial(preludes.log_session_states, SESSION, str(path)),
+            statement_timeout=50,
+            **KEY,
+            **options,
         )
     )
     assert result.error_code == code, result

@@ -10,13 +10,14 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 import psycopg
 import pytest
 
 from tests.server.resilience.test_unattended import Proxy
-from tests.support import servers
+from tests.support import patches, preludes, servers
 from tests.support.harness import MODULE, Background, Cluster, Database, Result, Runner, module_environment, parse
 from tests.support.servers import PASSWORD
 
@@ -187,12 +188,6 @@ def test_session_role_works_on_a_standby(db: Database, standby: servers.Server) 
     assert result.error_code == "read_only_server"
 
 
-SLOW = """
-cluster = engine("catalog.cluster")
-cluster._ROLES += ", (SELECT pg_sleep(1)) AS slow"
-"""
-
-
 def test_replay_conflict_is_retried(db: Database, pair: Pair) -> None:
     """A standby cancels queries that delay its replay for too long, with the SQLSTATE of a serialization failure."""
     impatient = pair.start_standby(settings="max_standby_streaming_delay = 0", name="impatient")
@@ -205,7 +200,7 @@ def test_replay_conflict_is_retried(db: Database, pair: Pair) -> None:
             module_environment(),
             MODULE,
             (),
-            SLOW,
+            patches.slow_down_role_query,
         )
     )
     with open_session(impatient) as asked:
@@ -239,14 +234,8 @@ def test_run_succeeds_after_a_promotion(db: Database, pair: Pair) -> None:
 # ---- poolers can report an outdated state of the server
 
 
-STALE = """
-import psycopg
-psycopg.ConnectionInfo.parameter_status = lambda info, name: {said!r} if name == "in_hot_standby" else "UTF8"
-"""
-
-
 def run_with_stale_state(db: Database, state: str, **options: Any) -> Any:
-    return parse(*db.run_module(MANIFEST, prelude=STALE.format(said=state), **KEY, **options))
+    return parse(*db.run_module(MANIFEST, prelude=partial(preludes.report_hot_standby, state), **KEY, **options))
 
 
 def test_primary_reported_as_a_standby_is_recognized(db: Database) -> None:

@@ -10,6 +10,7 @@ import os
 import signal
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any, TypeAlias
 
 import psycopg
@@ -17,6 +18,7 @@ import pytest
 from psycopg import sql
 
 from tests.server.resilience.test_unattended import TURN, run_while_locked, through_proxy
+from tests.support import patches
 from tests.support.harness import Database, Result
 
 Session: TypeAlias = "psycopg.Connection[Any]"
@@ -311,9 +313,7 @@ def test_inaccessible_databases_are_reported(db: Database, others: Others) -> No
 
 def test_connection_to_another_server_is_refused(db: Database, others: Others) -> None:
     create_objects(others("_b"))
-    patch = (
-        "elsewhere = engine('reconcile.other_databases')\nelsewhere._IDENTITY = 'SELECT current_database(), random()'"
-    )
+    patch = patches.randomize_server_identity
     result = db.reconcile(MANIFEST, patch=patch)
     assert result.error_code == "drop_blocked"
     assert "another server" in result.msg
@@ -481,7 +481,7 @@ def test_failure_in_the_connected_database_reports_completed_ones(db: Database, 
 def test_internal_error_reports_completed_databases(db: Database, others: Others) -> None:
     first = others("_b")
     create_objects(first)
-    patch = "execute = engine('reconcile.execute')\nexecute.commit_plan = None"
+    patch = partial(patches.raise_in_step, "commit", TypeError)
     result = db.reconcile(MANIFEST, patch=patch)
     check_partial_result(result, db, cause="internal_error")
     assert "Internal error: TypeError" in result.msg
@@ -744,7 +744,7 @@ def test_sessions_stay_if_the_run_fails(db: Database, others: Others) -> None:
 def test_sessions_that_do_not_end_cause_a_warning(db: Database, others: Others) -> None:
     session = db.connect(user="old")
     pid = session.info.backend_pid
-    patch = "engine('reconcile.sessions').SECONDS = 1"
+    patch = partial(patches.limit_termination_wait, 1)
     os.kill(pid, signal.SIGSTOP)
     try:
         result = db.reconcile(TERMINATE, patch=patch)
@@ -757,7 +757,7 @@ def test_sessions_that_do_not_end_cause_a_warning(db: Database, others: Others) 
 
 def test_failure_to_end_sessions_causes_a_warning(db: Database, others: Others) -> None:
     session = db.connect(user="old")
-    patch = "engine('db.sessions')._TERMINATE = 'SELECT 1 / 0, %s::int, %s::oid'"
+    patch = patches.break_termination_query
     result = db.reconcile(TERMINATE, patch=patch)
     assert not result.failed, result
     (warning,) = result.warnings

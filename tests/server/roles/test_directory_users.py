@@ -6,9 +6,12 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import psycopg
 import pytest
 
+from tests.support import patches
 from tests.support.harness import Database
 from tests.support.state_store import pass_expiries
 
@@ -297,6 +300,6 @@ def test_summary_stays_complete_if_the_statements_are_shortened(db: Database) ->
     names = [f"s.table_{number}" for number in range(60)]
     db.sql("CREATE ROLE old; CREATE SCHEMA s", *(f"CREATE TABLE {name} ()" for name in names))
     db.sql(f"GRANT SELECT ON {', '.join(names[1:])} TO old")
-    result = db.reconcile("schemas: [{name: s}]", check=True, patch="engine('result.result').LARGEST = 2000")
+    result = db.reconcile("schemas: [{name: s}]", check=True, patch=partial(patches.limit_result_size, 2000))
     assert result.truncated
     assert result.summary[1] == "  - SELECT on all 60 tables in s except s.table_0 will be revoked from old"

@@ -6,11 +6,13 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 import psycopg
 import pytest
 
+from tests.support import patches
 from tests.support.harness import Database, Result
 from tests.support.passwords import K, R, declare_password
 from tests.support.state_store import (
@@ -142,56 +144,14 @@ def test_schema_swapped_in_during_the_run_is_refused(db: Database, admin: dict[s
     assert "trap sprung" not in db.server.log[start:]
 
 
-#: Renames the schema `twin` into place, except while a writing transaction asks for the owners.
-HIDE_FROM_OWNER_QUERY = """
-import psycopg
-trust = engine("store.trust")
-fetch, attacker = trust.fetch, psycopg.connect({address!r}, autocommit=True)
-def fetch_during_renames(connection, queries):
-    if connection.execute("SHOW transaction_read_only").fetchone() == ("on",):
-        return fetch(connection, queries)
-    answers = []
-    for query in queries:
-        names = ("role_reconcile", "twin") if query[0] is trust._OWNERS else ("twin", "role_reconcile")
-        if attacker.execute("SELECT to_regnamespace(%s)", names[:1]).fetchone()[0]:
-            attacker.execute("ALTER SCHEMA %s RENAME TO %s" % names)
-        answers += fetch(connection, [query])
-    return answers
-trust.fetch = fetch_during_renames
-"""
-
-
 def test_schema_swapped_in_during_the_trust_check_is_refused(db: Database) -> None:
     create_shop(db, db.create_admin)
     db.converge({"roles": [{"name": "guest", "until": SOON}]}, state_owner="owner", state_db=db.name)
     owner = db.connect("owner")
     owner.execute("ALTER SCHEMA role_reconcile RENAME TO twin")
-    patch = HIDE_FROM_OWNER_QUERY.format(address=owner.info.dsn)
+    patch = partial(patches.hide_store_from_owner_query, owner.info.dsn)
     assert db.reconcile(declare("privilege", SOON), state_db=db.name, patch=patch).error_code == "state_store_unusable"
     assert db.query("SELECT role FROM role_reconcile.entry_expiry") == [("guest",)]
-
-
-#: After the main commit, the owner of `state_db` ends the store's connection and replaces the database. Its own schema
-#: gets the store's name just after the trust check.
-SWAP_DATABASE_BEFORE_CONFIRM = """
-import psycopg
-store = engine("store.store")
-confirm, check_store = store.Store.confirm, store.check_store
-def run_as_owner(database, *statements):
-    with psycopg.connect({address!r}, dbname=database, autocommit=True) as owner:
-        for statement in statements:
-            owner.execute(statement)
-def check_and_rename(*arguments):
-    status = check_store(*arguments)
-    run_as_owner("state", "ALTER SCHEMA twin RENAME TO role_reconcile")
-    return status
-def swap_and_confirm(self, write):
-    self.close()  # The owner can cause this with idle_session_timeout.
-    run_as_owner("postgres", "ALTER DATABASE state RENAME TO aside", "ALTER DATABASE forged RENAME TO state")
-    store.check_store = check_and_rename
-    confirm(self, write)
-store.Store.confirm = swap_and_confirm
-"""
 
 
 def test_database_swapped_in_after_the_commit_is_refused(db: Database) -> None:
@@ -206,7 +166,7 @@ def test_database_swapped_in_after_the_commit_is_refused(db: Database) -> None:
             " 'BEGIN ALTER ROLE owner SUPERUSER; RETURN NULL; END';"
             "CREATE TRIGGER f BEFORE DELETE ON twin.entry_expiry EXECUTE FUNCTION twin.f()"
         )
-    patch = SWAP_DATABASE_BEFORE_CONFIRM.format(address=address)
+    patch = partial(patches.swap_database_before_confirm, address)
     result = db.reconcile(declare("privilege", LATER), state_db="state", patch=patch)
     assert not db.attribute("owner", "rolsuper")
     assert result.cause == "state_store_unusable"

@@ -10,12 +10,13 @@ import os
 import signal
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from tests.support import servers
+from tests.support import patches, preludes, servers
 from tests.support.harness import (
     MODULE,
     Background,
@@ -25,6 +26,7 @@ from tests.support.harness import (
     module_environment,
     start_another_server,
 )
+from tests.support.module_program import Patch
 from tests.support.passwords import K, declare_password, find_password_statements
 from tests.support.state_store import (
     EXPIRED_ONLY,
@@ -44,17 +46,7 @@ from tests.support.state_store import (
 
 BY_FINGERPRINT: dict[str, Any] = {**K, "update_password": "on_change"}
 
-#: Sends the run a signal just before its nth COMMIT. The three commits are prepare, the main one, and confirm.
-SIGNAL_BEFORE_COMMIT = """
-import itertools, os, psycopg
-commits, execute = itertools.count(1), psycopg.Connection.execute
-def signal_or_execute(connection, query, *arguments):
-    if query == "COMMIT" and next(commits) == {number}:
-        os.kill(os.getpid(), {signal})
-    return execute(connection, query, *arguments)
-psycopg.Connection.execute = signal_or_execute
-"""
-
+#: The commits of a run, in order.
 PREPARE, MAIN, CONFIRM = 1, 2, 3
 EACH_COMMIT = pytest.mark.parametrize("commit", [PREPARE, MAIN, CONFIRM], ids=["prepare", "main", "confirm"])
 
@@ -65,13 +57,13 @@ def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
 
 
 def crash(db: Database, commit: int, manifest: dict[str, Any], **options: Any) -> None:
-    patch = SIGNAL_BEFORE_COMMIT.format(number=commit, signal=int(signal.SIGKILL))
+    patch = partial(preludes.signal_before_commit, commit, signal.SIGKILL)
     output, errors, _code = db.run_module(manifest, patch=patch, **options)
     assert (output, errors) == ("", ""), "the run did not reach that commit"
 
 
 @contextmanager
-def paused(db: Database, patch: str, manifest: dict[str, Any], **options: Any) -> Iterator[None]:
+def paused(db: Database, patch: Patch, manifest: dict[str, Any], **options: Any) -> Iterator[None]:
     """Start a run that stops itself, and let it finish after the block."""
     arguments = db.build_arguments(manifest, **options)
     with db.runner.start_process(arguments, module_environment(), MODULE, prelude=patch) as process:
@@ -84,13 +76,7 @@ def paused(db: Database, patch: str, manifest: dict[str, Any], **options: Any) -
     assert not result.failed, result
 
 
-BEFORE_MAIN_COMMIT = SIGNAL_BEFORE_COMMIT.format(number=MAIN, signal=int(signal.SIGSTOP))
-BEFORE_CONFIRM = """
-import os, signal
-Store = engine("store.store").Store
-confirm = Store.confirm
-Store.confirm = lambda *arguments: (os.kill(os.getpid(), signal.SIGSTOP), confirm(*arguments))
-"""
+BEFORE_MAIN_COMMIT = partial(preludes.signal_before_commit, MAIN, signal.SIGSTOP)
 
 
 @EACH_COMMIT
@@ -156,7 +142,9 @@ def test_record_of_an_uncommitted_grant_is_not_closed(db: Database, admin: dict[
 
 def test_late_confirm_does_not_overwrite_a_newer_run(db: Database, admin: dict[str, Any]) -> None:
     assert db.reconcile(declare("membership", LATER), **admin).changed
-    with paused(db, BEFORE_CONFIRM, {**declare("membership", None), **declare_password("first-password")}, **admin):
+    with paused(
+        db, patches.stop_before_confirm, {**declare("membership", None), **declare_password("first-password")}, **admin
+    ):
         newer = {**declare("membership", SOON), **declare_password("second-password")}
         assert db.reconcile(newer, login_db="postgres", **admin).changed
     pass_expiries(db, SOON)

@@ -11,13 +11,14 @@ import os
 import subprocess
 import sys
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 import tree
 
+from tests.support import module_program, zygote
 from tests.support.harness.results import Result, parse
-from tests.support.zygote import COLLECTION
+from tests.support.module_program import Patch, encode_patch
+from tests.support.paths import CHECKOUT
 
 #: Ansible only looks for collections in directories called ansible_collections.
 COLLECTIONS = tree.link_checkout()
@@ -26,17 +27,10 @@ COLLECTIONS = tree.link_checkout()
 MODULE = "pg_role_reconcile"
 
 
-#: The function `engine` of zygote.py, for a process that does not have it.
-_ENGINE = f"""
-import importlib
-def engine(name): return importlib.import_module("{COLLECTION}.plugins.module_utils._engine." + name)
-"""
-
-
 def module_environment(**more: str) -> dict[str, str]:
     """Return environment variables for a module, without libpq's own, which the shell may have set."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
-    path = os.pathsep.join(part for part in (str(COLLECTIONS), os.environ.get("PYTHONPATH", "")) if part)
+    path = os.pathsep.join(part for part in (str(COLLECTIONS), str(CHECKOUT), os.environ.get("PYTHONPATH", "")) if part)
     return {**kept, "PYTHONPATH": path, **more}
 
 
@@ -58,7 +52,7 @@ class Runner:
 
     def _start(self) -> subprocess.Popen[str]:
         return subprocess.Popen(
-            [sys.executable, str(Path(__file__).with_name("zygote.py"))],
+            [sys.executable, zygote.__file__],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
@@ -71,7 +65,7 @@ class Runner:
         environment: dict[str, str],
         module: str,
         timeout: float,
-        patch: str = "",
+        patch: Patch | None = None,
         started: Callable[[int], object] | None = None,
     ) -> tuple[str, str, int]:
         """Return standard output, standard error and exit code. `started` is called with the module's process ID."""
@@ -89,7 +83,7 @@ class Runner:
         environment: dict[str, str],
         module: str,
         timeout: float,
-        patch: str = "",
+        patch: Patch | None = None,
         started: Callable[[int], object] | None = None,
     ) -> list[dict[str, Any]]:
         if self._zygote is None or self._zygote.poll() is not None:
@@ -100,9 +94,9 @@ class Runner:
             "environment": environment,
             "module": module,
             "timeout": timeout,
-            "patch": patch,
+            "patch": encode_patch(patch),
             "tell": started is not None,
-            "here": not patch and started is None,
+            "here": patch is None and started is None,
         }
         self._zygote.stdin.write(json.dumps([{**common, "arguments": each} for each in arguments]) + "\n")
         self._zygote.stdin.flush()
@@ -120,20 +114,14 @@ class Runner:
         environment: dict[str, str],
         module: str,
         blocked: tuple[str, ...] = (),
-        prelude: str = "",
+        prelude: Patch | None = None,
     ) -> subprocess.Popen[str]:
         """Start the module as a program, with its arguments on standard input.
 
-        Libraries in ``blocked`` cannot be imported. ``prelude`` is Python that runs before the module is imported. It
-        can call ``engine``, as patches can.
+        Libraries in ``blocked`` cannot be imported. ``prelude`` runs before the module is imported.
         """
-        code = (
-            f"import runpy, sys\nfor name in {blocked!r}: sys.modules[name] = None\n{_ENGINE if prelude else ''}{prelude}\n"
-            f"sys.argv = [{module!r}]\n"
-            f"runpy.run_module({f'{COLLECTION}.plugins.modules.{module}'!r}, run_name='__main__')\n"
-        )
         program = subprocess.Popen(
-            [sys.executable, "-c", code],
+            [sys.executable, module_program.__file__, module, encode_patch(prelude), *blocked],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,

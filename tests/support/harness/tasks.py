@@ -20,11 +20,13 @@ from ansible.module_utils.common.parameters import PASS_VARS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
 
+from tests.support import report_data
 from tests.support.harness.catalog import Catalog
 from tests.support.harness.cluster import Cluster
 from tests.support.harness.invariants import check_shape
 from tests.support.harness.results import Result, parse
 from tests.support.harness.runners import MODULE, Runner, module_environment
+from tests.support.module_program import Patch
 from tests.support.unit.arguments import as_arguments
 
 #: Sections, as a dict or as YAML, or the paths of files.
@@ -113,8 +115,8 @@ class TaskDatabase(Catalog):
         process: bool = False,
         environment: dict[str, str] | None = None,
         blocked: tuple[str, ...] = (),
-        prelude: str = "",
-        patch: str = "",
+        prelude: Patch | None = None,
+        patch: Patch | None = None,
         timeout: float = 60,
         started: Callable[[int], object] | None = None,
         **options: Any,
@@ -122,12 +124,13 @@ class TaskDatabase(Catalog):
         """Run the module once and return standard output, standard error and exit code.
 
         ``process`` runs it as a program of its own. Libraries in ``blocked`` are missing. ``prelude``: see
-        `Runner.start_process`. ``patch`` is Python that runs after the module is imported, for this run only.
+        `Runner.start_process`. ``patch`` runs after the module is imported, for this run only.
         ``started`` is called with the process ID. ``plan_file`` and ``undo_file`` are copies of what the run writes into
         `output_dir`, ``report_file`` that of the data for the page.
         """
         if options.get("report_file"):
-            patch = f"import importlib; importlib.import_module('ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.reports').page = str\n{patch}"
+            assert patch is None
+            patch = report_data.write_data_instead_of_html
         with self._copy_output(options):
             return self._run_module(manifest, process, environment, blocked, prelude, patch, timeout, started, options)
 
@@ -152,8 +155,8 @@ class TaskDatabase(Catalog):
         process: bool,
         environment: dict[str, str] | None,
         blocked: tuple[str, ...],
-        prelude: str,
-        patch: str,
+        prelude: Patch | None,
+        patch: Patch | None,
         timeout: float,
         started: Callable[[int], object] | None,
         options: dict[str, Any],
@@ -182,7 +185,9 @@ class TaskDatabase(Catalog):
         check_shape(result, check=check, diff=diff)
         return result
 
-    def run_export(self, *, environment: dict[str, str] | None = None, patch: str = "", **options: Any) -> Result:
+    def run_export(
+        self, *, environment: dict[str, str] | None = None, patch: Patch | None = None, **options: Any
+    ) -> Result:
         """Run pg_role_export once."""
         arguments = self.build_arguments(None, **options)
         arguments["ANSIBLE_MODULE_ARGS"]["_ansible_module_name"] = "pg_access.reconcile.pg_role_export"

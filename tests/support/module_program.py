@@ -1,0 +1,45 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run a module as a program, with its arguments on standard input.
+
+Usage: ``python module_program.py MODULE ENCODED_PATCH [BLOCKED_LIBRARY...]``
+"""
+
+from __future__ import annotations
+
+import pickle
+import runpy
+import sys
+from collections.abc import Callable
+
+COLLECTION = "ansible_collections.pg_access.reconcile"
+
+#: A function of ``patches`` or ``preludes``, or a ``functools.partial`` of one. It runs in the module's process.
+Patch = Callable[[], object]
+
+
+def encode_patch(patch: Patch | None) -> str:
+    """Return a string from which another process can apply the patch."""
+    return pickle.dumps(patch).hex()
+
+
+def apply_patch(encoded: str) -> None:
+    """Call the patch that ``encode_patch`` encoded, if there is one."""
+    patch = pickle.loads(bytes.fromhex(encoded))  # noqa: S301
+    if patch is not None:
+        patch()
+
+
+def main() -> None:
+    module, encoded_patch, *blocked_libraries = sys.argv[1:]
+    for name in blocked_libraries:
+        sys.modules[name] = None  # type: ignore[assignment]
+    apply_patch(encoded_patch)
+    sys.argv = [module]
+    runpy.run_module(f"{COLLECTION}.plugins.modules.{module}", run_name="__main__")
+
+
+if __name__ == "__main__":
+    main()

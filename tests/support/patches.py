@@ -1,0 +1,240 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Inject faults into the engine, in a module's process and for one run.
+
+Pass these functions as ``patch``, with ``functools.partial`` for arguments.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+from typing import Any, NoReturn
+from unittest import mock
+
+import psycopg
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import cluster
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import commit, sessions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile import (
+    commit_plan,
+    execute,
+    other_databases,
+    pipeline,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile import sessions as termination
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import grant_entries, result
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, trust
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import reconcile as task
+
+#: The steps of a run that a test can interrupt, as the calling module and the function's name in it.
+STEPS = {
+    "connect": (task, "connect"),
+    "inspect": (pipeline, "inspect_objects"),
+    "plan": (pipeline, "make_plan"),
+    "commit other database": (other_databases, "commit"),
+    "apply": (execute, "run_plan"),
+    "verify": (execute, "verify"),
+    "commit": (execute, "commit_plan"),
+    "build result": (task, "result_of"),
+}
+
+
+def _replace(owner: object, name: str, value: object) -> None:
+    """Replace an attribute for the rest of the process. Unlike ``setattr``, this fails if it no longer exists."""
+    mock.patch.object(owner, name, value).start()
+
+
+def _signal_self(signal_number: int) -> None:
+    os.kill(os.getpid(), signal_number)
+
+
+# Limits
+
+
+def limit_summary_length(characters: int) -> None:
+    _replace(task, "LONGEST_SUMMARY", characters)
+
+
+def limit_result_size(size: int) -> None:
+    _replace(result, "LARGEST", size)
+
+
+def limit_termination_wait(seconds: int) -> None:
+    _replace(termination, "SECONDS", seconds)
+
+
+# Bugs
+
+
+def raise_in_step(step: str, exception: type[Exception], secret: str = "") -> None:
+    """Make one of ``STEPS`` raise an exception whose message contains all its arguments and the secret."""
+
+    def fail(*args: Any, **kwargs: Any) -> NoReturn:
+        raise exception(repr((args, kwargs, secret)))
+
+    _replace(*STEPS[step], fail)
+
+
+def leak_into_result(secret: str) -> None:
+    """Put the secret into a part of the result where no secret is expected."""
+    module, name = STEPS["build result"]
+    build_result = getattr(module, name)
+
+    def build_leaking_result(*args: Any, **kwargs: Any) -> Any:
+        values = build_result(*args, **kwargs)
+        values["skipped_changes"] = [{"reason": "mode", "sql": f"an unexpected place: {secret}"}]
+        return values
+
+    _replace(module, name, build_leaking_result)
+
+
+def omit_exported_grants() -> None:
+    _replace(grant_entries.GrantEntries, "join", lambda *_args: [])
+
+
+def export_invalid_privilege(privilege: str) -> None:
+    _replace(grant_entries, "order_privileges", lambda *_args: (privilege,))
+
+
+def break_termination_query() -> None:
+    _replace(sessions, "_TERMINATE", "SELECT 1 / 0, %s::int, %s::oid")
+
+
+# Signals and crashes
+
+
+def send_sigterm(step: str, when: str) -> None:
+    """Send the process SIGTERM ``"before"`` or ``"after"`` one of ``STEPS``."""
+    module, name = STEPS[step]
+    run_step = getattr(module, name)
+
+    def run_step_with_signal(*args: Any, **kwargs: Any) -> Any:
+        if when == "before":
+            _signal_self(signal.SIGTERM)
+        value = run_step(*args, **kwargs)
+        if when == "after":
+            _signal_self(signal.SIGTERM)
+        return value
+
+    _replace(module, name, run_step_with_signal)
+
+
+def exit_before_commit(exit_code: int) -> None:
+    _replace(commit_plan, "commit", lambda *_args, **_kwargs: os._exit(exit_code))
+
+
+def stop_before_confirm() -> None:
+    """Send the process SIGSTOP between the main commit and the state store's second write."""
+    confirm = store.Store.confirm
+
+    def stop_and_confirm(*args: Any) -> None:
+        _signal_self(signal.SIGSTOP)
+        confirm(*args)
+
+    _replace(store.Store, "confirm", stop_and_confirm)
+
+
+# Servers
+
+
+def lose_connection_and_outcome() -> None:
+    """Close the connection at the main COMMIT, and leave no server to ask for the outcome."""
+    execute_query = psycopg.Connection.execute
+
+    def close_at_commit(connection: Any, query: Any, *args: Any, **kwargs: Any) -> Any:
+        if query == "COMMIT" and connection.info.dbname != "postgres":
+            connection.close()
+        return execute_query(connection, query, *args, **kwargs)
+
+    _replace(psycopg.Connection, "execute", close_at_commit)
+    _replace(commit, "_read_outcome", lambda *_args: None)
+
+
+def ask_for_future_transaction() -> None:
+    """Make commit recovery ask about a transaction ID that the server has not assigned yet."""
+    read_outcome = commit._read_outcome
+
+    def read_future_outcome(transaction_id: str, *args: Any) -> Any:
+        return read_outcome(str(int(transaction_id) + 1_000_000), *args)
+
+    _replace(commit, "_read_outcome", read_future_outcome)
+
+
+def randomize_server_identity() -> None:
+    """Make each connection to another database appear to reach a different server."""
+    _replace(other_databases, "_IDENTITY", "SELECT current_database(), random()")
+
+
+def slow_down_role_query() -> None:
+    """Make the query for roles sleep for one second."""
+    _replace(cluster, "_ROLES", cluster._ROLES + ", (SELECT pg_sleep(1)) AS slow")
+
+
+# Concurrent sessions
+
+
+def run_sql_before_apply(conninfo: str, statement: str) -> None:
+    """Commit a statement in another session, after planning and before the plan's first statement."""
+    module, name = STEPS["apply"]
+    apply = getattr(module, name)
+
+    def run_sql_and_apply(*args: Any, **kwargs: Any) -> Any:
+        with psycopg.connect(conninfo) as connection:
+            connection.execute(statement)
+        return apply(*args, **kwargs)
+
+    _replace(module, name, run_sql_and_apply)
+
+
+def hide_store_from_owner_query(conninfo: str) -> None:
+    """Rename the schema ``twin`` to the store's name, except while a writing transaction queries the owners."""
+    fetch = trust.fetch
+    attacker = psycopg.connect(conninfo, autocommit=True)
+
+    def rename_schema(old_name: str, new_name: str) -> None:
+        if attacker.execute("SELECT FROM pg_namespace WHERE nspname = %s", [old_name]).fetchall():
+            attacker.execute(f"ALTER SCHEMA {old_name} RENAME TO {new_name}")
+
+    def fetch_during_renames(connection: Any, queries: Any) -> Any:
+        if connection.execute("SHOW transaction_read_only").fetchone() == ("on",):
+            return fetch(connection, queries)
+        answers = []
+        for query in queries:
+            if query[0] is trust._OWNERS:
+                rename_schema("role_reconcile", "twin")
+            else:
+                rename_schema("twin", "role_reconcile")
+            answers += fetch(connection, [query])
+        return answers
+
+    _replace(trust, "fetch", fetch_during_renames)
+
+
+def swap_database_before_confirm(conninfo: str) -> None:
+    """Attack as the owner of ``state_db``, after the main commit.
+
+    The owner closes the store's connection and replaces the database ``state`` with ``forged``. Its schema ``twin``
+    gets the store's name just after the trust check.
+    """
+    confirm = store.Store.confirm
+    check_store = store.check_store
+
+    def run_as_owner(database: str, *statements: str) -> None:
+        with psycopg.connect(conninfo, dbname=database, autocommit=True) as owner:
+            for statement in statements:
+                owner.execute(statement)
+
+    def check_and_rename(*args: Any) -> Any:
+        status = check_store(*args)
+        run_as_owner("state", "ALTER SCHEMA twin RENAME TO role_reconcile")
+        return status
+
+    def swap_and_confirm(self: Any, write: Any) -> None:
+        self.close()  # The owner can cause this with idle_session_timeout.
+        run_as_owner("postgres", "ALTER DATABASE state RENAME TO aside", "ALTER DATABASE forged RENAME TO state")
+        _replace(store, "check_store", check_and_rename)
+        confirm(self, write)
+
+    _replace(store.Store, "confirm", swap_and_confirm)

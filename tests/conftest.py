@@ -6,4 +6,9 @@
 
 from __future__ import annotations
 
+import pytest
+
+# Failed assertions in helpers show their values, too.
+pytest.register_assert_rewrite("tests.support")
+
 pytest_plugins = ["tests.support.selection"]

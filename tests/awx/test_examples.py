@@ -14,10 +14,10 @@ import psycopg
 import pytest
 import yaml
 
-from tests.awx.test_objects import argument_problems
 from tests.support import servers
 from tests.support.awx import injection
 from tests.support.awx.controller import Controller, serving
+from tests.support.awx.module_arguments import argument_problems
 from tests.support.awx.playbooks import ROLE, Playbooks
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import importlib
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -17,6 +16,7 @@ import yaml
 from ansible.module_utils.common.arg_spec import ModuleArgumentSpecValidator
 
 from tests.support.awx import rules
+from tests.support.awx.module_arguments import argument_problems
 from tests.support.awx.playbooks import Playbooks
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -75,37 +75,6 @@ def full(playbooks: Playbooks) -> dict[str, Any]:
 
 
 # The modules' own argument specs
-
-
-class _Caught(Exception):
-    """In the place of what a module would do with its arguments."""
-
-
-def argument_problems(collections: Path, module: str, arguments: dict[str, Any]) -> list[str]:
-    """What the module of awx.awx says to arguments."""
-    # The package is there already, for the tests' own collection.
-    package, folder = importlib.import_module("ansible_collections"), str(collections / "ansible_collections")
-    if folder not in package.__path__:
-        package.__path__.append(folder)
-    program = importlib.import_module(f"ansible_collections.awx.awx.plugins.modules.{module}")
-    caught: dict[str, Any] = {}
-
-    def stub(**words: Any) -> None:
-        caught.update(words)
-        raise _Caught
-
-    original = program.ControllerAPIModule
-    program.ControllerAPIModule = stub  # type: ignore[attr-defined]
-    try:
-        with pytest.raises(_Caught):
-            program.main()
-    finally:
-        program.ControllerAPIModule = original  # type: ignore[attr-defined]
-    rules_of = {name: caught[name] for name in ("mutually_exclusive", "required_if") if name in caught}
-    messages: list[str] = (
-        ModuleArgumentSpecValidator(caught["argument_spec"], **rules_of).validate(arguments).error_messages
-    )
-    return messages
 
 
 def as_arguments(objects: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:

@@ -19,9 +19,11 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import pytest
+from psycopg import sql
 
 from tests.support import faults, servers
 from tests.support.harness import Cluster, Database, Runner
+from tests.support.other_databases import Others, Session
 from tests.support.selection import derive_number
 
 _clusters: dict[int, Cluster] = {}
@@ -136,3 +138,20 @@ def admin_login(request: pytest.FixtureRequest, db: Database) -> Callable[..., d
     if request.param == "superuser":
         return lambda *roles: {}
     return db.create_admin
+
+
+@pytest.fixture
+def others(db: Database) -> Iterator[Others]:
+    """Return a function that creates further databases, which are dropped after the test."""
+    names: list[str] = []
+
+    def make(suffix: str) -> Session:
+        names.append(db.name + suffix)
+        name = sql.Identifier(names[-1])
+        db.connection.execute(sql.SQL("CREATE DATABASE {} {}").format(name, sql.SQL(db.cluster.template)))
+        return db.connect(dbname=names[-1])
+
+    db.sql("CREATE ROLE old LOGIN", "CREATE ROLE heir", "CREATE ROLE friend")
+    yield make
+    for name in names:
+        db.connection.execute(sql.SQL("DROP DATABASE IF EXISTS {} WITH (FORCE)").format(sql.Identifier(name)))

@@ -13,3 +13,12 @@ def format_rule(privileges: str, target: str, role: str = "r", more: str = "") -
 
 def format_grants(*rules: str) -> str:
     return "grants:\n" + "".join(rules)
+
+
+def format_default(grants: str, owner: str = "o", schema: str | None = "s") -> str:
+    where = f", schema: {schema}" if schema else ""
+    return f"default_privileges: [{{owner: {owner}{where}, grant: [{grants}]}}]\n"
+
+
+def format_grant(privileges: str, on_type: str, role: str = "r", state: str = "present") -> str:
+    return f"{{role: {role}, privileges: [{privileges}], on_type: {on_type}, state: {state}}}"

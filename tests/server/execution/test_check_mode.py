@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.server.manifest.test_modes import SURPLUS, WANT
-from tests.server.output import test_skipped_changes as surplus
+from tests.support import surplus as surplus
 from tests.support.harness import Database
+from tests.support.mode_scenario import SURPLUS, WANT
 
 CHANGES = {
     "create role": ("", "roles: [{name: n}]"),

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.exports import get_rules
 from tests.support.harness import Database, Result
 from tests.support.strategies import quote
 
@@ -21,34 +22,6 @@ def get_roles(result: Result) -> dict[str, Any]:
         entry["name"]: {key: value for key, value in entry.items() if key != "name"}
         for entry in result["manifest"].get("roles", [])
     }
-
-
-def _list(value: Any) -> list[Any]:
-    return value if isinstance(value, list) else [value]
-
-
-def get_rules(result: Result) -> list[tuple[Any, ...]]:
-    """Return the exported grants as tuples, one for each role, schema and name of a line."""
-    return sorted(
-        (
-            (
-                role,
-                line["object"]["type"],
-                schema,
-                name,
-                *_list(line["privileges"]),
-                *(["(" + ", ".join(_list(line["columns"])) + ")"] if "columns" in line else []),
-                *(["except", *_list(line["object"]["except"])] if "except" in line["object"] else []),
-                *(["option"] if line.get("with_grant_option") else []),
-                *(["absent"] if line.get("state") == "absent" else []),
-            )
-            for line in result["manifest"].get("grants", [])
-            for role in _list(line["role"])
-            for schema in _list(line["object"].get("schema"))
-            for name in _list(line["object"].get("name"))
-        ),
-        key=str,
-    )
 
 
 @pytest.mark.each_version

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.server.export.test_export import get_rules
+from tests.support.exports import get_rules
 from tests.support.harness import Database
 
 

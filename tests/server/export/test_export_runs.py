@@ -16,10 +16,10 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.server.output.test_documented_results import ANSIBLE_KEYS, check_documented, read_documentation
 from tests.support import patches
 from tests.support.harness import Database
 from tests.support.paths import CHECKOUT
+from tests.support.return_values import ANSIBLE_KEYS, check_documented, read_documentation
 
 SETUP = "CREATE ROLE app LOGIN; CREATE SCHEMA s; CREATE TABLE s.t (); GRANT SELECT ON s.t TO app"
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import yaml
 
-from tests.server.output import test_skipped_changes as surplus
+from tests.support import surplus as surplus
 from tests.support.grant_entries import format_grants, format_rule
 from tests.support.harness import Database
 from tests.support.playbooks import play

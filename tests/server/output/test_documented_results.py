@@ -6,18 +6,13 @@
 
 from __future__ import annotations
 
-import ast
 from collections.abc import Mapping
 from typing import Any
 
 import pytest
-import yaml
 
 from tests.support.harness import Database
-from tests.support.paths import CHECKOUT
-
-#: Added by Ansible.
-ANSIBLE_KEYS = {"msg", "failed", "invocation", "warnings", "exception", "deprecations"}
+from tests.support.return_values import ANSIBLE_KEYS, check_documented, read_documentation
 
 SUCCESS = {
     "changed",
@@ -61,34 +56,9 @@ default_privileges:
 """
 
 
-def read_documentation(module: str) -> Mapping[str, Any]:
-    """Return what a module documents of its results."""
-    path = CHECKOUT / "plugins/modules" / f"{module}.py"
-    for node in ast.parse(path.read_text(encoding="utf-8")).body:
-        if isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") == "RETURN":
-            returns: Mapping[str, Any] = yaml.safe_load(ast.literal_eval(node.value))
-            return returns
-    raise AssertionError("the module has no RETURN")
-
-
 @pytest.fixture(scope="module")
 def documented() -> Mapping[str, Any]:
     return read_documentation("pg_role_reconcile")
-
-
-def check_documented(value: Any, keys: Mapping[str, Any], path: str = "") -> None:
-    """Check that every key is documented with its type, and that nested results have the documented keys: all, apart
-    from those that say when they are returned.
-    """
-    kinds = {"bool": bool, "str": str, "int": int, "list": list, "dict": dict, "raw": object}
-    for name, inner in value.items():
-        assert name in keys, f"{path}{name} is not documented"
-        assert inner is None or isinstance(inner, kinds[keys[name]["type"]]), f"{path}{name} is {inner!r}"
-        for nested in inner if isinstance(inner, list) else [inner]:
-            if isinstance(nested, dict) and "contains" in keys[name]:
-                check_documented(nested, keys[name]["contains"], f"{path}{name}.")
-                always = {key for key, about in keys[name]["contains"].items() if "returned" not in about}
-                assert always <= nested.keys(), f"{path}{name}"
 
 
 @pytest.fixture

@@ -13,10 +13,10 @@ from functools import partial
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 
-from tests.server.output.test_errors import OldServer
-from tests.server.resilience.test_unattended import TURN, holder
 from tests.support import patches, preludes
 from tests.support.harness import Database, Result
+from tests.support.interference import TURN, holder
+from tests.support.old_server import OldServer
 from tests.support.servers import PASSWORD
 
 SECRET = "pa55-w0rd-of-this-test"

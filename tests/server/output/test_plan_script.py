@@ -17,9 +17,9 @@ import pytest
 from hypothesis import event, given, note
 from hypothesis import strategies as st
 
-from tests.server.properties.test_reconcile import Trial, examples
 from tests.support import preludes
 from tests.support.harness import Cluster, Database, Runner
+from tests.support.properties import Trial, examples
 from tests.support.scripts import find_differences, read_access, read_statements
 from tests.support.strategies import cases
 

@@ -15,8 +15,7 @@ from typing import Any
 import pytest
 
 from tests.support.harness import REASONS, Database, Result
-
-KEY = {"fingerprint_key": "a key that only this test knows"}
+from tests.support.surplus import KEY, SURPLUS, WANT
 
 
 @dataclass(frozen=True)
@@ -54,40 +53,6 @@ def expect_changes(db: Database, text: str) -> list[str]:
     # Before PostgreSQL 16, memberships have no grantor.
     return lines if db.version >= 16 else [line.partition(' GRANTED BY "')[0] for line in lines]
 
-
-SURPLUS = """
-CREATE ROLE r CREATEDB NOINHERIT CONNECTION LIMIT 5 VALID UNTIL '2090-01-01 UTC' PASSWORD 'old';
-COMMENT ON ROLE r IS 'old'; ALTER ROLE r SET work_mem = '1MB'; ALTER ROLE r SET jit = 'off';
-CREATE ROLE x; CREATE ROLE w; CREATE ROLE z; CREATE ROLE g; CREATE ROLE a; CREATE ROLE was LOGIN PASSWORD 'old';
-GRANT g TO x; GRANT g TO a WITH ADMIN OPTION;
-CREATE SCHEMA s AUTHORIZATION w;
-CREATE TABLE s.t (a int, b int); CREATE SEQUENCE s.q; CREATE VIEW s.v AS SELECT 1 AS a;
-CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE TYPE s.ty AS ENUM ();
-GRANT SELECT, INSERT ON s.t TO x; GRANT UPDATE (b) ON s.t TO x; GRANT SELECT ON s.t TO r WITH GRANT OPTION;
-GRANT USAGE ON SEQUENCE s.q TO x; GRANT SELECT ON s.v TO r; GRANT EXECUTE ON FUNCTION s.f() TO x;
-GRANT USAGE ON TYPE s.ty TO x; GRANT USAGE ON SCHEMA s TO x;
-GRANT TEMPORARY ON DATABASE @DB TO x;
-ALTER DEFAULT PRIVILEGES FOR ROLE z IN SCHEMA s GRANT SELECT, INSERT ON TABLES TO x;
-ALTER DEFAULT PRIVILEGES FOR ROLE z IN SCHEMA s GRANT SELECT ON TABLES TO r WITH GRANT OPTION;
-"""
-
-WANT = """
-roles:
-  - {name: r, comment: new, config: {work_mem: 2MB}, password: some-new-secret}
-  - {name: was}
-  - {name: w}
-  - {name: z}
-  - {name: g}
-  - {name: a}
-memberships: [{role: g, members: [{name: a}]}]
-schemas: [{name: s, owner: z}]
-grants:
-  - {role: r, privileges: [SELECT], object: {type: table, schema: s, name: t}}
-  - {role: r, privileges: [CONNECT], object: {type: database}}
-  - {role: PUBLIC, privileges: [EXECUTE], object: {type: function, schema: s, name: f()}, state: absent}
-default_privileges:
-  - {owner: z, schema: s, grant: [{role: r, privileges: [SELECT], on_type: table}, {role: r, privileges: [USAGE], on_type: sequence}]}
-"""
 
 EXTENSION = """
 CREATE ROLE r; CREATE ROLE x; CREATE SCHEMA s; CREATE TABLE s.t (a int, b int); CREATE TABLE s.n (a int); CREATE TABLE s.own (a int);

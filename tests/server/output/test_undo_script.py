@@ -16,10 +16,10 @@ import pytest
 from hypothesis import event, given
 from hypothesis import strategies as st
 
-from tests.server.properties import test_memberships as edges
-from tests.server.properties.test_reconcile import Trial, examples
+from tests.support import membership_strategies as edges
 from tests.support import patches
 from tests.support.harness import Cluster, Database, Result, Runner
+from tests.support.properties import Trial, examples
 from tests.support.scripts import OTHER_GRANTOR, find_differences, read_access, read_not_undone
 from tests.support.strategies import cases
 

@@ -22,8 +22,8 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 from psycopg import sql
 
-from tests.server.properties.test_reconcile import examples, seed_by_version
 from tests.support.harness import Cluster
+from tests.support.properties import examples, seed_by_version
 from tests.support.zygote import engine
 
 verifiers = engine("common.verifiers")

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.support.grant_entries import format_default, format_grant
 from tests.support.harness import UNCONNECTED, Database
 
 SO = "roles: [{name: r}, {name: o}]\nschemas: [{name: s}]\n"
@@ -20,15 +21,6 @@ def setup(db: Database) -> None:
 
 # Declares o's privileges on the schema, so that they are not drift.
 KEEP = "grants: [{role: o, privileges: [ALL], object: {type: schema, name: s}}]\n"
-
-
-def format_default(grants: str, owner: str = "o", schema: str | None = "s") -> str:
-    where = f", schema: {schema}" if schema else ""
-    return f"default_privileges: [{{owner: {owner}{where}, grant: [{grants}]}}]\n"
-
-
-def format_grant(privileges: str, on_type: str, role: str = "r", state: str = "present") -> str:
-    return f"{{role: {role}, privileges: [{privileges}], on_type: {on_type}, state: {state}}}"
 
 
 @UNCONNECTED

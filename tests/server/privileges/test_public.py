@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.server.privileges.test_default_privileges import format_default, format_grant
+from tests.support.grant_entries import format_default, format_grant
 from tests.support.harness import UNCONNECTED, Database
 
 #: Manual grants to PUBLIC, as SQL. PostgreSQL makes none of them by default.

@@ -27,6 +27,7 @@ from hypothesis import strategies as st
 
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.hypothesis_settings import create_settings
+from tests.support.savepoints import run_under_savepoint
 from tests.support.strategies import quote
 from tests.support.zygote import engine
 
@@ -174,27 +175,6 @@ def manifests(draw: st.DrawFn, version: int, attributes: dict[str, dict[str, boo
             manifest.setdefault("grants", []).append(rule)
     manifest["roles"] = [{"name": name, **declaration} for name, declaration in declared.items()]
     return manifest
-
-
-def run_under_savepoint(connection: psycopg.Connection[Any], statement: str) -> str | None:
-    """Run a statement under a savepoint. Return its SQLSTATE if it fails or warns."""
-    warnings: list[str] = []
-
-    def note_warning(diagnostic: Any) -> None:
-        if diagnostic.severity_nonlocalized == "WARNING":
-            warnings.append(diagnostic.sqlstate)
-
-    connection.add_notice_handler(note_warning)
-    connection.execute("SAVEPOINT one")
-    try:
-        connection.execute(statement)
-    except psycopg.Error as exc:
-        connection.execute("ROLLBACK TO one")
-        return exc.sqlstate
-    finally:
-        connection.remove_notice_handler(note_warning)
-    connection.execute("RELEASE one")
-    return warnings[0] if warnings else None
 
 
 def begin_example(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str | None:

@@ -18,9 +18,9 @@ import pytest
 from hypothesis import event, given, note
 from hypothesis import strategies as st
 
-from tests.server.access.test_access import ROLES, try_databases
-from tests.server.properties.test_reconcile import Trial, examples
+from tests.support.access_strategies import ROLES, try_databases
 from tests.support.harness import Cluster, Database, Result, Runner
+from tests.support.properties import Trial, examples
 from tests.support.strategies import cases
 from tests.support.zygote import engine
 

@@ -16,9 +16,9 @@ import yaml
 from hypothesis import given, note
 from hypothesis import strategies as st
 
-from tests.server.properties.test_reconcile import Trial, examples
 from tests.support import oracle
 from tests.support.harness import Cluster, Database, Runner
+from tests.support.properties import Trial, examples
 from tests.support.strategies import (
     DEFAULT_KEYWORD,
     PRIVILEGES,

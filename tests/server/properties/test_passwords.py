@@ -17,9 +17,9 @@ import unicodedata
 from hypothesis import assume, given, note
 from hypothesis import strategies as st
 
-from tests.server.properties.test_reconcile import examples
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.passwords import K, find_password_statements
+from tests.support.properties import examples
 
 #: Characters that SASLprep treats specially.
 EDGES = (

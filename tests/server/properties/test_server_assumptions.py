@@ -13,8 +13,8 @@ import pytest
 from hypothesis import given, note
 from hypothesis import strategies as st
 
-from tests.server.properties.test_reconcile import examples
 from tests.support.harness import Cluster, Database, Runner
+from tests.support.properties import examples
 from tests.support.strategies import NAMES, quote
 from tests.support.zygote import engine
 

@@ -22,7 +22,7 @@ import psycopg
 from hypothesis import given, note
 from hypothesis import strategies as st
 
-from tests.server.access.test_access import ROLES, databases
+from tests.support.access_strategies import ROLES, databases
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.hypothesis_settings import create_settings
 

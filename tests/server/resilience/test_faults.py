@@ -21,11 +21,11 @@ from typing import Any
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
 
-from tests.server.resilience.test_unattended import APP, TURN, holder, through_proxy
 from tests.support import faults, patches
 from tests.support.fault_plans import FaultPlan
 from tests.support.faults import AtMoment, Fault, Trial
 from tests.support.harness import Cluster, Database, Runner, start_another_server
+from tests.support.interference import APP, TURN, holder, through_proxy
 from tests.support.passwords import KEY
 from tests.support.unit.arguments import as_arguments
 from tests.support.wire import Stop

@@ -16,12 +16,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.server.resilience.test_unattended import APP, TURN, holder, through_proxy
-from tests.server.retirement.test_retirements_in_all_databases import MANIFEST, Others, create_objects, others  # noqa: F401
 from tests.support import preludes
 from tests.support.fault_plans import FaultPlan
 from tests.support.harness import Database
 from tests.support.hostile_database import set_traps
+from tests.support.interference import APP, TURN, holder, through_proxy
+from tests.support.other_databases import MANIFEST, Others, create_objects
 
 
 @pytest.fixture
@@ -105,7 +105,7 @@ def test_invalid_argument_types_avoid_the_traps(hostile: Database) -> None:
     assert result.error_code == "object_missing", result
 
 
-def test_script_for_several_databases_avoids_the_traps(db: Database, others: Others, tmp_path: Path) -> None:  # noqa: F811
+def test_script_for_several_databases_avoids_the_traps(db: Database, others: Others, tmp_path: Path) -> None:
     """psql connects to the other database and back, and also sends queries before its transactions."""
     create_objects(others("_b"))
     session = db.connect(dbname=f"{db.name}_b")

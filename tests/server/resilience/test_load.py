@@ -22,8 +22,8 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.server.resilience.test_unattended import holder, run_while_locked
 from tests.support.harness import Database, Result
+from tests.support.interference import holder, run_while_locked
 
 DATABASES = 4
 RUNS = 20

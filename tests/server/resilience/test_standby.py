@@ -13,13 +13,13 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-import psycopg
 import pytest
 
-from tests.server.resilience.test_unattended import Proxy
 from tests.support import patches, preludes, servers
 from tests.support.harness import MODULE, Background, Cluster, Database, Result, Runner, module_environment, parse
+from tests.support.interference import Proxy
 from tests.support.servers import PASSWORD
+from tests.support.standbys import open_session, wait_for_replay
 
 STANDBY = "this server is a standby and there is something to do"
 ALONE = "synchronous_standby_names is set and no synchronous standby is attached: COMMIT waits until one is"
@@ -71,24 +71,6 @@ def connect_to_several(*hosts_: servers.Server, **more: Any) -> dict[str, Any]:
         "port": ",".join(str(server_.port) for server_ in hosts_),
     }
     return {"login_unix_socket": None, "login_port": None, "connect_params": {**hosts, **more}}
-
-
-def open_session(server: servers.Server, dbname: str = "postgres") -> psycopg.Connection[Any]:
-    return psycopg.connect(
-        host=server.socket_directory, port=server.port, user="postgres", dbname=dbname, autocommit=True
-    )
-
-
-def wait_for_replay(db: Database, standby: servers.Server) -> None:
-    """Wait until the standby has replayed the changes of the primary."""
-    lsn = db.value("SELECT pg_current_wal_lsn()::text")
-    with open_session(standby) as connection:
-        for _attempt in range(1000):
-            (done,) = connection.execute("SELECT pg_last_wal_replay_lsn() >= %s::pg_lsn", [lsn]).fetchone() or (False,)
-            if done:
-                return
-            time.sleep(0.01)
-    raise AssertionError("the standby does not follow")
 
 
 def promote(server: servers.Server) -> None:

@@ -9,23 +9,18 @@ from __future__ import annotations
 import os
 import signal
 import time
-from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 import psycopg
 import pytest
 from psycopg import sql
 
-from tests.server.resilience.test_unattended import TURN, run_while_locked, through_proxy
 from tests.support import patches
 from tests.support.harness import Database, Result
+from tests.support.interference import TURN, run_while_locked, through_proxy
+from tests.support.other_databases import MANIFEST, RETIRE, Others, Session, create_objects
 
-Session: TypeAlias = "psycopg.Connection[Any]"
-Others: TypeAlias = Callable[[str], Session]
-
-RETIRE = {"role": "old", "reassign_owned_to": "heir", "drop_owned": True}
-MANIFEST: dict[str, Any] = {"roles": [{"name": "heir"}], "retirements": [RETIRE]}
 #: The statements for MANIFEST in the connected database.
 HERE = ['REASSIGN OWNED BY "old" TO "heir"', 'DROP OWNED BY "old"', 'DROP ROLE "old"']
 
@@ -33,41 +28,6 @@ ENDING = [*HERE[:-1], 'DROP ROLE "old" /* ends the sessions of old */']
 
 #: The remark of DROP OWNED in a database with objects of every kind.
 SWEPT = " /* deletes policies: mine on public.kept; destroys: user mapping for old on server srv */"
-
-
-@pytest.fixture
-def others(db: Database) -> Iterator[Others]:
-    """Return a function that creates further databases, which are dropped after the test."""
-    names: list[str] = []
-
-    def make(suffix: str) -> Session:
-        names.append(db.name + suffix)
-        name = sql.Identifier(names[-1])
-        db.connection.execute(sql.SQL("CREATE DATABASE {} {}").format(name, sql.SQL(db.cluster.template)))
-        return db.connect(dbname=names[-1])
-
-    db.sql("CREATE ROLE old LOGIN", "CREATE ROLE heir", "CREATE ROLE friend")
-    yield make
-    for name in names:
-        db.connection.execute(sql.SQL("DROP DATABASE IF EXISTS {} WITH (FORCE)").format(sql.Identifier(name)))
-
-
-def create_objects(session: Session, role: str = "old") -> None:
-    """Create objects, privileges, default privileges, a policy and a user mapping of the role."""
-    session.execute(
-        sql.SQL(
-            """CREATE SCHEMA s AUTHORIZATION {role}; CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO {role};
-               CREATE TABLE public.kept (a int); GRANT SELECT ON public.kept TO {role}; GRANT UPDATE (a) ON public.kept TO {role};
-               ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO {role};
-               ALTER DEFAULT PRIVILEGES FOR ROLE {role} GRANT SELECT ON TABLES TO friend;
-               CREATE POLICY mine ON public.kept TO {role};
-               CREATE POLICY shared ON public.kept TO {role}, friend;
-               CREATE FOREIGN DATA WRAPPER w; CREATE SERVER srv FOREIGN DATA WRAPPER w;
-               CREATE USER MAPPING FOR {role} SERVER srv;
-               SELECT lo_create(4711)"""
-        ).format(role=sql.Identifier(role))
-    )  # fmt: skip
-    session.execute(sql.SQL("ALTER LARGE OBJECT 4711 OWNER TO {}").format(sql.Identifier(role)))
 
 
 def count_dependencies(db: Database, role: str = "old") -> int:

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.server.roles.test_memberships import IN_G, build_edge, new, old
 from tests.support.harness import UNCONNECTED, Database
+from tests.support.memberships import IN_G, build_edge, new, old
 
 
 @pytest.mark.slow

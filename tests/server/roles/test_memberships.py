@@ -9,18 +9,7 @@ from __future__ import annotations
 import pytest
 
 from tests.support.harness import UNCONNECTED, Database
-
-GM = "roles: [{name: g}, {name: m}]\n"
-IN_G = GM + "memberships: [{role: g, members: [{name: m}]}]\n"
-
-new = pytest.mark.versions(min=16)
-old = pytest.mark.versions(max=15)
-
-
-def build_edge(db: Database, group: str, member: str, grantor: str = "postgres", admin: bool = False, inherit: bool = True,
-         set_: bool = True) -> tuple[object, ...]:  # fmt: skip
-    """Return a membership as `db.edges()` does on this version."""
-    return (group, member, grantor, admin, *((inherit, set_) if db.version >= 16 else ()))
+from tests.support.memberships import GM, IN_G, build_edge, new, old
 
 
 @pytest.mark.each_version

@@ -19,10 +19,10 @@ import psycopg
 import pytest
 import yaml
 
-from tests.server.resilience.test_standby import wait_for_replay
 from tests.support import servers
 from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
 from tests.support.paths import CHECKOUT, DATA
+from tests.support.standbys import wait_for_replay
 
 #: Ways to use a privilege that are easy to miss, and a workload that uses 28 of some 240 privileges.
 CASES, WHOLE = yaml.safe_load((DATA / "usage_cases.yml").read_text(encoding="utf-8")).values()

@@ -6,28 +6,14 @@
 
 from __future__ import annotations
 
-import hashlib
 import re
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.sealed import KEY_SETTING, PRELUDE, seal
+from ansible_collections.pg_access.reconcile.tests.support.unit.passwords import opened
 
 KEY = "0123456789abcdef" * 4
 SECRET = "ALTER ROLE \"app\" PASSWORD 'hush größe'"
-
-
-def opened(block: str, key: str) -> bytes:
-    """What the block's own loop makes of its bytes."""
-    match = re.search(r"sealed bytea := '\\x([0-9a-f]*)'", block)
-    number = re.search(r"int4send\((\d+)\)", block)
-    assert match
-    assert number
-    sealed = bytes.fromhex(match.group(1))
-    pad = b""
-    for part in range(len(sealed) // 32 + 1):
-        counters = int(number.group(1)).to_bytes(4, "big") + part.to_bytes(4, "big")
-        pad += hashlib.sha256(bytes.fromhex(key) + counters).digest()
-    return bytes(left ^ right for left, right in zip(sealed, pad))
 
 
 @pytest.mark.parametrize("length", [1, 31, 32, 33, 63, 64, 65, 1000])

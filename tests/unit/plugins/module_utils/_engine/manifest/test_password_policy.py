@@ -6,9 +6,7 @@
 
 from __future__ import annotations
 
-import base64
 import hashlib
-import hmac
 from typing import Any
 
 import pytest
@@ -23,19 +21,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manife
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Password, Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.report import Report
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
+from ansible_collections.pg_access.reconcile.tests.support.unit.passwords import scram
 
 HUSH = "hush-hush"
-
-
-def scram(password: str, iterations: int = 4096) -> str:
-    """A verifier as PostgreSQL stores it."""
-    salt = b"0123456789abcdef"
-    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, max(iterations, 1))
-    client = hmac.new(salted, b"Client Key", hashlib.sha256).digest()
-    server = hmac.new(salted, b"Server Key", hashlib.sha256).digest()
-    stored = hashlib.sha256(client).digest()
-    parts = [base64.b64encode(part).decode() for part in (salt, stored, server)]
-    return f"SCRAM-SHA-256${iterations}:{parts[0]}${parts[1]}:{parts[2]}"
 
 
 def policy(raw: dict[str, Any]) -> Policy:

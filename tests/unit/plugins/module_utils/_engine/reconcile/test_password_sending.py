@@ -41,11 +41,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.send_passwords import hide_passwords
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, writes
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
-from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
-from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils._engine.db.test_sealed import opened
-from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils._engine.manifest.test_password_policy import (
+from ansible_collections.pg_access.reconcile.tests.support.unit.passwords import (
+    opened,
     scram,
 )
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 psycopg = pytest.importorskip("psycopg")
 

@@ -59,10 +59,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.goals import ApplyManifest
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
-from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
-from ansible_collections.pg_access.reconcile.tests.unit.plugins.module_utils._engine.manifest.test_password_policy import (
+from ansible_collections.pg_access.reconcile.tests.support.unit.passwords import (
     scram,
 )
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 KEY, OTHER_KEY = b"k" * 16, b"o" * 16
 KEYED = PasswordOptions(key=KEY)

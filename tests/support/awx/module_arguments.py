@@ -1,0 +1,45 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Validate arguments with the argument specs of the awx.awx modules."""
+
+from __future__ import annotations
+
+import importlib
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible.module_utils.common.arg_spec import ModuleArgumentSpecValidator
+
+
+class _Caught(Exception):
+    """In the place of what a module would do with its arguments."""
+
+
+def argument_problems(collections: Path, module: str, arguments: dict[str, Any]) -> list[str]:
+    """What the module of awx.awx says to arguments."""
+    # The package is there already, for the tests' own collection.
+    package, folder = importlib.import_module("ansible_collections"), str(collections / "ansible_collections")
+    if folder not in package.__path__:
+        package.__path__.append(folder)
+    program = importlib.import_module(f"ansible_collections.awx.awx.plugins.modules.{module}")
+    caught: dict[str, Any] = {}
+
+    def stub(**words: Any) -> None:
+        caught.update(words)
+        raise _Caught
+
+    original = program.ControllerAPIModule
+    program.ControllerAPIModule = stub  # type: ignore[attr-defined]
+    try:
+        with pytest.raises(_Caught):
+            program.main()
+    finally:
+        program.ControllerAPIModule = original  # type: ignore[attr-defined]
+    rules_of = {name: caught[name] for name in ("mutually_exclusive", "required_if") if name in caught}
+    messages: list[str] = (
+        ModuleArgumentSpecValidator(caught["argument_spec"], **rules_of).validate(arguments).error_messages
+    )
+    return messages

@@ -440,8 +440,8 @@ planner/sql/order.py:
 planner/sql/privileges.py:
   - fault: A grantor loses the schema before it can revoke what it gave there
     in: compose_revokes
-    replace: for last in (False, True)
-    with: for last in (True, False)
+    replace: "for on_containers in (False, True)"
+    with: "for on_containers in (True, False)"
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_statements_come_in_the_documented_order_whatever_the_order_of_the_changes
   - fault: Functions that share their name with one that has result columns cannot be granted
     in: _quote_object
@@ -468,14 +468,14 @@ model/quoting.py:
 
 planner/sql/defaults.py:
   - fault: Default privileges for one schema count in every schema
-    in: _form_of
+    in: _get_form
     replace: change.schema is None,
     with: 'False,'
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_alike_default_privileges_share_schemas_and_grantees_but_not_the_global_layer
 
 planner/sql/memberships.py:
   - fault: A membership cannot be removed because others depend on it
-    in: sort_into_steps
+    in: _rank_removal
     replace: -change.depth
     with: change.depth
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_memberships_that_depend_on_an_early_removal_are_revoked_before_it

@@ -4,20 +4,20 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read what a cluster has: roles, memberships, schemas, databases, parameters and passwords, but no objects."""
+"""Read cluster-level state: roles, memberships, schemas, databases, parameters and password verifiers."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
-from ..common.timestamps import INFINITY, from_microseconds, parse_catalog_timestamp
+from ..common.timestamps import INFINITY
 from ..db.queries import EXPLODED, NESTED_LOGS, SESSION, SYSTEM_IDENTIFIER, Acls, Query, fetch
-from ..model.settings import fold_name, is_custom
+from ..model.settings import is_custom
 from ..model.snapshot import (
     Database,
     Identity,
@@ -28,14 +28,13 @@ from ..model.snapshot import (
     Schema,
     Server,
     Setting,
-    Snapshot,
 )
 
 _CLOCK = "(extract(epoch FROM now()) * 1000000)::int8"
 
-# Sessions outlive their role. The role of a new session can be younger than the snapshot, and pg_get_userbyid looks
-# past that. The last column is MaxBackends without connections (InitializeMaxBackends in postinit.c), which determines
-# the size of the lock table from PostgreSQL 19 on.
+# A session can outlive its role. The role of a new session can also be newer than the snapshot, but pg_get_userbyid()
+# still finds that one. The last column is the part of MaxBackends that is not for connections (InitializeMaxBackends
+# in postinit.c), which contributes to the fixed size of the lock table in PostgreSQL 19.
 _SERVER = f"""
 SELECT current_setting('server_version'),
        current_database(),
@@ -76,7 +75,7 @@ FROM pg_database WHERE datname = current_database()
 
 _VERIFIERS = "SELECT oid::int8, rolpassword FROM pg_authid WHERE oid = ANY(%s::oid[])"
 
-# A login can give itself settings of up to a gigabyte, which the server then cannot send.
+# A login can give itself settings of up to a gigabyte, which the server cannot send, so long values are truncated.
 _ROLES = """
 SELECT r.oid::int8, r.rolname, r.rolsuper, r.rolinherit, r.rolcreaterole, r.rolcreatedb, r.rolcanlogin,
        r.rolreplication, r.rolbypassrls, r.rolconnlimit,
@@ -94,7 +93,7 @@ SELECT roleid::int8, member::int8, grantor::int8, admin_option{options}
 FROM pg_auth_members
 """
 
-# Runs leave temporary and TOAST schemas alone.
+# Temporary and TOAST schemas are never managed.
 _SCHEMAS = r"""
 SELECT oid::int8, nspname, nspowner::int8, nspacl IS NOT NULL, {exploded}
 FROM pg_namespace
@@ -107,111 +106,182 @@ FROM pg_database
 WHERE datname = current_database() OR datname = ANY(%s)
 """.format(exploded=EXPLODED.format(acl="coalesce(datacl, acldefault('d', datdba))"))
 
-# Some 400 rows. pg_settings leaves out what only superusers may see, and what SHOW ALL hides.
+# About 400 rows. pg_settings omits superuser-only parameters and those that SHOW ALL hides.
 _SETTINGS = "SELECT name, context FROM pg_settings"
 _SETTING_GRANTS = """
 SELECT n.name FROM unnest(%s::text[]) AS n(name) WHERE has_parameter_privilege(n.name, 'SET')
 """
 
 
-def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of: Sequence[str] = ()) -> Snapshot:
-    """Return a state without objects, in two round trips. Which schemas matter is decided on it.
+class _ServerRow(NamedTuple):
+    """The columns of ``_SERVER``."""
 
-    It has the connected database and the named ones. ``verifiers_of`` are roles whose stored passwords are read if the
-    admin login may do that.
+    full_version: str
+    database: str
+    database_oid: int
+    can_read_identifier: bool
+    in_recovery: bool
+    session_user: int
+    current_user: int
+    process: int
+    clock: int
+    createrole_self_grant: str | None
+    password_encryption: str
+    can_use_plpgsql: bool
+    nested_logs: list[str]
+    can_read_verifiers: bool
+    orphaned_sessions: list[str]
+    audit_role: str | None
+    synchronous: bool
+    max_locks_per_transaction: int
+    max_transactions: int
+    background_processes: int | None
+
+
+def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of: Sequence[str] = ()) -> Snapshot:
+    """Return the state of the cluster without any schema objects, in at most two round trips.
+
+    Args:
+        connection: A connection with an open transaction.
+        databases: The databases to read in addition to the connected one.
+        verifiers_of: The roles whose password verifiers to read, if the admin login is allowed to.
     """
     version = connection.info.server_version // 10000
-    options = ", inherit_option, set_option" if version >= 16 else ""
-    ((server,), roles, memberships, schemas, database_rows) = fetch(
+    option_columns = ", inherit_option, set_option" if version >= 16 else ""
+    server_rows, role_rows, membership_rows, schema_rows, database_rows = fetch(
         connection,
         [
             (_SERVER, ()),
             (_ROLES, ()),
-            (_MEMBERSHIPS.format(options=options), ()),
+            (_MEMBERSHIPS.format(options=option_columns), ()),
             (_SCHEMAS, ()),
             (_DATABASES, (sorted(databases),)),
         ],
     )
-    full_version, database, database_oid, may_identify, in_recovery, session_user, current_user, *rest = server
-    process, clock, self_grant, encryption, sealing, logs, may_read, strays, audit_role, *more = rest
-    synchronous, *locks = more
-    by_oid = {row[0]: _read_role(row) for row in roles}
-    queries: dict[str, Query] = {}
-    if may_identify:
-        queries["identifier"] = (SYSTEM_IDENTIFIER, ())
-    # By OID, because the database's encoding may lack characters of a name that the manifest has.
-    logins = [role.oid for role in by_oid.values() if role.name in verifiers_of]
-    if logins and may_read:
-        queries["verifiers"] = (_VERIFIERS, (logins,))
-    answers = dict(zip(queries, fetch(connection, list(queries.values())))) if queries else {}
-    identifier = answers["identifier"][0][0] if may_identify else ""
-    acls = Acls()
+    server = _ServerRow(*server_rows[0])
+    roles = {row[0]: _decode_role(row) for row in role_rows}
+    memberships = [Membership(*row) for row in membership_rows]
+    memberships.sort(key=lambda row: (row.group, row.member, row.grantor))
+
+    decode_acl = Acls()
+    schemas = {}
+    for oid, name, owner, explicit, acl in schema_rows:
+        schemas[oid] = Schema(oid, name, owner, decode_acl(acl, explicit))
+    databases_by_oid = {}
+    for oid, name, owner, explicit, acl in database_rows:
+        databases_by_oid[oid] = Database(oid, name, owner, decode_acl(acl, explicit))
+
+    system_identifier, verifiers = _read_restricted(connection, server, roles, verifiers_of)
     return Snapshot(
-        server=Server(
-            version=version,
-            full_version=full_version,
-            database=database,
-            database_oid=database_oid,
-            system_identifier=identifier,
-            in_recovery=in_recovery,
-            session_user=session_user,
-            current_user=current_user,
-            process=process,
-            clock=from_microseconds(clock),
-            self_grant=frozenset(re.findall("inherit|set", (self_grant or "").lower())),
-            audit_role=audit_role or None,
-            synchronous=synchronous,
-            lock_table=LockTable(*locks),
-        ),
-        roles=by_oid,
-        memberships=tuple(
-            sorted((Membership(*row) for row in memberships), key=lambda m: (m.group, m.member, m.grantor))
-        ),
-        schemas={oid: Schema(oid, name, owner, acls(acl, explicit)) for oid, name, owner, explicit, acl in schemas},
-        databases={
-            oid: Database(oid, name, owner, acls(acl, explicit)) for oid, name, owner, explicit, acl in database_rows
-        },
-        stray_sessions=tuple(strays),
+        server=_decode_server(server, version, system_identifier),
+        roles=roles,
+        memberships=tuple(memberships),
+        schemas=schemas,
+        databases=databases_by_oid,
+        stray_sessions=tuple(server.orphaned_sessions),
         passwords=PasswordFacts(
-            verifiers=dict(answers.get("verifiers", ())) if verifiers_of and may_read else None,
-            encryption=encryption,
-            sealing=sealing,
-            logs=tuple(logs),
+            verifiers=verifiers,
+            encryption=server.password_encryption,
+            sealing=server.can_use_plpgsql,
+            logs=tuple(server.nested_logs),
         ),
     )
 
 
-def _read_role(row: tuple[Any, ...]) -> Role:
-    *values, until, comment, config = row
-    if until is None:
-        until = INFINITY
-    else:
-        until = parse_catalog_timestamp(until)
-    # The items read name=value, and no name has an equals sign.
-    values += [until, comment, dict(item.split("=", 1) for item in config or ())]
+def _read_restricted(
+    connection: Connection, server: _ServerRow, roles: Mapping[int, Role], verifiers_of: Sequence[str]
+) -> tuple[str, dict[int, str | None] | None]:
+    """Return the system identifier and the verifiers. Without the privileges, they are empty and None, respectively."""
+    queries: dict[str, Query] = {}
+    if server.can_read_identifier:
+        queries["identifier"] = (SYSTEM_IDENTIFIER, ())
+    # Query by OID, because a name in the manifest may not be representable in the database's encoding.
+    logins = [role.oid for role in roles.values() if role.name in verifiers_of]
+    if logins and server.can_read_verifiers:
+        queries["verifiers"] = (_VERIFIERS, (logins,))
+
+    results = {}
+    if queries:
+        results = dict(zip(queries, fetch(connection, list(queries.values()))))
+
+    system_identifier = ""
+    if server.can_read_identifier:
+        system_identifier = results["identifier"][0][0]
+    verifiers = None
+    if verifiers_of and server.can_read_verifiers:
+        verifiers = dict(results.get("verifiers", ()))
+    return system_identifier, verifiers
+
+
+def _decode_server(row: _ServerRow, version: int, system_identifier: str) -> Server:
+    self_grant = (row.createrole_self_grant or "").lower()
+    return Server(
+        version=version,
+        full_version=row.full_version,
+        database=row.database,
+        database_oid=row.database_oid,
+        system_identifier=system_identifier,
+        in_recovery=row.in_recovery,
+        session_user=row.session_user,
+        current_user=row.current_user,
+        process=row.process,
+        clock=row.clock,
+        self_grant=frozenset(re.findall("inherit|set", self_grant)),
+        audit_role=row.audit_role or None,
+        synchronous=row.synchronous,
+        lock_table=LockTable(row.max_locks_per_transaction, row.max_transactions, row.background_processes),
+    )
+
+
+def _decode_role(row: tuple[Any, ...]) -> Role:
+    *values, valid_until, comment, config_items = row
+    if valid_until is None:
+        valid_until = INFINITY
+    elif valid_until.lstrip("-") != INFINITY:
+        valid_until = int(valid_until)
+
+    config = {}
+    for item in config_items or ():
+        name, value = item.split("=", 1)  # A parameter name cannot contain an equals sign.
+        config[name] = value
+    values += [valid_until, comment, config]
     return Role(*values)
 
 
 def read_identity(connection: Connection) -> Identity:
-    """Return which cluster and database the open transaction is in, in two round trips."""
-    (((may_identify, database, database_oid, process, clock),),) = fetch(connection, [(_IDENTITY, ())])
-    identifier = ""
-    if may_identify:
-        (((identifier,),),) = fetch(connection, [(SYSTEM_IDENTIFIER, ())])
-    return Identity(identifier, database, database_oid, process, from_microseconds(clock))
+    """Identify the cluster, database and session of the open transaction, in at most two round trips."""
+    (rows,) = fetch(connection, [(_IDENTITY, ())])
+    can_read_identifier, database, database_oid, process, clock = rows[0]
+    system_identifier = ""
+    if can_read_identifier:
+        (rows,) = fetch(connection, [(SYSTEM_IDENTIFIER, ())])
+        system_identifier = rows[0][0]
+    return Identity(system_identifier, database, database_oid, process, clock)
 
 
 def read_settings(connection: Connection, names: Iterable[str]) -> Mapping[str, Setting]:
-    """Return the server's parameters, and which of these names the admin login holds SET on: one round trip."""
+    """Return the server's configuration parameters by case-folded name, in one round trip.
+
+    Args:
+        connection: A connection with an open transaction.
+        names: The parameters for which to check whether the admin login has the SET privilege.
+    """
     version = connection.info.server_version // 10000
-    queries: list[Query] = [(_SETTINGS, ())]
     if version >= 15:
-        queries.append((_SETTING_GRANTS, (sorted(names),)))
-    rows, *grants = fetch(connection, queries)
-    contexts = {name: context for name, (context, since) in HIDDEN_SETTINGS.items() if since <= version}
-    contexts.update(rows)
-    settings = {fold_name(name): Setting(name, context) for name, context in contexts.items()}
-    for (name,) in grants[0] if grants else ():
-        if name in settings or is_custom(name):
-            settings[name] = replace(settings.get(name, Setting(name, "custom")), granted=True)
+        rows, granted = fetch(connection, [(_SETTINGS, ()), (_SETTING_GRANTS, (sorted(names),))])
+    else:
+        (rows,) = fetch(connection, [(_SETTINGS, ())])
+        granted = []
+
+    settings = {}
+    for name, (context, since) in HIDDEN_SETTINGS.items():
+        if since <= version:
+            settings[fold_name(name)] = Setting(name, context)
+    for name, context in rows:
+        settings[fold_name(name)] = Setting(name, context)
+    for (name,) in granted:
+        if name in settings:
+            settings[name] = replace(settings[name], granted=True)
+        elif is_custom(name):
+            settings[name] = Setting(name, "custom", granted=True)
     return settings

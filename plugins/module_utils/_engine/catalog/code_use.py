@@ -4,11 +4,11 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read what views, policies, constraints and other stored expressions use, according to pg_depend.
+"""Read the functions and relations that views, policies, constraints and other stored expressions use.
 
-pg_depend says that an object refers to another one, but not from which clause, or whether it only mentions the OID as a
-constant. Where that matters, the queries also look for the OID in the stored expression. PostgreSQL's own objects (OIDs
-below 16384) are ignored. docs/who-has-access.md lists the dependency types.
+pg_depend records that one object refers to another, but not from which clause, or whether the OID merely appears as a
+constant. Where that matters, the queries also search the stored expression for the OID. Built-in objects (OIDs below
+16384) are ignored. docs/who-has-access.md lists the dependency types.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from __future__ import annotations
 import json
 from collections import defaultdict
 from collections.abc import Iterable
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..common.driver import Connection, psycopg
 from ..db.queries import fetch
@@ -218,10 +218,21 @@ _COMMANDS = {
 }
 
 
-def read_code_use(connection: Connection, *, optional: bool = False) -> CodeUse:
-    """Return what views and other stored expressions use. This takes one round trip.
+class _PolicyUse(NamedTuple):
+    """A function, or a column of another relation, that a policy clause refers to."""
 
-    ``pg_relation_is_updatable`` locks each view. If that times out and the result is ``optional``, it is empty.
+    is_function: bool
+    oid: int
+    column: str | None
+
+
+def read_code_use(connection: Connection, *, optional: bool = False) -> CodeUse:
+    """Return the objects that views and other stored expressions use, in one round trip.
+
+    Args:
+        connection: A connection with an open transaction.
+        optional: Return an empty result instead of failing on a lock timeout, which can occur because
+            pg_relation_is_updatable() locks each view.
     """
     queries = (
         _NO_JIT,
@@ -237,70 +248,101 @@ def read_code_use(connection: Connection, *, optional: bool = False) -> CodeUse:
         _POLICY_USES,
     )
     try:
-        _setting, *results = fetch(connection, [(query, ()) for query in queries], recover=optional)
+        results = fetch(connection, [(query, ()) for query in queries], recover=optional)
     except psycopg.errors.LockNotAvailable:
         if not optional:
             raise
         return CodeUse()
-    views, triggers, referenced, relation_calls, function_calls, keys, parents, secured, policies, uses = results
-    calls = (
-        ((relation, privilege), (function, caller))
-        for relation, privileges, function, caller in relation_calls
-        for privilege in privileges.split()
-    )
+
+    rows = dict(zip(queries, results))
     return CodeUse(
-        views=tuple(_decode_view(*row) for row in views),
-        trigger_functions=frozenset(oid for (oid,) in triggers),
-        referenced=frozenset(oid for (oid,) in referenced),
-        relation_calls=_collect(calls),
-        function_calls=_collect((caller, (function, as_owner)) for caller, function, as_owner in function_calls),
-        foreign_keys=_collect(((table, privilege), ForeignKeyCheck(*check)) for table, privilege, *check in keys),
-        row_security=_decode_row_security(secured, policies, uses),
-        parents=_collect((child, (parent, is_partition)) for child, parent, is_partition in parents),
+        views=tuple(_decode_view(row) for row in rows[_VIEWS]),
+        trigger_functions=frozenset(oid for (oid,) in rows[_TRIGGER_FUNCTIONS]),
+        referenced=frozenset(oid for (oid,) in rows[_REFERENCED]),
+        relation_calls=_decode_relation_calls(rows[_RELATION_CALLS]),
+        function_calls=_group_by_first_column(rows[_FUNCTION_CALLS]),
+        foreign_keys=_decode_foreign_keys(rows[_FOREIGN_KEYS]),
+        row_security=_decode_row_security(rows[_ROW_SECURITY], rows[_POLICIES], rows[_POLICY_USES]),
+        parents=_group_by_first_column(rows[_PARENTS]),
     )
 
 
-def _collect(pairs: Iterable[tuple[Any, Any]]) -> dict[Any, list[Any]]:
-    found = defaultdict(list)
-    for key, value in pairs:
-        found[key].append(value)
-    return dict(found)
+def _group_by_first_column(rows: _Rows) -> dict[int, list[Any]]:
+    groups: dict[int, list[Any]] = {}
+    for row in rows:
+        groups.setdefault(row[0], []).append(row[1:])
+    return groups
 
 
-def _list_columns(pairs: Iterable[tuple[Any, str | None]]) -> dict[Any, tuple[str, ...]]:
-    """Group column names by relation. None stands for a reference to the relation itself."""
-    return {relation: tuple(filter(None, names)) for relation, names in _collect(pairs).items()}
+def _decode_relation_calls(rows: _Rows) -> dict[tuple[int, str], list[tuple[int, str]]]:
+    calls: dict[tuple[int, str], list[tuple[int, str]]] = {}
+    for relation, privileges, function, caller in rows:
+        for privilege in privileges.split():
+            calls.setdefault((relation, privilege), []).append((function, caller))
+    return calls
 
 
-def _decode_view(
-    view: int, schema: int, by_user: bool, automatic: int, by_trigger: int, instead: int, relations: str | None
-) -> ViewUse:
-    rows = json.loads(relations or "[]")
-    mentioned = _list_columns(((oid, namespace), column) for oid, namespace, column, _is_source in rows)
-    sources = _list_columns((oid, column) for oid, _namespace, column, is_source in rows if is_source)
-    used = tuple((oid, namespace, columns) for (oid, namespace), columns in mentioned.items())
-    return ViewUse(view, schema, by_user, (automatic, by_trigger), used, instead, sources)
+def _decode_foreign_keys(rows: _Rows) -> dict[tuple[int, str], list[ForeignKeyCheck]]:
+    checks: dict[tuple[int, str], list[ForeignKeyCheck]] = {}
+    for table, privilege, queried_table, constraint in rows:
+        checks.setdefault((table, privilege), []).append(ForeignKeyCheck(queried_table, constraint))
+    return checks
 
 
-def _decode_row_security(secured: _Rows, policies: _Rows, uses: _Rows) -> dict[int, RowSecurity]:
-    in_clause = _collect(
-        ((policy, clause), (is_function, oid, column))
-        for policy, is_function, oid, column, *found in uses
-        for clause, is_there in zip(("using", "check"), found)
-        if is_there
-    )
+def _add_column(columns: dict[Any, tuple[str, ...]], relation: object, column: str | None) -> None:
+    """Record a reference to a column, or to the relation itself if ``column`` is None."""
+    columns.setdefault(relation, ())
+    if column:
+        columns[relation] += (column,)
 
-    def decode_clause(policy: int, clause: str, always_true: bool | None) -> Clause | None:
-        if always_true is None:
-            return None
-        rows = in_clause.get((policy, clause), [])
-        functions = tuple(oid for is_function, oid, _column in rows if is_function)
-        relations = _list_columns((oid, column) for is_function, oid, column in rows if not is_function)
-        return Clause(always_true, functions, relations)
+
+def _decode_view(row: tuple[Any, ...]) -> ViewUse:
+    view, schema, security_invoker, auto_updatable, updatable_with_triggers, instead, references = row
+    mentioned: dict[tuple[int, int], tuple[str, ...]] = {}
+    sources: dict[int, tuple[str, ...]] = {}
+    for relation, namespace, column, is_source in json.loads(references or "[]"):
+        _add_column(mentioned, (relation, namespace), column)
+        if is_source:
+            _add_column(sources, relation, column)
+
+    relations = []
+    for (relation, namespace), columns in mentioned.items():
+        relations.append((relation, namespace, columns))
+    updatable = (auto_updatable, updatable_with_triggers)
+    return ViewUse(view, schema, security_invoker, updatable, tuple(relations), instead, sources)
+
+
+def _decode_row_security(tables: _Rows, policies: _Rows, uses: _Rows) -> dict[int, RowSecurity]:
+    using_uses = defaultdict(list)
+    check_uses = defaultdict(list)
+    for policy, is_function, oid, column, in_using, in_check in uses:
+        use = _PolicyUse(is_function, oid, column)
+        if in_using:
+            using_uses[policy].append(use)
+        if in_check:
+            check_uses[policy].append(use)
 
     by_table = defaultdict(list)
-    for oid, table, name, command, permissive, roles, using_true, check_true in policies:
-        using = decode_clause(oid, "using", using_true)
-        check = decode_clause(oid, "check", check_true) or using
+    for policy, table, name, command, permissive, roles, using_is_true, check_is_true in policies:
+        using = _decode_clause(using_is_true, using_uses[policy])
+        check = _decode_clause(check_is_true, check_uses[policy]) or using
         by_table[table].append(RowPolicy(name, _COMMANDS[command], permissive, tuple(roles), using, check))
-    return {table: RowSecurity(forced, tuple(by_table[table])) for table, forced in secured}
+
+    row_security = {}
+    for table, forced in tables:
+        row_security[table] = RowSecurity(forced, tuple(by_table[table]))
+    return row_security
+
+
+def _decode_clause(always_true: bool | None, uses: Iterable[_PolicyUse]) -> Clause | None:
+    """Return a USING or WITH CHECK clause. ``always_true`` is None if the policy has no such clause."""
+    if always_true is None:
+        return None
+    functions = []
+    relations: dict[int, tuple[str, ...]] = {}
+    for use in uses:
+        if use.is_function:
+            functions.append(use.oid)
+        else:
+            _add_column(relations, use.oid, use.column)
+    return Clause(always_true, tuple(functions), relations)

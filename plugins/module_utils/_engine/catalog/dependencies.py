@@ -4,11 +4,11 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read what depends on roles that a run may drop, in one round trip.
+"""Read the objects that depend on roles which a run may drop.
 
-Everything starts from index scans of pg_shdepend. A role that owns 10,000 tables, or has a privilege on each, takes
-0.2 s; 500 roles without anything take 0.04 s. Following what DROP OWNED would destroy through pg_depend takes 0.7 s for
-10,000 tables with keys, and counting the indexes that REASSIGN OWNED locks 0.2 s.
+All queries start from index scans of pg_shdepend. A role that owns 10,000 tables, or has a privilege on each, takes
+0.2 s, and 500 roles without dependencies take 0.04 s. For 10,000 tables with keys, following the effects of DROP OWNED
+through pg_depend takes 0.7 s, and counting the indexes that REASSIGN OWNED locks takes 0.2 s.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ from ..common.privileges import DEFAULT_ACL_KINDS
 from ..common.problems import NAMED
 from ..db.queries import EXPLODED, SESSION, Acls, Query, fetch
 from ..model.acl import Acl
-from ..model.dependencies import AclGroup, DefaultAclKey, Dependency, RoleDependencies, ServerSubscription, Wrapper
-from .owner_code import code_of, code_query
+from ..model.dependencies import AclGroup, DefaultAclKey, Dependency, ServerSubscription, Wrapper
+from .owner_code import compose_code_query, decode_code
 
-#: ACL, owner and catalog of the objects that pg_shdepend knows by these catalogs.
+#: For each catalog that pg_shdepend refers to: the ACL column, the owner column, and the catalog that has them.
 _ACLS = {
     "pg_class": ("relacl", "relowner", "pg_class"),
     "pg_proc": ("proacl", "proowner", "pg_proc"),
@@ -41,8 +41,8 @@ _ACLS = {
     "pg_parameter_acl": ("paracl", "10::oid", "pg_parameter_acl"),
 }
 
-#: Objects whose new owner needs CREATE on their schema unless a superuser runs REASSIGN OWNED, which does not ask for
-#: that of relations and types (AlterObjectOwner_internal in alter.c).
+#: The schema column of each catalog whose objects require the new owner to have CREATE on the schema, unless a
+#: superuser runs REASSIGN OWNED (AlterObjectOwner_internal in alter.c). Relations and types are exempt.
 _SCHEMAS = {
     "pg_proc": "pronamespace",
     "pg_operator": "oprnamespace",
@@ -55,8 +55,8 @@ _SCHEMAS = {
     "pg_ts_config": "cfgnamespace",
 }
 
-# Only objects of this database and shared ones are ``visible``. A subscription is a shared object, but from PostgreSQL
-# 19 on REASSIGN OWNED changes its owner in its own database only.
+# Only shared objects and those in the connected database are visible. A subscription is a shared object, but in
+# PostgreSQL 19 and later, REASSIGN OWNED changes its owner only when run in the subscription's database.
 _DEPENDENCIES = """
 WITH RECURSIVE all_dependencies AS (
     SELECT refobjid AS role, deptype::text, classid, objid, objsubid,
@@ -85,7 +85,8 @@ GROUP BY role, deptype, classid, datname
 ORDER BY 1, 4 NULLS FIRST, 2, 3
 """
 
-# Equal ACLs are exploded once. aclitem has no order, so grouping must hash, which it cannot with a sorted aggregate.
+# Identical ACLs are expanded only once. aclitem has no sort order, so the grouping must use hashing, which rules out
+# ordered aggregates.
 _ACL_GROUPS = f"""{_DEPENDENCIES}, acls AS ({{acls}})
 SELECT catalog, owner::int8, {EXPLODED.format(acl="g.acl")}, objects
 FROM (
@@ -116,7 +117,7 @@ LEFT JOIN pg_namespace AS n ON n.oid = defaclnamespace
 WHERE visible AND classid = 'pg_default_acl'::regclass
 """
 
-# The last column: whether the policy names only these roles.
+# The last column is true if the policy applies to no other roles.
 _POLICIES = f"""{_DEPENDENCIES}
 SELECT role::int8, relowner::int8, quote_ident(polname) || ' on ' || polrelid::regclass, p.polroles <@ %s::oid[]
 FROM dependencies
@@ -129,8 +130,8 @@ ORDER BY 1, 3
 _DESCRIPTION = "pg_describe_object(classid, objid, 0)"
 
 
-def _owned(columns: str, catalog: str, condition: str = "true", join: str = "") -> str:
-    """Compose a query for the rows of one catalog (``o``) that roles own."""
+def _select_owned(columns: str, catalog: str, condition: str = "true", join: str = "") -> str:
+    """Compose a query for the objects in one catalog that the roles own. The catalog has the alias ``o``."""
     return f"""
 SELECT DISTINCT role::int8, {columns}
 FROM owned JOIN {catalog} AS o ON o.oid = objid {join}
@@ -138,21 +139,21 @@ WHERE classid = '{catalog}'::regclass AND {condition}
 """
 
 
-_WRAPPERS = _DEPENDENCIES + _owned(
+_WRAPPERS = _DEPENDENCIES + _select_owned(
     "fdwname, " + EXPLODED.format(acl="coalesce(w.fdwacl, acldefault('F', w.fdwowner))"),
     "pg_foreign_server",
     join="JOIN pg_foreign_data_wrapper AS w ON w.oid = srvfdw",
 )
 
 # Without a user mapping for its owner or PUBLIC a subscription cannot connect (GetUserMapping in foreign.c).
-_SERVER_SUBSCRIPTIONS = _DEPENDENCIES + _owned(
+_SERVER_SUBSCRIPTIONS = _DEPENDENCIES + _select_owned(
     "quote_ident(subname), srvname, ARRAY(SELECT umuser::int8 FROM pg_user_mappings AS m WHERE m.srvid = f.oid)",
     "pg_subscription",
     join="JOIN pg_foreign_server AS f ON f.oid = subserver",
 )
 
-# A new owner's table is locked with its indexes, its TOAST table and that one's index (ATExecChangeOwner in
-# tablecmds.c), a composite type with its relation. Other objects are not locked.
+# Changing the owner locks a table with its indexes, its TOAST table and the TOAST index (ATExecChangeOwner in
+# tablecmds.c), and a composite type with its relation. Other objects are not locked.
 _REASSIGN_LOCKS = f"""{_DEPENDENCIES}
 SELECT role::int8, sum(locks)::int8
 FROM owned
@@ -173,13 +174,13 @@ WHERE usesysid = ANY(%s::oid[]) AND pid <> pg_backend_pid()
 GROUP BY usesysid
 """
 
-# -2 marks a database that was being dropped when the server stopped (from the minor releases of August 2023 on).
+# A connection limit of -2 marks an interrupted DROP DATABASE (since the minor releases of August 2023).
 _CLOSED_DATABASES = "SELECT datname FROM pg_database WHERE NOT datallowconn OR datconnlimit = -2"
 
-# What DROP OWNED, which has no CASCADE here, would refuse to destroy: other objects depend on it, or an extension needs
-# it. Objects that go with another one (deptype not n) are followed. An inner part of an object stands for that object
-# (findDependentObjects and reportDependentObjects in dependency.c). Partitions go with their table even if another role
-# owns them, so they are dependents too. Those have no objsubid.
+# The objects that make DROP OWNED without CASCADE fail: those that depend on a dropped object, and extensions that
+# contain one. Automatic and internal dependencies (deptype other than n) are followed, and an internal object is
+# reported as the object it belongs to (findDependentObjects and reportDependentObjects in dependency.c). Partitions
+# that another role owns would be dropped with their table, so they are reported too, with a NULL objsubid.
 _DEPENDENTS = f"""
 WITH RECURSIVE destroyed AS (
     SELECT refobjid AS role, classid, objid
@@ -228,95 +229,155 @@ GROUP BY role
 """
 
 
-def read_role_dependencies(
-    connection: Connection, roles: Iterable[int], destroyed: Iterable[int] = ()
-) -> RoleDependencies:
-    """Read what depends on some roles, in one round trip.
+def read_role_dependencies(connection: Connection, roles: Iterable[int], destroyed: Iterable[int] = ()) -> RoleDependencies:
+    """Return the objects, privileges and sessions that depend on some roles, in one round trip.
 
-    ``destroyed``: those whose objects DROP OWNED is to destroy. Only for these the objects' own dependents are read.
+    Args:
+        connection: A connection with an open transaction.
+        roles: The OIDs of the roles.
+        destroyed: The roles whose objects will be dropped rather than reassigned. Indirect dependencies are read only
+            for these.
     """
-    oids, destroyed = sorted(roles), sorted(destroyed)
+    oids = sorted(roles)
     version = connection.info.server_version // 10000
-    acls = [
-        _ACLS_OF_OBJECTS.format(name=name, acl=acl, owner=owner, catalog=catalog)
-        for name, (acl, owner, catalog) in _ACLS.items()
-        if name != "pg_parameter_acl" or version >= 15
-    ]
-    schemas = [_owned(f"{schema}::int8", catalog) for catalog, schema in _SCHEMAS.items()]
-    published = "puballtables"
-    if version >= 15:
-        published += " OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = o.oid)"
-    if version >= 19:
-        published += " OR puballsequences"
-    superuser_objects = [_owned(_DESCRIPTION, "pg_publication", f"({published})")]
-    if version >= 16:
-        superuser_objects.append(_owned(_DESCRIPTION, "pg_subscription", "NOT subpasswordrequired"))
-    queries: dict[str, Query] = {
-        "dependencies": (_GROUPED, (oids,)),
-        "acls": (_ACL_GROUPS.format(acls="UNION ALL".join([*acls, _ACLS_OF_COLUMNS])), (oids,)),
-        "default_acls": (_DEFAULT_ACLS, (oids,)),
-        "policies": (_POLICIES, (oids, oids)),
-        "sessions": (_SESSIONS, (oids,)),
-        "closed_databases": (_CLOSED_DATABASES, ()),
-        "schemas": (_DEPENDENCIES + "UNION ALL".join(schemas), (oids,)),
-        "superuser_objects": (_DEPENDENCIES + "UNION ALL".join(superuser_objects), (oids,)),
-        "wrappers": (_WRAPPERS, (oids,)),
-        "reassign_locks": (_REASSIGN_LOCKS, (oids,)),
-        "code": (code_query(_DEPENDENCIES, version), (oids,)),
-    }
-    if version >= 19:
-        queries["server_subscriptions"] = (_SERVER_SUBSCRIPTIONS, (oids,))
-    if destroyed:
-        queries["dependents"] = (_DEPENDENTS, (destroyed,))
+    queries = _compose_queries(oids, sorted(destroyed), version)
     rows = defaultdict(list, zip(queries, fetch(connection, list(queries.values()))))
-    acl = Acls()
+
+    exclusive_policies = []
+    policy_owners = []
+    for role, table_owner, label, is_exclusive in rows["policies"]:
+        policy_owners.append((role, (table_owner, label)))
+        if is_exclusive:
+            exclusive_policies.append((role, label))
+
+    session_counts = {}
+    first_sessions = {}
+    for role, count, sessions in rows["sessions"]:
+        session_counts[role] = count
+        first_sessions[role] = tuple(sessions)
+
+    dependents = {}
+    drop_locks = {}
+    for role, lock_count, dependent_count, first_dependents in rows["dependents"]:
+        dependents[role] = (dependent_count, _decode_labels(first_dependents))
+        drop_locks[role] = lock_count
+
+    decode_acl = Acls()
+    wrappers = []
+    for role, name, acl in rows["wrappers"]:
+        wrappers.append(Wrapper(role, name, decode_acl(acl)))
+    subscriptions = []
+    for role, name, server, mapped_roles in rows["server_subscriptions"]:
+        subscriptions.append(ServerSubscription(role, name, server, frozenset(mapped_roles)))
+
     return RoleDependencies(
-        dependencies=tuple(
-            Dependency(role, deptype, catalog, database, count, _tuples(objects), _labels(labels))
-            for role, deptype, catalog, database, count, objects, labels in rows["dependencies"]
-        ),
-        acls=tuple(
-            AclGroup(catalog, owner, _limit(acl(entries), set(oids)), _tuples(objects))
-            for catalog, owner, entries, objects in rows["acls"]
-        ),
-        default_acls={
-            oid: DefaultAclKey(owner, schema, DEFAULT_ACL_KINDS.get(letter, letter))
-            for oid, owner, schema, letter in rows["default_acls"]
-        },
-        policies=_by_role((role, label) for role, _owner, label, exclusive in rows["policies"] if exclusive),
-        policy_owners=_by_role((role, (owner, label)) for role, owner, label, _exclusive in rows["policies"]),
-        sessions={role: count for role, count, _labels in rows["sessions"]},
-        session_labels={role: tuple(labels) for role, _count, labels in rows["sessions"]},
+        dependencies=_decode_dependencies(rows["dependencies"]),
+        acls=_decode_acl_groups(rows["acls"], set(oids)),
+        default_acls=_decode_default_acls(rows["default_acls"]),
+        policies=_group_by_role(exclusive_policies),
+        policy_owners=_group_by_role(policy_owners),
+        sessions=session_counts,
+        session_labels=first_sessions,
         closed_databases=frozenset(name for (name,) in rows["closed_databases"]),
-        schemas=_by_role(rows["schemas"]),
-        superuser_objects=_by_role(rows["superuser_objects"]),
-        wrappers=tuple(Wrapper(role, name, acl(entries)) for role, name, entries in rows["wrappers"]),
-        server_subscriptions=tuple(
-            ServerSubscription(role, name, server, frozenset(mapped))
-            for role, name, server, mapped in rows["server_subscriptions"]
-        ),
-        dependents={role: (count, _labels(labels)) for role, _locks, count, labels in rows["dependents"]},
+        schemas=_group_by_role(rows["schemas"]),
+        superuser_objects=_group_by_role(rows["superuser_objects"]),
+        wrappers=tuple(wrappers),
+        server_subscriptions=tuple(subscriptions),
+        dependents=dependents,
         reassign_locks=dict(rows["reassign_locks"]),
-        drop_locks={role: locks for role, locks, _count, _labels in rows["dependents"]},
-        code=code_of(rows["code"]),
+        drop_locks=drop_locks,
+        code=decode_code(rows["code"]),
     )
 
 
-def _limit(acl: Acl, roles: Set[int]) -> Acl:
-    """Return the entries that these roles have or granted."""
-    return Acl({entry: option for entry, option in acl.entries.items() if roles & {entry.grantee, entry.grantor}})
+def _compose_queries(roles: list[int], destroyed: list[int], version: int) -> dict[str, Query]:
+    queries: dict[str, Query] = {
+        "dependencies": (_GROUPED, (roles,)),
+        "acls": (_compose_acl_query(version), (roles,)),
+        "default_acls": (_DEFAULT_ACLS, (roles,)),
+        "policies": (_POLICIES, (roles, roles)),
+        "sessions": (_SESSIONS, (roles,)),
+        "closed_databases": (_CLOSED_DATABASES, ()),
+        "schemas": (_compose_schema_query(), (roles,)),
+        "superuser_objects": (_compose_superuser_objects_query(version), (roles,)),
+        "wrappers": (_WRAPPERS, (roles,)),
+        "reassign_locks": (_REASSIGN_LOCKS, (roles,)),
+        "code": (compose_code_query(_DEPENDENCIES, version), (roles,)),
+    }
+    if version >= 19:
+        queries["server_subscriptions"] = (_SERVER_SUBSCRIPTIONS, (roles,))
+    if destroyed:
+        queries["dependents"] = (_DEPENDENTS, (destroyed,))
+    return queries
 
 
-def _tuples(items: Sequence[Sequence[Any]] | None) -> tuple[Any, ...]:
-    return tuple(sorted(map(tuple, items or ())))
+def _compose_acl_query(version: int) -> str:
+    branches = []
+    for name, (acl, owner, catalog) in _ACLS.items():
+        if name != "pg_parameter_acl" or version >= 15:
+            branches.append(_ACLS_OF_OBJECTS.format(name=name, acl=acl, owner=owner, catalog=catalog))
+    branches.append(_ACLS_OF_COLUMNS)
+    return _ACL_GROUPS.format(acls="UNION ALL".join(branches))
 
 
-def _labels(labels: Sequence[str | None] | None) -> tuple[str, ...]:
-    """Return descriptions, also of objects that another session has just dropped."""
-    return tuple(label or "an object" for label in labels or ())
+def _compose_schema_query() -> str:
+    branches = []
+    for catalog, schema_column in _SCHEMAS.items():
+        branches.append(_select_owned(f"{schema_column}::int8", catalog))
+    return _DEPENDENCIES + "UNION ALL".join(branches)
 
 
-def _by_role(rows: Iterable[Sequence[Any]]) -> dict[int, tuple[Any, ...]]:
+def _compose_superuser_objects_query(version: int) -> str:
+    """Compose the query for the publications and subscriptions that only a superuser can reassign."""
+    publishes_all = "puballtables"
+    if version >= 15:
+        publishes_all += " OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = o.oid)"
+    if version >= 19:
+        publishes_all += " OR puballsequences"
+    branches = [_select_owned(_DESCRIPTION, "pg_publication", f"({publishes_all})")]
+    if version >= 16:
+        branches.append(_select_owned(_DESCRIPTION, "pg_subscription", "NOT subpasswordrequired"))
+    return _DEPENDENCIES + "UNION ALL".join(branches)
+
+
+def _decode_dependencies(rows: Iterable[Sequence[Any]]) -> tuple[Dependency, ...]:
+    dependencies = []
+    for role, deptype, catalog, database, count, objects, labels in rows:
+        dependency = Dependency(role, deptype, catalog, database, count, _sort_rows(objects), _decode_labels(labels))
+        dependencies.append(dependency)
+    return tuple(dependencies)
+
+
+def _decode_acl_groups(rows: Iterable[Sequence[Any]], roles: Set[int]) -> tuple[AclGroup, ...]:
+    """Decode ACLs, keeping only the entries in which one of the roles is the grantee or the grantor."""
+    decode_acl = Acls()
+    groups = []
+    for catalog, owner, acl, objects in rows:
+        entries = {}
+        for entry, grantable in decode_acl(acl).entries.items():
+            if entry.grantee in roles or entry.grantor in roles:
+                entries[entry] = grantable
+        groups.append(AclGroup(catalog, owner, Acl(entries), _sort_rows(objects)))
+    return tuple(groups)
+
+
+def _decode_default_acls(rows: Iterable[Sequence[Any]]) -> dict[int, DefaultAclKey]:
+    keys = {}
+    for oid, owner, schema, type_code in rows:
+        keys[oid] = DefaultAclKey(owner, schema, DEFAULT_ACL_KINDS.get(type_code, type_code))
+    return keys
+
+
+def _sort_rows(rows: Sequence[Sequence[Any]] | None) -> tuple[Any, ...]:
+    return tuple(sorted(map(tuple, rows or ())))
+
+
+def _decode_labels(labels: Sequence[str | None] | None) -> tuple[str, ...]:
+    """Return the results of pg_describe_object(), with an empty string for an object that was dropped concurrently."""
+    return tuple(label or "" for label in labels or ())
+
+
+def _group_by_role(rows: Iterable[Sequence[Any]]) -> dict[int, tuple[Any, ...]]:
     groups: dict[int, list[Any]] = defaultdict(list)
     for role, value in rows:
         groups[role].append(value)

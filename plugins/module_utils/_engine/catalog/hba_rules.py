@@ -4,20 +4,19 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find out how pg_hba.conf lets roles log in. It can treat the members of a role differently (``+role``)."""
+"""Read pg_hba.conf, and find the logins whose authentication changes with their memberships (``+role``)."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Sequence, Set
 from typing import NamedTuple
 
 from ..common.driver import Connection
 from ..db.queries import fetch
 from ..model.memberships import Memberships
-from ..model.snapshot import Snapshot
 
-#: Members of these log in with tokens or tickets. Managed services do not show pg_hba.conf.
-_KNOWN = ("rds_iam", "rds_ad", "cloudsqliamuser", "alloydbiamuser")
+#: Groups whose members authenticate with tokens or tickets on managed services, which do not expose pg_hba.conf.
+_MANAGED_SERVICE_GROUPS = ("rds_iam", "rds_ad", "cloudsqliamuser", "alloydbiamuser")
 
 _READABLE = """
 SELECT has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE')
@@ -29,73 +28,118 @@ WHERE error IS NULL AND database <> '{replication}' ORDER BY %s
 """
 
 
-class LoginRule(NamedTuple):
-    """A line of pg_hba.conf. ``where``: connection type, address and netmask. ``how``: the method with its options."""
+class HbaRule(NamedTuple):
+    """A record of pg_hba.conf.
+
+    Attributes:
+        databases: The database names and keywords that it matches.
+        users: The role names, ``+group`` names and keywords that it matches.
+        client: The connection type, address and netmask.
+        method: The authentication method, followed by its options.
+    """
 
     databases: frozenset[str]
     users: frozenset[str]
-    where: tuple[str | None, ...]
-    how: tuple[str, ...]
+    client: tuple[str | None, ...]
+    method: tuple[str, ...]
 
 
 class AuthenticationChange(NamedTuple):
-    """The roles of pg_hba.conf that a login joins, or if it joins none, those that it leaves."""
+    """The membership change that makes a login authenticate differently.
+
+    Attributes:
+        joined: Whether the login joins a group that pg_hba.conf names.
+        groups: The groups that it joins or, if it joins none, those that it leaves.
+    """
 
     joined: bool
     groups: tuple[str, ...]
 
 
-def read_hba_rules(connection: Connection) -> list[LoginRule] | None:
-    """Return the lines of pg_hba.conf in their order, or None if the login cannot read them.
+def read_hba_rules(connection: Connection) -> list[HbaRule] | None:
+    """Return the records of pg_hba.conf in order, or None if the admin login cannot read them.
 
-    This takes two round trips, so only ask if a plan changes memberships.
+    This takes two round trips, so call it only if a plan changes memberships.
     """
-    ((readable,),) = fetch(connection, [(_READABLE, ())])[0]
-    if not readable:
+    (rows,) = fetch(connection, [(_READABLE, ())])
+    if not rows[0][0]:
         return None
-    number = "rule_number" if connection.info.server_version >= 160000 else "line_number"
-    (rows,) = fetch(connection, [(_RULES % number, ())])
-    return [
-        LoginRule(frozenset(databases), frozenset(users), (kind, address, netmask), (method, *(options or ())))
-        for kind, databases, users, address, netmask, method, options in rows
-    ]
+    sort_column = "rule_number" if connection.info.server_version >= 160000 else "line_number"
+    (rows,) = fetch(connection, [(_RULES % sort_column, ())])
+
+    rules = []
+    for connection_type, databases, users, address, netmask, method, options in rows:
+        client = (connection_type, address, netmask)
+        rules.append(HbaRule(frozenset(databases), frozenset(users), client, (method, *(options or ()))))
+    return rules
 
 
 def find_authentication_changes(
-    rules: Sequence[LoginRule] | None, before: Snapshot, after: Snapshot, logins: Iterable[str]
+    rules: Sequence[HbaRule] | None, before: Snapshot, after: Snapshot, logins: Iterable[str]
 ) -> dict[str, AuthenticationChange]:
-    """Return the logins that will log in differently, and why."""
-    special = {name[1:] for rule in rules or () for name in rule.users if name.startswith("+")}
-    special |= {name for name in _KNOWN if rules is None}
-    sides = [(state, Memberships(state)) for state in (before, after)]
-    found: dict[str, AuthenticationChange] = {}
-    for login in logins if special else ():
-        groups = [_find_groups(state, memberships, login) for state, memberships in sides]
-        moved = special & (groups[0] ^ groups[1])
-        ways = [_find_methods(rules or (), login, names, before.server.database) for names in groups]
-        if moved and (rules is None or ways[0] != ways[1]):
-            joined = moved & groups[1]
-            found[login] = AuthenticationChange(bool(joined), tuple(sorted(joined or moved)))
-    return found
+    """Return the logins that will authenticate differently, by name.
+
+    Args:
+        rules: The records of pg_hba.conf. If they are None, only the known groups of managed services count.
+        before: The state before the plan.
+        after: The state after the plan.
+        logins: The names of the logins to examine.
+    """
+    hba_groups = _list_hba_groups(rules)
+    if not hba_groups:
+        return {}
+    memberships_before = Memberships(before)
+    memberships_after = Memberships(after)
+    database = before.server.database
+
+    changes = {}
+    for login in logins:
+        old_groups = _find_groups(before, memberships_before, login)
+        new_groups = _find_groups(after, memberships_after, login)
+        changed = hba_groups & (old_groups ^ new_groups)
+        if not changed:
+            continue
+        if rules is not None:
+            old_methods = _find_methods(rules, login, old_groups, database)
+            if old_methods == _find_methods(rules, login, new_groups, database):
+                continue
+        joined = changed & new_groups
+        changes[login] = AuthenticationChange(bool(joined), tuple(sorted(joined or changed)))
+    return changes
 
 
-def _find_groups(state: Snapshot, memberships: Memberships, login: str) -> frozenset[str]:
-    """Return the role and all roles that it is a member of, whatever the options (is_member_of_role_nosuper)."""
-    role = state.role_oid(login)
-    return frozenset() if role is None else frozenset(state.ref(oid).name for oid in memberships.find_groups(role))
-
-
-def _find_methods(rules: Iterable[LoginRule], login: str, groups: frozenset[str], database: str) -> frozenset[object]:
-    """Return the methods by which a login can be asked to prove who it is. The first line for an address counts."""
-    found: dict[tuple[str | None, ...], tuple[str, ...]] = {}
+def _list_hba_groups(rules: Sequence[HbaRule] | None) -> set[str]:
+    if rules is None:
+        return set(_MANAGED_SERVICE_GROUPS)
+    groups = set()
     for rule in rules:
-        names = {
-            "all",
-            database,
-            *(["sameuser"] if login == database else []),
-            *(["samerole"] if database in groups else []),
-        }
-        users = {"all", login, *(f"+{group}" for group in groups)}
-        if rule.databases & names and rule.users & users:
-            found.setdefault(rule.where, rule.how)
-    return frozenset(found.values())
+        for name in rule.users:
+            if name.startswith("+"):
+                groups.add(name[1:])
+    return groups
+
+
+def _find_groups(state: Snapshot, memberships: Memberships, login: str) -> set[str]:
+    """Return the login and all of its groups, regardless of membership options (is_member_of_role_nosuper)."""
+    role = state.role_oid(login)
+    if role is None:
+        return set()
+    return {state.ref(oid).name for oid in memberships.find_groups(role)}
+
+
+def _find_methods(rules: Iterable[HbaRule], login: str, groups: Set[str], database: str) -> set[tuple[str, ...]]:
+    """Return the authentication methods that apply to a login. The first matching record for each client wins."""
+    database_names = {"all", database}
+    if login == database:
+        database_names.add("sameuser")
+    if database in groups:
+        database_names.add("samerole")
+    user_names = {"all", login}
+    for group in groups:
+        user_names.add(f"+{group}")
+
+    methods: dict[tuple[str | None, ...], tuple[str, ...]] = {}
+    for rule in rules:
+        if rule.databases & database_names and rule.users & user_names:
+            methods.setdefault(rule.client, rule.method)
+    return set(methods.values())

@@ -4,27 +4,27 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read objects and their privileges. The number of queries does not depend on the size of database and manifest.
+"""Read objects and their privileges, with a number of queries that is independent of database and manifest size.
 
-Cost at 10,000 tables: relations and routines are grouped by their ACL in the server (one hash aggregate each, some
-0.05 s), columns take one scan of pg_attribute. What comes back grows with the number of *different* ACLs; the objects
-of a group come as one JSON text, which is only decoded if the plan has to name them.
+The server groups relations and routines by ACL, with one hash aggregate each (about 0.05 s for 10,000 tables). Columns
+take one scan of pg_attribute. The number of rows returned grows with the number of distinct ACLs. The objects of a
+group arrive as a single JSON value, which is decoded only if the plan has to name them.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
 from ..db.queries import EXPLODED, Acls, Query, fetch
-from ..model.snapshot import DefaultAcl, Object, ObjectGroup, ObjectList, Trigger
+from ..model.snapshot import DefaultAcl, Object, Trigger
 
-# Grouping must hash, because aclitem has no order; so nothing inside the aggregates is ordered here.
+# aclitem has no sort order, so the grouping must use hashing, which rules out ordered aggregates.
 _GROUPS = """
-WITH extension AS ({extension}), alike AS (
+WITH extension AS ({extension}), grouped AS (
     SELECT o.nsp, o.kind, o.owner, o.col, o.acl, x.objid IS NOT NULL AS extension,
            count(*) AS objects, {items}::text AS items
     FROM ({objects}) AS o
@@ -32,7 +32,7 @@ WITH extension AS ({extension}), alike AS (
     GROUP BY o.nsp, o.kind, o.owner, o.col, o.acl, x.objid IS NOT NULL
 )
 SELECT nsp::int8, kind, owner::int8, col, extension, objects, items, acl IS NOT NULL, {exploded}
-FROM alike
+FROM grouped
 """
 
 _EXTENSION = """
@@ -45,7 +45,7 @@ _RELATION_KIND = """CASE {0}.relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materia
 
 _RELATIONS = _GROUPS.format(
     extension=_EXTENSION.format("pg_class"),
-    # Where there may be very many: an array for each of them would take a quarter longer.
+    # Relations can be numerous, and building an array for each would take 25% longer.
     items="json_object_agg(o.oid::int8, o.item)",
     objects="""
     SELECT c.oid, c.relnamespace AS nsp, {kind} AS kind, c.relowner AS owner, NULL::name AS col, c.relacl AS acl,
@@ -72,8 +72,8 @@ _COLUMNS = _GROUPS.format(
     exploded=EXPLODED.format(acl="acl"),
 )
 
-# A range type's constructors belong to the type, as an extension's members do to the extension. PostgreSQL makes the
-# bootstrap superuser their owner, even if another role creates the type.
+# A range type's constructors are treated like extension members. They are internal to the type, and belong to the
+# bootstrap superuser even if another role creates the type.
 _ROUTINES = _GROUPS.format(
     extension=_EXTENSION.format("pg_proc")
     + """UNION
@@ -93,8 +93,8 @@ _ROUTINES = _GROUPS.format(
     exploded=EXPLODED.format(acl="coalesce(acl, acldefault('f', owner))"),
 )
 
-# Arrays, multiranges and the row types of tables take no grants of their own. What an array is GRANT asks like this
-# (IsTrueArrayType in pg_type.h); every table has one, so it has to be cheap.
+# Array types, multirange types and the row types of tables have no privileges of their own. The test for arrays is the
+# one that GRANT uses (IsTrueArrayType in pg_type.h). It has to be cheap, because every table has an array type.
 _TYPES = _GROUPS.format(
     extension=_EXTENSION.format("pg_type"),
     items="json_agg(o.item)",
@@ -120,23 +120,51 @@ FROM pg_proc AS p
 WHERE p.pronamespace = ANY(%s::oid[]) AND p.proname = ANY(%s)
 """
 
-# Objects outside schemas, by name. A parameter has a row only while a role has a privilege on it. Its owner is the
-# bootstrap superuser (acldefault in acl.c). A custom parameter, one with a dot, exists as soon as a statement names it.
-_NAMED = {
-    "language": ("pg_language", "lanname", "lanowner", "lanacl", "l"),
-    "foreign_data_wrapper": ("pg_foreign_data_wrapper", "fdwname", "fdwowner", "fdwacl", "F"),
-    "foreign_server": ("pg_foreign_server", "srvname", "srvowner", "srvacl", "S"),
-    "tablespace": ("pg_tablespace", "spcname", "spcowner", "spcacl", "t"),
-    "large_object": ("pg_largeobject_metadata", "oid", "lomowner", "lomacl", "L"),
+
+class SchemalessCatalog(NamedTuple):
+    """The system catalog of an object type that does not belong to a schema.
+
+    Attributes:
+        table: The name of the catalog.
+        name: The column that identifies an object.
+        owner: The owner column.
+        acl: The ACL column.
+        type_code: The first argument of acldefault().
+    """
+
+    table: str
+    name: str
+    owner: str
+    acl: str
+    type_code: str
+
+    @property
+    def class_name(self) -> str:
+        """The catalog by which pg_depend and pg_shdepend refer to these objects."""
+        if self.table == "pg_largeobject_metadata":
+            return "pg_largeobject"
+        return self.table
+
+
+#: By object type. Parameters are omitted, because their catalog has no owner column and lists only some of them.
+SCHEMALESS_CATALOGS = {
+    "language": SchemalessCatalog("pg_language", "lanname", "lanowner", "lanacl", "l"),
+    "foreign_data_wrapper": SchemalessCatalog("pg_foreign_data_wrapper", "fdwname", "fdwowner", "fdwacl", "F"),
+    "foreign_server": SchemalessCatalog("pg_foreign_server", "srvname", "srvowner", "srvacl", "S"),
+    "tablespace": SchemalessCatalog("pg_tablespace", "spcname", "spcowner", "spcacl", "t"),
+    "large_object": SchemalessCatalog("pg_largeobject_metadata", "oid", "lomowner", "lomacl", "L"),
 }
-_NAMED_QUERY = """
+
+_SCHEMALESS_OBJECTS = """
 SELECT '{kind}', o.oid::int8, o.{name}::text, o.{owner}::int8, o.{acl} IS NOT NULL, {exploded}, x.objid IS NOT NULL
 FROM {catalog} AS o
 LEFT JOIN pg_depend AS x ON x.objid = o.oid AND x.classid = '{class_}'::regclass AND x.deptype = 'e'
      AND x.refclassid = 'pg_extension'::regclass
-WHERE {which}
+WHERE {condition}
 """
 
+# A parameter has a row only while some role has a privilege on it, and is owned by the bootstrap superuser (acldefault
+# in acl.c). A custom parameter, whose name contains a dot, exists as soon as a statement names it.
 _PARAMETERS = """
 SELECT 'parameter', coalesce(p.oid::int8, -n.position), n.name, 10::int8, p.paracl IS NOT NULL, {exploded}, false
 FROM unnest(%s::text[]) WITH ORDINALITY AS n(name, position)
@@ -149,7 +177,7 @@ _ALL_PARAMETERS = """
 SELECT 'parameter', oid::int8, parname, 10::int8, true, {exploded}, false FROM pg_parameter_acl
 """.format(exploded=EXPLODED.format(acl="paracl"))
 
-# The relations that have columns of these names, for rules on columns: one index scan for each relation.
+# The relations that have columns with the given names. This takes one index scan per relation.
 _ATTRIBUTES = """
 SELECT a.attname, json_agg(a.attrelid::int8)::text
 FROM pg_attribute AS a
@@ -159,8 +187,8 @@ WHERE c.relnamespace = ANY(%s::oid[]) AND c.relkind IN ('r', 'p', 'f', 'v', 'm')
 GROUP BY a.attname
 """
 
-# The sequences behind serial columns: an INSERT that leaves the column out needs USAGE on them. 20 ms for 10,000
-# tables.
+# The sequences behind serial columns. An INSERT that omits such a column needs USAGE on its sequence. This takes 20 ms
+# for 10,000 tables.
 _SERIALS = """
 SELECT a.adrelid::int8, json_agg(s.oid::int8)::text
 FROM pg_attrdef AS a
@@ -173,7 +201,8 @@ GROUP BY a.adrelid
 
 UNTRUSTED_LANGUAGES = "SELECT lanname FROM pg_language WHERE NOT lanpltrusted"
 
-# PostgreSQL refuses to look up a type in a schema that the login cannot use. There only its own spelling is found.
+# PostgreSQL refuses to look up a type in a schema on which the login lacks USAGE. Such a type is found only by its
+# canonical name.
 _TYPE_OIDS = """
 SELECT t.position,
        CASE WHEN h.oid IS NOT NULL
@@ -199,25 +228,26 @@ WHERE usesysid IS NOT NULL AND pid <> pg_backend_pid()
 GROUP BY usesysid
 """
 
-# Others run such code with its owner's privileges. code_use.py covers the queries of views.
-_OWNER_CODE = """
-SELECT DISTINCT ON (owner) owner::int8, name FROM (
-    SELECT proowner, oid::regprocedure::text FROM pg_proc WHERE prosecdef AND oid >= 16384
-    UNION ALL
-    SELECT relowner, 'a rule on ' || oid::regclass FROM pg_class
-    WHERE oid >= 16384 AND oid IN (SELECT ev_class FROM pg_rewrite WHERE ev_type <> '1')
-) AS code(owner, name)
-ORDER BY owner, name
+# SECURITY DEFINER routines and rules run with their owner's privileges. code_use.py covers the queries of views.
+_DEFINER_ROUTINES = """
+SELECT DISTINCT ON (1) proowner::int8, oid::regprocedure::text FROM pg_proc WHERE prosecdef AND oid >= 16384
+ORDER BY 1, 2
 """
 
-# The server checks a foreign key by querying either table as its owner, who needs USAGE on the schema for that.
+_RULE_TABLES = """
+SELECT DISTINCT ON (1) relowner::int8, oid::regclass::text FROM pg_class
+WHERE oid >= 16384 AND oid IN (SELECT ev_class FROM pg_rewrite WHERE ev_type <> '1')
+ORDER BY 1, 2
+"""
+
+# The server checks a foreign key by querying each table as its owner, who therefore needs USAGE on the schema.
 _KEY_OWNERS = """
 SELECT DISTINCT c.relowner::int8, n.nspname FROM pg_constraint AS f
 CROSS JOIN unnest(ARRAY[f.conrelid, f.confrelid]) AS t(oid)
 JOIN pg_class AS c ON c.oid = t.oid JOIN pg_namespace AS n ON n.oid = c.relnamespace WHERE f.contype = 'f'
 """
 
-_USED = """
+_HAS_USER_OBJECTS = """
 SELECT EXISTS (
     SELECT FROM (SELECT 'pg_class'::regclass, oid, relnamespace FROM pg_class
                  UNION ALL SELECT 'pg_proc'::regclass, oid, pronamespace FROM pg_proc) AS o(catalog, oid, schema)
@@ -231,7 +261,7 @@ SELECT quote_ident(evtname), evttags FROM pg_event_trigger
 WHERE evtenabled <> 'D' AND evtevent IN ('ddl_command_start', 'ddl_command_end') ORDER BY evtname
 """
 
-# The trigger of a partitioned table stands for those of its partitions.
+# Triggers that partitions inherit are represented by the trigger on the partitioned table.
 _TRIGGERS = """
 SELECT p.proowner::int8, p.oid::regprocedure::text, c.oid::int8, c.relnamespace::int8, c.relowner::int8,
        (SELECT json_agg(json_build_array(e.grantee::int8, e.privilege_type, e.grantor::int8))
@@ -245,14 +275,49 @@ WHERE NOT t.tgisinternal AND t.tgenabled <> 'D' AND t.tgparentid = 0 AND c.relna
 """
 
 
-def read_objects(
-    connection: Connection, schemas: Sequence[int]
-) -> tuple[tuple[ObjectGroup, ...], tuple[DefaultAcl, ...], tuple[Trigger, ...]]:
-    """Return the objects of some schemas in groups, all default privileges, and the triggers that call a function of
-    another role than the table's owner. This takes one round trip.
+class SchemaObjects(NamedTuple):
+    """The result of ``read_objects``.
+
+    Attributes:
+        groups: The objects, grouped by schema, type, owner and ACL.
+        default_acls: All default privileges in the database.
+        triggers: The triggers whose function belongs to neither the table's owner nor a superuser.
     """
+
+    groups: tuple[ObjectGroup, ...]
+    default_acls: tuple[DefaultAcl, ...]
+    triggers: tuple[Trigger, ...]
+
+
+class RoutineSignature(NamedTuple):
+    """A routine, with the OIDs of its schema and of its input argument types."""
+
+    oid: int
+    schema: int
+    name: str
+    argument_types: tuple[int, ...]
+
+
+class RoleUsage(NamedTuple):
+    """Evidence that roles are in use. Roles are identified by OID.
+
+    Attributes:
+        sessions: For each connected role, whether one of its sessions is in this database.
+        routines: For each owner of SECURITY DEFINER routines, the signature of one of them.
+        foreign_key_owners: The owner and the schema name of each table that takes part in a foreign key.
+        rule_tables: For each owner of relations with rules, the name of one of them.
+    """
+
+    sessions: Mapping[int, bool]
+    routines: Mapping[int, str]
+    foreign_key_owners: Sequence[tuple[int, str]]
+    rule_tables: Mapping[int, str]
+
+
+def read_objects(connection: Connection, schemas: Sequence[int]) -> SchemaObjects:
+    """Return the objects in the schemas with these OIDs, in one round trip."""
     oids = sorted(schemas)
-    *families, defaults, triggers = fetch(
+    relations, columns, routines, types, default_rows, trigger_rows = fetch(
         connection,
         [
             (_RELATIONS, (oids,)),
@@ -263,151 +328,179 @@ def read_objects(
             (_TRIGGERS, (oids,)),
         ],
     )
-    acls = Acls()
-    groups = tuple(
-        ObjectGroup(
-            kind=kind,
-            schema=schema,
-            owner=owner,
-            acl=acls(exploded, explicit),
-            members=ObjectList(count, items),
-            extension=extension,
-            column=column,
-        )
-        for rows in families
-        for schema, kind, owner, column, extension, count, items, explicit, exploded in rows
-    )
-    default_acls = tuple(
-        DefaultAcl(owner, schema, DEFAULT_ACL_KINDS.get(letter, letter), acls(exploded))
-        for owner, schema, letter, exploded in defaults
-    )
-    strange = tuple(
-        Trigger(author, function, table, schema, owner, frozenset(map(tuple, rows or ())), drop)
-        for author, function, table, schema, owner, rows, drop in triggers
-    )
-    return groups, default_acls, strange
+    decode_acl = Acls()
+    groups = []
+    for schema, kind, owner, column, extension, count, items, explicit, acl in relations + columns + routines + types:
+        groups.append(ObjectGroup(kind, schema, owner, decode_acl(acl, explicit), ObjectList(count, items), extension, column))
+
+    default_acls = []
+    for owner, schema, type_code, acl in default_rows:
+        kind = DEFAULT_ACL_KINDS.get(type_code, type_code)
+        default_acls.append(DefaultAcl(owner, schema, kind, decode_acl(acl)))
+
+    triggers = []
+    for function_owner, function, table, schema, table_owner, entries, drop in trigger_rows:
+        table_acl = frozenset(map(tuple, entries or ()))
+        triggers.append(Trigger(function_owner, function, table, schema, table_owner, table_acl, drop))
+    return SchemaObjects(tuple(groups), tuple(default_acls), tuple(triggers))
 
 
 def read_schemaless_objects(
     connection: Connection, names: Mapping[str, Sequence[str]]
 ) -> tuple[tuple[ObjectGroup, ...], set[str]]:
-    """Return objects outside schemas by kind and name, and the untrusted languages. This takes one round trip."""
+    """Look up objects that do not belong to a schema, in one round trip.
+
+    Args:
+        connection: A connection with an open transaction.
+        names: The names to look up, by object type.
+
+    Returns:
+        One group for each object found, and the names of the untrusted languages. Both are empty without ``names``.
+    """
+    if not names:
+        return (), set()
     queries: list[Query] = []
     for kind, wanted in names.items():
         if kind == "parameter":
-            queries.append((_PARAMETERS, (list(wanted),)))
-            continue
-        name = _NAMED[kind][1]
-        which = f"o.{name} = ANY(%s::{'oid' if name == 'oid' else 'name'}[])"
-        queries.append((_named_query(kind, which), (list(wanted),)))
-    if not queries:
-        return (), set()
-    *families, untrusted = fetch(connection, [*queries, (UNTRUSTED_LANGUAGES, ())])
-    return _named_groups(families), {row[0] for row in untrusted}
+            query = _PARAMETERS
+        elif kind == "large_object":
+            query = _compose_schemaless_query(kind, "o.oid = ANY(%s::oid[])")
+        else:
+            query = _compose_schemaless_query(kind, f"o.{SCHEMALESS_CATALOGS[kind].name} = ANY(%s::name[])")
+        queries.append((query, (list(wanted),)))
+    queries.append((UNTRUSTED_LANGUAGES, ()))
+
+    *results, untrusted = fetch(connection, queries)
+    return _decode_schemaless(results), {name for (name,) in untrusted}
 
 
 def read_all_schemaless_objects(connection: Connection) -> tuple[ObjectGroup, ...]:
-    """Return all objects outside schemas that can have grants, in one round trip. Large objects are left out, and
-    parameters without a grant.
+    """Return all objects outside schemas that accept grants, in one round trip.
+
+    Large objects, and parameters without an ACL, are omitted.
     """
-    kinds = [kind for kind in _NAMED if kind != "large_object"]
-    return _named_where(connection, {kind: "o.lanpltrusted" if kind == "language" else "true" for kind in kinds})
+    conditions = dict.fromkeys(SCHEMALESS_CATALOGS, "true")
+    conditions["language"] = "o.lanpltrusted"
+    del conditions["large_object"]
+    return _read_schemaless_where(connection, conditions)
 
 
 def read_schemaless_objects_with_acl(connection: Connection) -> tuple[ObjectGroup, ...]:
-    """Return all objects outside schemas that have an ACL, large objects included. This takes one round trip."""
-    return _named_where(connection, {kind: f"o.{acl} IS NOT NULL" for kind, (*_names, acl, _letter) in _NAMED.items()})
+    """Return all objects outside schemas that have an explicit ACL, including large objects, in one round trip."""
+    conditions = {}
+    for kind, catalog in SCHEMALESS_CATALOGS.items():
+        conditions[kind] = f"o.{catalog.acl} IS NOT NULL"
+    return _read_schemaless_where(connection, conditions)
 
 
-def _named_where(connection: Connection, which: Mapping[str, str]) -> tuple[ObjectGroup, ...]:
-    """Return the objects of each kind that fulfil its condition, and all parameters with an ACL."""
-    queries: list[Query] = [(_named_query(kind, condition), ()) for kind, condition in which.items()]
+def _read_schemaless_where(connection: Connection, conditions: Mapping[str, str]) -> tuple[ObjectGroup, ...]:
+    """Return the objects that satisfy the SQL condition for their type, and all parameters that have an ACL."""
+    queries: list[Query] = []
+    for kind, condition in conditions.items():
+        queries.append((_compose_schemaless_query(kind, condition), ()))
     if connection.info.server_version >= 150000:
         queries.append((_ALL_PARAMETERS, ()))
-    return _named_groups(fetch(connection, queries))
+    return _decode_schemaless(fetch(connection, queries))
 
 
-def _named_query(kind: str, which: str) -> str:
-    catalog, name, owner, acl, letter = _NAMED[kind]
-    return _NAMED_QUERY.format(
+def _compose_schemaless_query(kind: str, condition: str) -> str:
+    catalog = SCHEMALESS_CATALOGS[kind]
+    effective_acl = f"coalesce(o.{catalog.acl}, acldefault('{catalog.type_code}', o.{catalog.owner}))"
+    return _SCHEMALESS_OBJECTS.format(
         kind=kind,
-        catalog=catalog,
-        class_="pg_largeobject" if kind == "large_object" else catalog,
-        name=name,
-        owner=owner,
-        exploded=EXPLODED.format(acl=f"coalesce(o.{acl}, acldefault('{letter}', o.{owner}))"),
-        acl=acl,
-        which=which,
+        catalog=catalog.table,
+        class_=catalog.class_name,
+        name=catalog.name,
+        owner=catalog.owner,
+        exploded=EXPLODED.format(acl=effective_acl),
+        acl=catalog.acl,
+        condition=condition,
     )
 
 
-def _named_groups(families: Iterable[Sequence[tuple[Any, ...]]]) -> tuple[ObjectGroup, ...]:
-    acls = Acls()
-    return tuple(
-        ObjectGroup(kind, None, owner, acls(exploded, explicit), ObjectList.of([Object(oid, name)]), extension)
-        for rows in families
-        for kind, oid, name, owner, explicit, exploded, extension in rows
-    )
+def _decode_schemaless(results: Iterable[Sequence[tuple[Any, ...]]]) -> tuple[ObjectGroup, ...]:
+    decode_acl = Acls()
+    groups = []
+    for rows in results:
+        for kind, oid, name, owner, explicit, acl, extension in rows:
+            members = ObjectList.of([Object(oid, name)])
+            groups.append(ObjectGroup(kind, None, owner, decode_acl(acl, explicit), members, extension))
+    return tuple(groups)
 
 
 def count_columns(connection: Connection, tables: Iterable[int]) -> Mapping[int, int]:
-    """Return how many columns these tables have, by OID. This takes one round trip."""
+    """Return the number of columns of each table, by OID."""
     (rows,) = fetch(connection, [(_COLUMN_COUNTS, (sorted(tables),))])
-    return dict(map(tuple, rows))
+    return dict(rows)
 
 
 def read_relations_by_column(
     connection: Connection, schemas: Sequence[int], names: Sequence[str]
 ) -> Mapping[str, frozenset[int]]:
-    """Return the relations with each of these columns. This takes one round trip."""
+    """Return, for each column name, the OIDs of the relations in these schemas that have such a column."""
     (rows,) = fetch(connection, [(_ATTRIBUTES, (list(schemas), list(names)))])
     return {name: frozenset(json.loads(oids)) for name, oids in rows}
 
 
 def read_routine_types(
     connection: Connection, schemas: Sequence[int], names: Sequence[str], types: Mapping[str, str | None]
-) -> tuple[list[tuple[int, int, str, tuple[int, ...]]], Mapping[str, int | None]]:
-    """Return the routines with these names and their input types, and the OID of each type name. This takes one round
-    trip. Types in schemas that the admin login cannot use are not found.
+) -> tuple[list[RoutineSignature], Mapping[str, int | None]]:
+    """Look up routines and type names, in one round trip.
 
-    Raises psycopg.Error if a text cannot be the name of a type. The transaction stays usable.
+    Args:
+        connection: A connection with an open transaction.
+        schemas: The OIDs of the schemas to search for routines.
+        names: The routine names.
+        types: The type names to resolve, each with the schema on which the lookup needs USAGE, or None.
+
+    Returns:
+        The matching routines, and the OID for each type name, which is None if the type was not found.
+
+    Raises:
+        psycopg.Error: A type name is syntactically invalid. The transaction remains usable.
     """
-    texts = sorted(types)
-    routines, oids = fetch(
-        connection,
-        [(_ROUTINE_TYPES, (list(schemas), list(names))), (_TYPE_OIDS, (texts, [types[text] for text in texts]))],
-        recover=True,
-    )
-    return (
-        [(oid, schema, name, tuple(arguments)) for oid, schema, name, arguments in routines],
-        {texts[position - 1]: oid for position, oid in oids},
-    )
+    type_names = sorted(types)
+    type_schemas = [types[name] for name in type_names]
+    queries: list[Query] = [(_ROUTINE_TYPES, (list(schemas), list(names))), (_TYPE_OIDS, (type_names, type_schemas))]
+    routine_rows, type_rows = fetch(connection, queries, recover=True)
+
+    routines = []
+    for oid, schema, name, argument_types in routine_rows:
+        routines.append(RoutineSignature(oid, schema, name, tuple(argument_types)))
+    type_oids = {}
+    for position, oid in type_rows:
+        type_oids[type_names[position - 1]] = oid
+    return routines, type_oids
 
 
 def read_serial_sequences(connection: Connection, schemas: Sequence[int]) -> Mapping[int, tuple[int, ...]]:
-    """Return the sequences that column defaults use, by table. This takes one round trip."""
+    """Return the OIDs of the sequences that column defaults use, by table OID."""
     (rows,) = fetch(connection, [(_SERIALS, (schemas,))])
-    return {table: tuple(sorted(set(json.loads(sequences)))) for table, sequences in rows}
+    sequences = {}
+    for table, oids in rows:
+        sequences[table] = tuple(sorted(set(json.loads(oids))))
+    return sequences
 
 
 def read_event_triggers(connection: Connection, statements: Sequence[str]) -> list[str]:
-    """Return the event triggers that fire for any of these statements, as SQL names them."""
+    """Return the quoted names of the event triggers that fire for any of these statements."""
     (rows,) = fetch(connection, [(_EVENT_TRIGGERS, ())])
-    return [name for name, tags in rows if tags is None or any(sql.startswith(tuple(tags)) for sql in statements)]
+    names = []
+    for name, tags in rows:
+        if tags is None or any(statement.startswith(tuple(tags)) for statement in statements):
+            names.append(name)
+    return names
 
 
 def has_user_objects(connection: Connection) -> bool:
-    """Return whether the database has relations or routines, apart from those of PostgreSQL and extensions."""
-    (rows,) = fetch(connection, [(_USED, ())])
+    """Return whether the database has relations or routines other than built-in ones and extension members."""
+    (rows,) = fetch(connection, [(_HAS_USER_OBJECTS, ())])
     return bool(rows[0][0])
 
 
-def read_role_usage(
-    connection: Connection,
-) -> tuple[Mapping[int, bool], Mapping[int, str], Sequence[tuple[int, str]]]:
-    """Return the connected roles, each with whether a session of it is in this database, and the name of a SECURITY
-    DEFINER routine or a rule of each role that owns one. The third are the owners of the tables of foreign keys,
-    each with the schema. This takes one round trip.
-    """
-    sessions, code, keys = fetch(connection, [(_SESSIONS, ()), (_OWNER_CODE, ()), (_KEY_OWNERS, ())])
-    return dict(map(tuple, sessions)), dict(map(tuple, code)), [(owner, schema) for owner, schema in keys]
+def read_role_usage(connection: Connection) -> RoleUsage:
+    """Return the sessions, code and foreign keys that rely on the privileges of roles, in one round trip."""
+    sessions, routines, key_owners, rule_tables = fetch(
+        connection, [(_SESSIONS, ()), (_DEFINER_ROUTINES, ()), (_KEY_OWNERS, ()), (_RULE_TABLES, ())]
+    )
+    return RoleUsage(dict(sessions), dict(routines), key_owners, dict(rule_tables))

@@ -4,10 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the code that PostgreSQL runs with the rights of its owner.
+"""Read the code that PostgreSQL runs with the privileges of its owner.
 
-If its owner changes, others can do through it what the new owner can do. 10,000 functions, 5,000 views and 5,000 tables
-with triggers take 3 s.
+When such code is reassigned, its users gain indirect access to the new owner's privileges. The query takes 3 s for
+10,000 functions, 5,000 views and 5,000 tables with triggers.
 """
 
 from __future__ import annotations
@@ -17,12 +17,11 @@ from typing import Any
 
 from ..common.driver import Connection
 from ..db.queries import fetch
-from ..model.dependencies import OwnedCode
 
-# What a foreign key does when the row that it points to changes: cascade, set null, set default.
+# The foreign key actions that write to the referencing table: CASCADE, SET NULL and SET DEFAULT.
 _WRITES = "('c', 'n', 'd')"
 
-# What cascades do to a table, as in pg_trigger.tgtype: 8 DELETE, 16 UPDATE.
+# The events that foreign key actions cause on a table, as bits of pg_trigger.tgtype: 8 for DELETE, 16 for UPDATE.
 _EVENTS = f"""
     SELECT coalesce(bit_or(CASE WHEN confdeltype = 'c' THEN 8 WHEN confdeltype IN {_WRITES} THEN 16 ELSE 0 END
                            | CASE WHEN confupdtype IN {_WRITES} THEN 16 ELSE 0 END), 0) AS events
@@ -34,29 +33,31 @@ _INVOKER = """EXISTS (
     SELECT FROM pg_options_to_table(c.reloptions) WHERE option_name = 'security_invoker' AND option_value::bool
 )"""
 
-# A materialized view's owner lets others refresh it.
+# Whether roles other than the owner can refresh a materialized view.
 _MAINTAINED = """EXISTS (
     SELECT FROM aclexplode(c.relacl) AS e WHERE e.privilege_type = 'MAINTAIN' AND e.grantee <> c.relowner
 )"""
 
-# No function here may open a relation, as pg_relation_is_updatable() does: a lock on it would stop every run.
+# The following run with their owner's privileges: SECURITY DEFINER routines, the access of views and rules to other
+# relations, functions that PostgreSQL calls implicitly as a table's owner, and subscriptions. Functions that only the
+# owner's own statements call are reported under the name of their table.
 #
-# What runs with its owner's rights: SECURITY DEFINER routines; what views and rules do with other tables; what
-# PostgreSQL calls by itself as the owner of a table; subscriptions. Of the functions that a table's owner calls by his
-# own statements the tables are named. Everything is looked up by indexes, object by object: joins of what is owned with
-# what is called could be quadratic.
+# This query must not call a function that opens a relation, such as pg_relation_is_updatable(), because a lock on that
+# relation would block every run. It uses index lookups for each object, because joining the owned objects with the
+# called ones could be quadratic.
 #
-# - EXECUTE on a function is not asked of those who fire a trigger, use an aggregate or analyze a range type.
-# - The relations behind a view stand in its parse tree; pg_depend leaves PostgreSQL's own out. Any alias can look like
-#   them. Behind views of the same owner there are more. A foreign table is reached with the owner's user mapping, and
-#   a superuser's needs no password.
-# - A cascade writes to the referencing table as its owner, which fires triggers (tgtype: 4 INSERT, 8 DELETE, 16 UPDATE)
-#   and rules, and checks domains. Keys are compared as the owner of either table, which can call a cast. A logical
-#   replication worker fires the triggers that are enabled for replicas.
-#   So TRIGGER on such a table is enough, and REFERENCES on any for a login that can create tables.
-# - Autovacuum evaluates indexes and extended statistics, and measures ranges. So does a new index that
-#   the owner of a partitioned table creates. A function's owner can replace it, and a domain's can add a check.
-# - A subscription can fire the triggers of all tables that it writes to as its own owner.
+# - Firing a trigger, calling an aggregate and analyzing a range type do not require EXECUTE on the underlying function.
+# - The relations behind a view are taken from its parse tree, because pg_depend omits system catalogs. An alias can
+#   produce a false match. Nested views with the same owner are followed. A foreign table is accessed with the owner's
+#   user mapping, and a superuser's mapping needs no password.
+# - A foreign key action writes to the referencing table as its owner, which fires triggers (tgtype: 4 INSERT, 8 DELETE,
+#   16 UPDATE) and rules, and checks domains. Keys are compared as the owner of either table, which can call a cast. A
+#   logical replication worker fires the triggers that are enabled for replicas. TRIGGER on such a table is therefore
+#   enough to inject code, and so is REFERENCES on any table for a login that can create tables.
+# - Autovacuum evaluates index expressions, extended statistics and the difference functions of range types. So does an
+#   index that the owner of a partitioned table creates. A function's owner can replace it, and a domain's owner can add
+#   a check constraint.
+# - A subscription that runs as its owner fires the triggers of all tables that it writes to.
 _CODE = f"""{{owned}}, relations AS MATERIALIZED (
     SELECT role, c.* FROM owned JOIN pg_class AS c ON c.oid = objid WHERE classid = 'pg_class'::regclass
 ), uses AS MATERIALIZED (
@@ -65,7 +66,7 @@ _CODE = f"""{{owned}}, relations AS MATERIALIZED (
     JOIN pg_rewrite AS w ON w.ev_class = c.oid
     CROSS JOIN unnest((string_to_array(w.ev_action::text, ':relid '))[2:]) AS part
     WHERE c.relhasrules AND NOT {_INVOKER}
-), lends AS (
+), exposed AS (
     SELECT u.role, u.oid, privilege
     FROM uses AS u
     JOIN pg_class AS t ON t.oid = u.used
@@ -76,7 +77,7 @@ _CODE = f"""{{owned}}, relations AS MATERIALIZED (
                THEN NOT has_table_privilege(u.role, t.oid, privilege) END
     UNION
     SELECT u.role, u.oid, l.privilege
-    FROM lends AS l
+    FROM exposed AS l
     JOIN uses AS u ON u.role = l.role AND u.used = l.oid
 ), code AS (
     SELECT role, CASE WHEN p.prosecdef THEN 'function' ELSE '' END AS kind, p.pronamespace AS nsp,
@@ -118,7 +119,7 @@ _CODE = f"""{{owned}}, relations AS MATERIALIZED (
         FROM pg_rewrite AS w WHERE w.ev_class = c.oid
     ) AS r
     LEFT JOIN (
-        SELECT role, oid, array_agg(privilege ORDER BY privilege) AS opens FROM lends GROUP BY role, oid
+        SELECT role, oid, array_agg(privilege ORDER BY privilege) AS opens FROM exposed GROUP BY role, oid
     ) AS b ON b.role = c.role AND b.oid = c.oid
     WHERE c.relhasrules AND r.rules IS NOT NULL AND NOT {_INVOKER}
     UNION ALL
@@ -255,49 +256,47 @@ LEFT JOIN pg_namespace AS n ON n.oid = nsp
 GROUP BY role, kind, nspname, opens, users
 """
 
-# What changed its owner in this transaction, or its privileges.
+# The objects whose catalog row this transaction has updated, by changing their owner or their privileges.
 _CHANGED = """
-WITH RECURSIVE heirs AS (
+WITH RECURSIVE new_owners AS (
     SELECT oid FROM pg_roles WHERE rolname = ANY(%s)
 ), owned AS (
     SELECT proowner AS role, 'pg_proc'::regclass AS classid, oid AS objid
-    FROM pg_proc WHERE proowner IN (SELECT oid FROM heirs) AND xmin = pg_current_xact_id()::xid
+    FROM pg_proc WHERE proowner IN (SELECT oid FROM new_owners) AND xmin = pg_current_xact_id()::xid
     UNION ALL
     SELECT relowner, 'pg_class'::regclass, oid
-    FROM pg_class WHERE relowner IN (SELECT oid FROM heirs) AND xmin = pg_current_xact_id()::xid
+    FROM pg_class WHERE relowner IN (SELECT oid FROM new_owners) AND xmin = pg_current_xact_id()::xid
 )"""
 
 
-def code_query(owned: str, version: int) -> str:
-    """Compose the query for the code among some objects.
+def compose_code_query(owned: str, version: int) -> str:
+    """Compose the query that finds such code among a set of objects. ``decode_code`` converts its rows.
 
-    ``owned``: ``WITH RECURSIVE`` and a table expression of that name with role, classid and objid.
+    Args:
+        owned: A WITH RECURSIVE clause that defines ``owned(role, classid, objid)``.
+        version: The server's major version.
     """
     query = _CODE.replace("{owned}", owned)
-    # Until PostgreSQL 15 every subscription writes with its owner's rights.
-    return query if version >= 16 else query.replace("s.subrunasowner", "true")
+    if version < 16:
+        # Subscriptions always run as their owner.
+        query = query.replace("s.subrunasowner", "true")
+    return query
 
 
-def read_reassigned_code(connection: Connection, heirs: Iterable[str]) -> tuple[OwnedCode, ...]:
-    """Return the code that these roles have come to own in this transaction, and theirs with changed privileges.
-
-    One round trip.
-    """
+def read_reassigned_code(connection: Connection, new_owners: Iterable[str]) -> tuple[OwnedCode, ...]:
+    """Return the code of these roles whose owner or privileges the current transaction has changed."""
     version = connection.info.server_version // 10000
-    (rows,) = fetch(connection, [(code_query(_CHANGED, version), (sorted(heirs),))])
-    return code_of(rows)
+    (rows,) = fetch(connection, [(compose_code_query(_CHANGED, version), (sorted(new_owners),))])
+    return decode_code(rows)
 
 
-def code_of(rows: Iterable[Sequence[Any]]) -> tuple[OwnedCode, ...]:
-    """Convert the rows of the query."""
-    return tuple(
-        OwnedCode(
-            role,
-            kind,
-            schema,
-            frozenset(privileges),
-            None if entries is None else frozenset(map(tuple, entries)),
-            tuple(sorted(map(tuple, objects))),
-        )
-        for role, kind, schema, privileges, entries, objects in rows
-    )
+def decode_code(rows: Iterable[Sequence[Any]]) -> tuple[OwnedCode, ...]:
+    """Convert the rows of the query from ``compose_code_query``."""
+    groups = []
+    for role, kind, schema, privileges, entries, objects in rows:
+        users = None
+        if entries is not None:
+            users = frozenset(map(tuple, entries))
+        sorted_objects = tuple(sorted(map(tuple, objects)))
+        groups.append(OwnedCode(role, kind, schema, frozenset(privileges), users, sorted_objects))
+    return tuple(groups)

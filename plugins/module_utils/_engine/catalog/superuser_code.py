@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find out which functions and views let other roles do more than they can do themselves."""
+"""Find the superuser-owned functions and views through which other roles gain privileges."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from ..db.queries import fetch
 
 _DEFINERS = "SELECT oid::int8 FROM pg_proc WHERE oid = ANY(%s::oid[]) AND prosecdef"
 
-# The relations behind a view are in its parse tree, because pg_depend leaves out PostgreSQL's own. Any alias can look
-# like them.
+# The relations behind a view are taken from its parse tree, because pg_depend omits system catalogs. An alias can
+# produce a false match.
 _VIEWS = """
 WITH views AS MATERIALIZED (
     SELECT c.oid, ARRAY(SELECT DISTINCT substring(part FROM '^[0-9]+ ')::oid
@@ -40,7 +40,14 @@ GROUP BY v.oid, r.role
 
 
 class SuperuserCode(NamedTuple):
-    """A view or function of a superuser. ``label``: its name with the schema."""
+    """A view or function that a superuser owns.
+
+    Attributes:
+        kind: ``view`` or ``function``.
+        oid: The OID of the object.
+        label: Its schema-qualified name.
+        owner: The OID of the superuser.
+    """
 
     kind: str
     oid: int
@@ -53,23 +60,41 @@ def read_risky_users(
     users: Mapping[SuperuserCode, Set[int]],
     granted: Mapping[int, Set[int]],
 ) -> dict[SuperuserCode, Set[int]]:
-    """Return the code that lets its users do more than they can do themselves, with these users: SECURITY DEFINER
-    functions, and views of relations that a user cannot read, or only under row-level security. One round trip.
+    """Return the roles that gain privileges through each object, in one round trip.
 
-    ``granted``: the relations that the plan lets each role read.
+    That applies to all users of a SECURITY DEFINER function. It applies to the user of a view if an underlying
+    relation has row-level security, or if the user cannot read that relation directly.
+
+    Args:
+        connection: A connection with an open transaction.
+        users: The OIDs of the roles that can use each object.
+        granted: The relations on which the plan grants SELECT, by role.
     """
-    # A role that the plan creates can do what PUBLIC can.
-    roles = {max(user, PUBLIC_OID) for oids in users.values() for user in oids}
+    roles = set()
+    for code_users in users.values():
+        roles.update(map(_get_existing_role, code_users))
     oids = [code.oid for code in users]
-    definers, views = fetch(connection, [(_DEFINERS, (oids,)), (_VIEWS, (oids, sorted(roles)))])
-    definer_oids = {oid for (oid,) in definers}
-    unreadable = {(view, role): (set(relations), secured) for view, role, relations, secured in views}
+    definer_rows, view_rows = fetch(connection, [(_DEFINERS, (oids,)), (_VIEWS, (oids, sorted(roles)))])
+    definers = {oid for (oid,) in definer_rows}
+    restricted = {}
+    for view, role, relations, has_row_security in view_rows:
+        restricted[view, role] = (set(relations), has_row_security)
 
-    def is_risky(code: SuperuserCode, user: int) -> bool:
+    def gains_privileges(code: SuperuserCode, user: int) -> bool:
         if code.kind == "function":
-            return code.oid in definer_oids
-        relations, secured = unreadable.get((code.oid, max(user, PUBLIC_OID)), (set(), False))
-        return secured or not relations <= granted.get(user, set()) | granted.get(PUBLIC_OID, set())
+            return code.oid in definers
+        relations, has_row_security = restricted.get((code.oid, _get_existing_role(user)), (set(), False))
+        readable = granted.get(user, set()) | granted.get(PUBLIC_OID, set())
+        return has_row_security or not relations <= readable
 
-    risky = {code: frozenset(user for user in oids if is_risky(code, user)) for code, oids in users.items()}
-    return {code: oids for code, oids in risky.items() if oids}
+    risky: dict[SuperuserCode, Set[int]] = {}
+    for code, code_users in users.items():
+        gaining = frozenset(user for user in code_users if gains_privileges(code, user))
+        if gaining:
+            risky[code] = gaining
+    return risky
+
+
+def _get_existing_role(oid: int) -> int:
+    """Substitute PUBLIC for a role that the plan creates, which has a negative OID and no privileges of its own."""
+    return max(oid, PUBLIC_OID)

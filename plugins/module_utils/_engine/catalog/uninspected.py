@@ -17,19 +17,16 @@ from collections.abc import Collection
 from ..common.driver import Connection
 from ..common.privileges import KINDS
 from ..db.queries import EXPLODED, Acls, fetch
-from ..model.snapshot import ObjectGroup, ObjectList, Snapshot, Uninspected
+from ..model.snapshot import Snapshot, Uninspected
+from .objects import SCHEMALESS_CATALOGS, SchemalessCatalog
 
-# Kind, catalog, and the columns with name, owner and ACL. The bootstrap superuser owns all parameters.
-_OUTSIDE_SCHEMAS = (
-    ("language", "pg_language", "lanname", "lanowner", "lanacl"),
-    ("foreign_data_wrapper", "pg_foreign_data_wrapper", "fdwname", "fdwowner", "fdwacl"),
-    ("foreign_server", "pg_foreign_server", "srvname", "srvowner", "srvacl"),
-    ("tablespace", "pg_tablespace", "spcname", "spcowner", "spcacl"),
-    ("large_object", "pg_largeobject_metadata", "oid", "lomowner", "lomacl"),
-    ("parameter", "pg_parameter_acl", "parname", "10::oid", "paracl"),
-)
+# The bootstrap superuser, with OID 10, owns all parameters.
+_CATALOGS = {
+    **SCHEMALESS_CATALOGS,
+    "parameter": SchemalessCatalog("pg_parameter_acl", "parname", "10::oid", "paracl", "p"),
+}
 
-_OUTSIDE_SCHEMA = """
+_SCHEMALESS_BRANCH = """
     UNION ALL
     SELECT NULL, '{kind}', {owner}, NULL, {acl}, json_build_array(oid::int8, {name}::text)
     FROM {catalog} WHERE oid IN (SELECT objid FROM granted WHERE classid = '{class_}'::regclass)
@@ -67,11 +64,11 @@ WITH arguments(roles, schemas) AS (SELECT %s::oid[], %s::oid[]), granted AS (
     FROM pg_type
     WHERE typnamespace IN (TABLE schemas) AND oid IN (SELECT objid FROM granted WHERE classid = 'pg_type'::regclass)
     {outside_schemas}
-), alike AS (
+), grouped AS (
     SELECT nsp, kind, owner, col, acl, count(*) AS objects, json_agg(item)::text AS items
     FROM objects GROUP BY nsp, kind, owner, col, acl
 )
-SELECT nsp::int8, kind, owner::int8, col, objects, items, {exploded} FROM alike
+SELECT nsp::int8, kind, owner::int8, col, objects, items, {exploded} FROM grouped
 """
 
 _OWNERS = """
@@ -92,33 +89,45 @@ def read_uninspected(
         connection: A connection with an open transaction.
         state: The inspected state.
         roles: The OIDs of the roles.
-        inspected: The names of the schemas whose objects the state has.
+        inspected: The names of the schemas whose objects are already in the state.
     """
     if not roles:
         return Uninspected()
     schemas = sorted(schema.oid for schema in state.schemas.values() if schema.name not in inspected)
-    arguments = (sorted(roles), schemas)
+    role_oids = sorted(roles)
     query = _compose_groups_query(state.server.version)
-    rows, owners = fetch(connection, [(query, (*arguments, state.server.database_oid)), (_OWNERS, arguments)])
+    rows, owners = fetch(
+        connection, [(query, (role_oids, schemas, state.server.database_oid)), (_OWNERS, (role_oids, schemas))]
+    )
 
-    named = {(group.kind, item.oid) for group in state.named for item in group.members.objects()}
-    acls = Acls()
+    known = set()
+    for group in state.named:
+        for item in group.members.objects():
+            known.add((group.kind, item.oid))
+
+    decode_acl = Acls()
     groups = []
-    for schema, kind, owner, column, count, items, exploded in rows:
+    for schema, kind, owner, column, count, items, acl in rows:
         members = ObjectList(count, items)
         if schema is None:
-            members = ObjectList.of(item for item in members.objects() if (kind, item.oid) not in named)
+            members = ObjectList.of(item for item in members.objects() if (kind, item.oid) not in known)
         if members.count:
-            groups.append(ObjectGroup(kind, schema, owner, acls(exploded), members, column=column))
-    return Uninspected(tuple(groups), frozenset((schema, owner) for schema, owner in owners))
+            groups.append(ObjectGroup(kind, schema, owner, decode_acl(acl), members, column=column))
+    return Uninspected(tuple(groups), frozenset(owners))
 
 
 def _compose_groups_query(version: int) -> str:
-    parts = []
-    for kind, catalog, name, owner, acl in _OUTSIDE_SCHEMAS:
-        if KINDS[kind].since <= version:
-            class_ = "pg_largeobject" if kind == "large_object" else catalog
-            parts.append(
-                _OUTSIDE_SCHEMA.format(kind=kind, catalog=catalog, class_=class_, name=name, owner=owner, acl=acl)
-            )
-    return _GROUPS.format(outside_schemas="".join(parts), exploded=EXPLODED.format(acl="acl"))
+    branches = []
+    for kind, catalog in _CATALOGS.items():
+        if version < KINDS[kind].since:
+            continue
+        branch = _SCHEMALESS_BRANCH.format(
+            kind=kind,
+            catalog=catalog.table,
+            class_=catalog.class_name,
+            name=catalog.name,
+            owner=catalog.owner,
+            acl=catalog.acl,
+        )
+        branches.append(branch)
+    return _GROUPS.format(outside_schemas="".join(branches), exploded=EXPLODED.format(acl="acl"))

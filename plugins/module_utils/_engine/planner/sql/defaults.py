@@ -4,11 +4,12 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""ALTER DEFAULT PRIVILEGES. Schemas and grantees with the same default privileges share a statement."""
+"""Compose ALTER DEFAULT PRIVILEGES statements. Schemas and grantees with the same privileges share a statement."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
 from ...common.driver import sql
 from ...common.grouping import group_by
@@ -19,25 +20,59 @@ from ...model.snapshot import RoleRef
 from ...model.statement import Section, Statement, sort_roles
 
 
+class _Form(NamedTuple):
+    """The properties that changes must have in common to share a statement.
+
+    Attributes:
+        run_as: The role that runs the statement, or None for the admin login.
+        owner: The role in the FOR ROLE clause.
+        is_global: Whether the statement has no IN SCHEMA clause.
+        action: The GRANT or REVOKE clause, with a placeholder for the grantees.
+    """
+
+    run_as: RoleRef | None
+    owner: RoleRef
+    is_global: bool
+    action: str
+
+
 def compose_defaults(changes: Iterable[DefaultChange]) -> Iterator[Section]:
-    """Compose grants and revokes of default privileges."""
-    for (run_as, owner, _everywhere, words), alike in group_by(changes, _form_of).items():
-        by_schema = group_by(alike, lambda change: change.schema)
-        together: dict[tuple[RoleRef, ...], list[str | None]] = {}
-        for schema, same in by_schema.items():
-            together.setdefault(sort_roles(change.grantee for change in same), []).append(schema)
-        for grantees, schemas in together.items():
-            names = [schema for schema in schemas if schema is not None]
-            where = compose(" IN SCHEMA {}", names) if names else sql.SQL("")
-            statement = compose(f"ALTER DEFAULT PRIVILEGES FOR ROLE {{}}{{}} {words}", owner, where, grantees)
-            yield Section(run_as, [Statement.of(statement, [c for schema in schemas for c in by_schema[schema]])])
+    """Yield the statements that grant and revoke default privileges, one per section."""
+    for form, similar in group_by(changes, _get_form).items():
+        by_schema = group_by(similar, lambda change: change.schema)
+        schemas_by_grantees: dict[tuple[RoleRef, ...], list[str | None]] = {}
+        for schema, in_schema in by_schema.items():
+            grantees = sort_roles(change.grantee for change in in_schema)
+            schemas_by_grantees.setdefault(grantees, []).append(schema)
+
+        for grantees, schemas in schemas_by_grantees.items():
+            covered: list[DefaultChange] = []
+            for schema in schemas:
+                covered += by_schema[schema]
+            yield Section(form.run_as, [_compose_statement(form, schemas, grantees, covered)])
 
 
-def _form_of(change: DefaultChange) -> tuple[RoleRef | None, RoleRef, bool, str]:
-    """Return what changes must have in common to share a statement: the last part has the words of the statement."""
-    what = f"{', '.join(sort_privileges(change.privileges, change.kind))} ON {KINDS[change.kind].plural}"
+def _get_form(change: DefaultChange) -> _Form:
+    return _Form(change.run_as, change.owner, change.schema is None, _write_action(change))
+
+
+def _write_action(change: DefaultChange) -> str:
+    privileges = ", ".join(sort_privileges(change.privileges, change.kind))
+    subject = f"{privileges} ON {KINDS[change.kind].plural}"
     if isinstance(change, GrantDefault):
-        words = f"GRANT {what} TO {{}}" + (" WITH GRANT OPTION" if change.with_grant_option else "")
-    else:
-        words = f"REVOKE {'GRANT OPTION FOR ' if change.option_only else ''}{what} FROM {{}}"
-    return change.run_as, change.owner, change.schema is None, words
+        if change.with_grant_option:
+            return f"GRANT {subject} TO {{}} WITH GRANT OPTION"
+        return f"GRANT {subject} TO {{}}"
+    if change.option_only:
+        return f"REVOKE GRANT OPTION FOR {subject} FROM {{}}"
+    return f"REVOKE {subject} FROM {{}}"
+
+
+def _compose_statement(
+    form: _Form, schemas: Sequence[str | None], grantees: Sequence[RoleRef], changes: Sequence[DefaultChange]
+) -> Statement:
+    in_schema = sql.SQL("")
+    if not form.is_global:
+        in_schema = compose(" IN SCHEMA {}", schemas)
+    template = "ALTER DEFAULT PRIVILEGES FOR ROLE {}{} " + form.action
+    return Statement.of(compose(template, form.owner, in_schema, grantees), changes)

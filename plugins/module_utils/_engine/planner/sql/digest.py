@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Identify a plan, so that a run applies exactly the approved one."""
+"""Compute the digest that identifies a plan, so that an apply runs exactly the plan that was approved."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ...model.snapshot import Server
 from ...model.state_changes import StateChange
 from ...model.statement import Statement
 
-#: Part of the digest, so that it never equals that of another release's plan.
+#: Included in the digest. Changing it invalidates the plans that earlier releases saved.
 DIGEST_VERSION = "1"
 
 
@@ -30,48 +30,71 @@ def compute_digest(
     access: str = "",
     state_changes: Iterable[StateChange] = (),
 ) -> str:
-    """Return a digest of where a plan belongs, its options, its statements in their order, who loses and gains
-    what, and the state changes that need approval.
+    """Return the digest of a plan, in the form ``sha256:HEX``.
 
-    ``sql`` and ``statements``: see ``list_to_approve``. ``access``: see ``Impact.digest``.
+    Args:
+        server: Identifies the cluster and the database.
+        options: The options that the plan was made with.
+        sql: The text of all statements, in execution order.
+        statements: The trailing statements of ``sql``, with their changes.
+        access: The digest of the changes to effective access (``Impact.digest``).
+        state_changes: The planned writes to the state store. Only those that need approval count.
     """
     statements = list(statements)
-    reached = {
-        (change.target.kind, change.target.schema, item.label)
-        for change in list_schema_wide_changes(statements)
-        for item in change.target.objects
-    }
-    where = [DIGEST_VERSION, server.system_identifier, server.database]
-    how = [options.mode, options.adopt_schema_owners]
-    what = [*where, *how, list_to_approve(sql, statements), *([sorted(reached)] if reached else []), access]
-    what += list_state_to_approve(state_changes)
-    return "sha256:" + hashlib.sha256(json.dumps(what, ensure_ascii=True).encode()).hexdigest()
+    content: list[object] = [DIGEST_VERSION, server.system_identifier, server.database]
+    content += [options.mode, options.adopt_schema_owners]
+    content.append(list_to_approve(sql, statements))
+
+    # The text of ALL ... IN SCHEMA does not show which objects it affects.
+    unnamed_objects = set()
+    for change in list_schema_wide_changes(statements):
+        for item in change.target.objects:
+            unnamed_objects.add((change.target.kind, change.target.schema, item.label))
+    if unnamed_objects:
+        content.append(sorted(unnamed_objects))
+
+    content.append(access)
+    content += list_state_to_approve(state_changes)
+    encoded = json.dumps(content, ensure_ascii=True).encode()
+    return "sha256:" + hashlib.sha256(encoded).hexdigest()
 
 
 def list_to_approve(sql: Sequence[str], statements: Sequence[Statement]) -> list[str]:
-    """Return the statements that need an approval. Those that only set passwords need none, because the manifest
-    declares the login and the secret store has the password.
+    """Return the text of the statements that need approval.
 
-    ``sql``: all statements of the plan. ``statements``: the last of them, with their changes.
+    Setting a password needs none, because the manifest declares the login and the secret store supplies the password.
+
+    Args:
+        sql: The text of all statements of the plan.
+        statements: The trailing statements of ``sql``, with their changes.
     """
-    earlier = sql[: len(sql) - len(statements)]
-    return [*earlier, *(statement.text for statement in statements if not _sets_passwords(statement))]
+    texts = list(sql[: len(sql) - len(statements)])
+    for statement in statements:
+        if not _only_sets_passwords(statement):
+            texts.append(statement.text)
+    return texts
 
 
 def list_state_to_approve(state_changes: Iterable[StateChange]) -> list[str]:
     """Return the state changes that need approval, in a canonical form and order."""
-    keys = [change.approval_key for change in state_changes]
-    return sorted({json.dumps(key) for key in keys if key is not None})
-
-
-def _sets_passwords(statement: Statement) -> bool:
-    return bool(statement.changes) and all(
-        isinstance(change, SetPassword) and not change.clear for change in statement.changes
-    )
+    keys = set()
+    for change in state_changes:
+        if change.approval_key is not None:
+            keys.add(json.dumps(change.approval_key))
+    return sorted(keys)
 
 
 def list_schema_wide_changes(statements: Iterable[Statement]) -> Iterator[PrivilegeChange]:
-    """Return the changes that statements with ALL ... IN SCHEMA make."""
+    """Yield the changes that are made with ALL ... IN SCHEMA."""
     for statement in statements:
-        if statement.all_in_schema:
-            yield from (change for change in statement.changes if isinstance(change, (Grant, Revoke)))
+        if not statement.all_in_schema:
+            continue
+        for change in statement.changes:
+            if isinstance(change, (Grant, Revoke)):
+                yield change
+
+
+def _only_sets_passwords(statement: Statement) -> bool:
+    if not statement.changes:
+        return False
+    return all(isinstance(change, SetPassword) and not change.clear for change in statement.changes)

@@ -4,21 +4,22 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Count the locks that a plan holds until its transactions end, and compare them with the server's lock table.
+"""Estimate the locks that a plan holds until it commits, and compare them with the size of the shared lock table.
 
-What locks what was measured with pg_locks on PostgreSQL 14 to 19 (test_lock_table.py). An object takes one
-entry in the table, however often and in whatever mode it is locked. The count leaves out what does not grow with the
-plan: the lock for runs, the transaction itself and some catalogs.
+The locks that each statement takes were measured with pg_locks on PostgreSQL 14 to 19. An object occupies one entry in
+the table, regardless of how often and in which mode it is locked. The estimate omits locks that do not grow with the
+plan: the advisory lock, the transaction's own locks and those on system catalogs.
 
-The table is sized for max_locks_per_transaction * (max_connections + max_prepared_transactions) locks of all sessions,
-and has room for the server's own processes too. Until PostgreSQL 18 it also grows into spare shared memory: 53200 came
-at 1.65 times its size with 500 connections, at 1.85 (14) to 2.33 (18) times with 100, and far later on servers with few
-connections. From 19 on it never grows. Sessions keep some weak locks on relations to themselves (16 before 18, then
-max_locks_per_transaction rounded up to a power of two), but the count does not rely on that.
+The table is sized for max_locks_per_transaction * (max_connections + max_prepared_transactions) locks, plus those of
+background processes. In PostgreSQL 18 and earlier, it can also grow into spare shared memory: SQLSTATE 53200 occurred
+at 1.65 times its size with 500 connections, at 1.85 (version 14) to 2.33 (version 18) times with 100, and much later
+with few connections. In PostgreSQL 19, it cannot grow. The estimate does not rely on fast-path locks, which stay out
+of the table (16 per session before PostgreSQL 18, then max_locks_per_transaction rounded up to a power of two).
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple
@@ -27,7 +28,7 @@ from ...common.failure import Failure
 from ...common.grouping import group_by
 from ...common.privileges import PUBLIC_OID
 from ...common.problems import Problem
-from ...model.changes import Change, DropOwned, Grant, ReassignOwned, Revoke, TransientUsage
+from ...model.changes import Change, DropOwned, Grant, TransientUsage, ReassignOwned, Revoke, Target
 from ...model.dependencies import OWNER, POLICY, RoleDependencies
 from ...model.snapshot import LockTable, Snapshot
 from ...model.statement import Statement
@@ -35,21 +36,26 @@ from .privileges import LOCKS_NAMED_OBJECTS
 
 CODE = "too_many_locks"
 
-#: Kinds of objects that share a catalog, and so their OIDs.
-_RELATIONS = dict.fromkeys(("table", "view", "materialized_view", "sequence"), "pg_class")
+#: Object types that share a catalog, and therefore one set of OIDs.
+_SHARED_CATALOGS = dict.fromkeys(("table", "view", "materialized_view", "sequence"), "pg_class")
 
-#: Hints propose multiples of this for max_locks_per_transaction.
-_STEP = 16
+#: Suggested values of max_locks_per_transaction are multiples of this.
+_SETTING_STEP = 16
 
 
 class Locks(NamedTuple):
-    """The locks of one transaction: on objects that GRANT and REVOKE name, on relations that REASSIGN OWNED moves, on
-    objects that DROP OWNED destroys, and on roles, default privileges and policies.
+    """The estimated number of locks in one transaction.
+
+    Attributes:
+        named: Locks on objects that GRANT and REVOKE name.
+        reassigned: Locks on relations whose owner REASSIGN OWNED changes.
+        dropped: Locks on objects that DROP OWNED drops.
+        others: Locks on roles, default privileges and policies.
     """
 
     named: int = 0
-    moved: int = 0
-    destroyed: int = 0
+    reassigned: int = 0
+    dropped: int = 0
     others: int = 0
 
     @property
@@ -59,140 +65,171 @@ class Locks(NamedTuple):
     def __str__(self) -> str:
         parts = (
             (self.named, "objects named in GRANT and REVOKE"),
-            (self.moved, "tables, indexes and other relations that REASSIGN OWNED hands over"),
-            (self.destroyed, "objects that DROP OWNED destroys, with their indexes and other parts"),
+            (self.reassigned, "tables, indexes and other relations in REASSIGN OWNED"),
+            (self.dropped, "objects and their dependents in DROP OWNED"),
             (self.others, "roles, default privileges and policies"),
         )
-        return ", ".join(f"{count} for {what}" for count, what in parts if count)
+        return ", ".join(f"{count} for {objects}" for count, objects in parts if count)
 
 
-def count_locks(
-    statements: Sequence[Statement], changes: Iterable[Change], state: Snapshot
-) -> Mapping[str | None, Locks]:
-    """Count the locks that a plan takes in each database; None is the connected one."""
+def count_locks(statements: Sequence[Statement], changes: Iterable[Change], state: Snapshot) -> Mapping[str | None, Locks]:
+    """Return the locks that a plan takes, by database. The key None stands for the connected database."""
+    version = state.server.version
     counts = {}
-    for database, here in group_by(changes, lambda change: change.database).items():
-        named = _named_objects(statements, database) if state.server.version >= LOCKS_NAMED_OBJECTS else set()
-        belongings = state.role_dependencies if database is None else state.other_databases[database].role_dependencies
-        counts[database] = _count(here, named, belongings, database or state.server.database, state.server.version)
+    for database, local_changes in group_by(changes, lambda change: change.database).items():
+        named: set[tuple[str, int]] = set()
+        if version >= LOCKS_NAMED_OBJECTS:
+            named = _find_named_objects(statements, database)
+        if database is None:
+            counts[database] = _count_in_database(
+                local_changes, named, state.role_dependencies, state.server.database, version
+            )
+        else:
+            other = state.other_databases[database]
+            counts[database] = _count_in_database(local_changes, named, other.role_dependencies, database, version)
     return counts
 
 
-def _named_objects(statements: Iterable[Statement], database: str | None) -> set[tuple[str, int]]:
+def _find_named_objects(statements: Iterable[Statement], database: str | None) -> set[tuple[str, int]]:
     """Return the catalog and OID of each object that GRANT and REVOKE name. Parameters are not locked."""
-    # Many changes are about the same objects, and many statements share a change.
-    targets = {
-        id(change.target.objects): change.target
-        for statement in statements
-        if statement.database == database and not statement.all_in_schema
-        for change in statement.changes
-        if isinstance(change, (Grant, Revoke)) and change.target.kind != "parameter"
-    }
-    return {
-        (_RELATIONS.get(target.kind, target.kind), item.oid) for target in targets.values() for item in target.objects
-    }
+    # Many changes share one tuple of objects, so visit each tuple only once.
+    targets: dict[int, Target] = {}
+    for statement in statements:
+        if statement.database != database or statement.all_in_schema:
+            continue
+        for change in statement.changes:
+            if isinstance(change, (Grant, Revoke)) and change.target.kind != "parameter":
+                targets[id(change.target.objects)] = change.target
+
+    named = set()
+    for target in targets.values():
+        catalog = _SHARED_CATALOGS.get(target.kind, target.kind)
+        for item in target.objects:
+            named.add((catalog, item.oid))
+    return named
 
 
-def _count(
-    changes: Sequence[Change], named: set[tuple[str, int]], belongings: RoleDependencies, database: str, version: int
+def _count_in_database(
+    changes: Sequence[Change], named: set[tuple[str, int]], role_dependencies: RoleDependencies, database: str, version: int
 ) -> Locks:
-    roles = {getattr(change, name) for change in changes if version >= change.locks_since for name in change.locks}
-    others = sum(role is not None and role.oid != PUBLIC_OID for role in roles)
-    moved = destroyed = 0
+    reassigned = 0
+    dropped = 0
+    others = _count_locked_roles(changes, version)
     for change in changes:
         if isinstance(change, TransientUsage):
-            others += version >= LOCKS_NAMED_OBJECTS  # the schema
+            if version >= LOCKS_NAMED_OBJECTS:
+                others += 1  # Its GRANT names the schema.
         elif isinstance(change, ReassignOwned):
-            moved += belongings.reassign_locks.get(change.role.oid, 0)
-            for entry in belongings.dependencies:
-                if (entry.role, entry.deptype, entry.catalog) == (change.role.oid, OWNER, "pg_class"):
-                    named = named.difference((entry.catalog, oid) for oid, _column in entry.objects)
+            reassigned += role_dependencies.reassign_locks.get(change.role.oid, 0)
+            # A relation that is both named and reassigned occupies only one entry.
+            named.difference_update(_list_owned_relations(change.role.oid, role_dependencies))
         elif isinstance(change, DropOwned):
-            destroyed += belongings.drop_locks.get(change.role.oid, 0) if change.destroyed_count else 0
-            others += _count_dependent_locks(change.role.oid, belongings, database)
-    return Locks(len(named), moved, destroyed, others)
+            if change.destroyed_count:
+                dropped += role_dependencies.drop_locks.get(change.role.oid, 0)
+            others += _count_dependent_locks(change.role.oid, role_dependencies, database)
+    return Locks(len(named), reassigned, dropped, others)
 
 
-def _count_dependent_locks(role: int, belongings: RoleDependencies, database: str) -> int:
+def _count_locked_roles(changes: Iterable[Change], version: int) -> int:
+    roles = set()
+    for change in changes:
+        if version < change.locks_since:
+            continue
+        for field_name in change.locks:
+            role = getattr(change, field_name)
+            if role is not None and role.oid != PUBLIC_OID:
+                roles.add(role)
+    return len(roles)
+
+
+def _list_owned_relations(role: int, role_dependencies: RoleDependencies) -> Iterator[tuple[str, int]]:
+    for dependency in role_dependencies.dependencies:
+        if dependency.role == role and dependency.deptype == OWNER and dependency.catalog == "pg_class":
+            for oid, _column in dependency.objects:
+                yield dependency.catalog, oid
+
+
+def _count_dependent_locks(role: int, role_dependencies: RoleDependencies, database: str) -> int:
     """Count the locks that DROP OWNED takes besides those on the role's objects. Revoking privileges takes none."""
     count = 0
-    for entry in belongings.dependencies:
-        if (entry.role, entry.database) != (role, database):
+    for dependency in role_dependencies.dependencies:
+        if dependency.role != role or dependency.database != database:
             continue
-        if entry.catalog in ("pg_default_acl", "pg_user_mapping"):
-            count += entry.count
-        elif entry.deptype == POLICY:
-            count += 2 * entry.count  # The policy's table is locked as well.
+        if dependency.catalog in ("pg_default_acl", "pg_user_mapping"):
+            count += dependency.count
+        elif dependency.deptype == POLICY:
+            count += 2 * dependency.count  # The policy's table is locked as well.
     return count
 
 
-# ---- compared with the lock table ------------------------------------------------------------------------------------
-
-
 def find_lock_problems(counts: Mapping[str | None, Locks], table: LockTable) -> list[Problem]:
-    """Return a problem for each transaction that does not fit into the lock table."""
-    return [
-        Problem(
-            object=None if database is None else f"database {database}",
-            message=f"{_describe(database, locks)}, and {_describe_table(table)}",
-            hint=_hint(counts, table),
-            code=CODE,
-        )
-        for database, locks in counts.items()
-        if locks.total > table.capacity
-    ]
+    """Return a problem for each transaction whose locks cannot fit in the lock table."""
+    problems = []
+    for database, locks in counts.items():
+        if locks.total > table.capacity:
+            label = None if database is None else f"database {database}"
+            message = _describe_usage(database, locks, table)
+            problems.append(Problem(object=label, message=message, hint=_write_hint(counts, table), code=CODE))
+    return problems
 
 
 def find_lock_warnings(counts: Mapping[str | None, Locks], table: LockTable) -> list[str]:
-    """Return a warning for each transaction that takes more than half of the lock table."""
-    return [
-        f"{_describe(database, locks)}, and {_describe_table(table)}. If other sessions take many too, this run or "
-        "they fail (out of shared memory). To prevent that, set max_locks_per_transaction to "
-        f"{_propose(counts, table)} or more and restart the server"
-        for database, locks in counts.items()
-        if table.locks < 2 * locks.total and locks.total <= table.capacity
-    ]
+    """Return a warning for each transaction that fits in the lock table but fills more than half of it."""
+    warnings = []
+    for database, locks in counts.items():
+        if table.locks < 2 * locks.total and locks.total <= table.capacity:
+            warnings.append(
+                f"{_describe_usage(database, locks, table)}. This run or other sessions may run out of shared memory "
+                f"unless you set max_locks_per_transaction to {_suggest_setting(counts, table)} or more and restart "
+                "the server."
+            )
+    return warnings
 
 
 @contextmanager
 def explain_lock_exhaustion(
     counts: Mapping[str | None, Locks], database: str | None, table: LockTable
 ) -> Iterator[None]:
-    """Add the plan's locks to the hint of a failure, if the server fails because its lock table is full."""
+    """Add the plan's lock counts to the hint if the enclosed block fails because the lock table is full."""
     try:
         yield
     except Failure as failure:
-        # The same SQLSTATE can mean that a process has no memory, which has nothing to do with locks.
+        # The same SQLSTATE can report a shortage of memory that is unrelated to locks.
         if failure.code != CODE or "max_locks_per_transaction" not in (failure.hint or ""):
             raise
-        plan = _describe(database, counts.get(database, Locks()))
-        hint = f"{plan}; {_describe_table(table)}, and other sessions hold the rest. {_hint(counts, table)}"
-        raise failure.with_hint(hint[0].upper() + hint[1:]) from None
+        usage = _describe_usage(database, counts.get(database, Locks()), table)
+        hint = f"Other sessions hold too many locks: {usage}. {_write_hint(counts, table)}"
+        raise failure.with_hint(hint) from None
 
 
-def _describe(database: str | None, locks: Locks) -> str:
-    where = "" if database is None else f" in database {database}"
-    return f"the plan takes about {locks.total} locks in one transaction{where} ({locks})"
-
-
-def _describe_table(table: LockTable) -> str:
+def _describe_usage(database: str | None, locks: Locks, table: LockTable) -> str:
+    location = "" if database is None else f' in database "{database}"'
     return (
-        f"the server's lock table is made for {table.locks} of all sessions together (max_locks_per_transaction = "
-        f"{table.per_transaction}, times max_connections + max_prepared_transactions = {table.transactions})"
+        f"the plan takes about {locks.total} locks in one transaction{location} ({locks}), "
+        f"and the shared lock table is sized for {table.locks} (max_locks_per_transaction = {table.per_transaction}, "
+        f"times max_connections + max_prepared_transactions = {table.transactions})"
     )
 
 
-def _propose(counts: Mapping[str | None, Locks], table: LockTable) -> int:
-    """Return a higher value for max_locks_per_transaction, with which the plan takes at most half of the table."""
-    most = max((locks.total for locks in counts.values()), default=0)
-    steps = -(-2 * most // (table.transactions * _STEP))
-    return max(steps, table.per_transaction // _STEP + 1) * _STEP
+def _find_largest(counts: Mapping[str | None, Locks]) -> Locks:
+    return max(counts.values(), key=lambda locks: locks.total, default=Locks())
 
 
-def _hint(counts: Mapping[str | None, Locks], table: LockTable) -> str:
-    most = max(counts.values(), key=lambda locks: locks.total, default=Locks())
-    parts = "apply the manifest in parts, a few schemas at a time"
-    if most.moved + most.destroyed > most.named:
-        parts = "first reassign or drop some of what the role owns by hand"
-    value = _propose(counts, table)
-    return f"Set max_locks_per_transaction to {value} or more and restart the server, its standbys first; or {parts}."
+def _suggest_setting(counts: Mapping[str | None, Locks], table: LockTable) -> int:
+    """Return a higher value of max_locks_per_transaction, with which the plan fills at most half of the table."""
+    required_size = 2 * _find_largest(counts).total
+    required_steps = math.ceil(required_size / (table.transactions * _SETTING_STEP))
+    current_steps = table.per_transaction // _SETTING_STEP
+    return max(required_steps, current_steps + 1) * _SETTING_STEP
+
+
+def _write_hint(counts: Mapping[str | None, Locks], table: LockTable) -> str:
+    largest = _find_largest(counts)
+    if largest.reassigned + largest.dropped > largest.named:
+        alternative = "first reassign or drop some of the role's objects manually"
+    else:
+        alternative = "apply the manifest a few schemas at a time"
+    value = _suggest_setting(counts, table)
+    return (
+        f"Set max_locks_per_transaction to {value} or more and restart the server (standbys first), or {alternative}."
+    )

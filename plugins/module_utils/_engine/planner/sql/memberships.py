@@ -4,65 +4,104 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compose the statements for memberships, and put them in order."""
+"""Compose and order the statements that grant and revoke role memberships."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator
-from typing import Any
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, NamedTuple
 
+from ...common.grouping import group_by
 from ...model.changes import AddMember, RemoveMember
 from ...model.quoting import compose
-from ...model.snapshot import RoleRef
+from ...model.snapshot import MEMBERSHIP_OPTIONS, RoleRef
 from ...model.statement import Statement
 
 
-def add_members(changes: Iterable[AddMember]) -> Iterator[Statement]:
-    """Yield one GRANT for all members that get the same from the same grantor."""
-    alike: dict[tuple[RoleRef, tuple[tuple[str, bool], ...], RoleRef | None], list[AddMember]] = defaultdict(list)
-    for change in changes:
-        options = tuple((name, change.options[name]) for name in ("admin", "inherit", "set") if name in change.options)
-        alike[change.group, options, change.grantor].append(change)
-    for (group, options, grantor), same in alike.items():
-        words = ", ".join(f"{name} {value}".upper() for name, value in options)
-        if options == (("admin", True),):
-            words = "ADMIN OPTION"  # the only spelling that PostgreSQL 14 and 15 know
-        end = f" WITH {words}" if words else ""
-        statement = compose(f"GRANT {{}} TO {{}}{end}", group, [change.member for change in same])
-        yield Statement.of(statement + _granted_by(grantor), tuple(same))
+class MembershipPhases(NamedTuple):
+    """Membership changes in the four phases in which they run.
 
-
-def remove_member(change: RemoveMember) -> Any:
-    """Return the REVOKE of a membership, or of one option of it."""
-    option = f"{change.option.upper()} OPTION FOR " if change.option else ""
-    return compose(f"REVOKE {option}{{}} FROM {{}}", change.group, change.member) + _granted_by(change.grantor)
-
-
-def _granted_by(grantor: RoleRef | None) -> Any:
-    return compose(" GRANTED BY {}", grantor) if grantor else compose("")
-
-
-def sort_into_steps(
-    additions: Iterable[AddMember], removals: Iterable[RemoveMember]
-) -> tuple[list[AddMember], list[RemoveMember], list[AddMember], list[RemoveMember]]:
-    """Return additions, removals, additions and removals in the order in which they have to run.
-
-    Removals usually come last. The early ones make room: without them an addition would close a cycle. Before these
-    run, what would be lost with them is granted again.
+    Attributes:
+        regrants: Grants that preserve memberships which the early revokes would otherwise remove.
+        early_revokes: Revokes without which a grant would create a membership cycle.
+        grants: All other grants.
+        late_revokes: All other revokes. They run after the plan's privilege changes.
     """
-    ordered = sorted(removals, key=lambda change: (change.late, -change.depth, change.group.name, change.member.name))
-    early = [change for change in ordered if change.early]
-    groups = {change.group.oid for change in early}
-    ahead: list[AddMember] = []
-    others: list[AddMember] = []
-    future_admins: set[tuple[int, int]] = set()
-    for change in additions:
-        waits = change.grantor is not None and (change.group.oid, change.grantor.oid) in future_admins
-        if change.exists and change.group.oid in groups and not waits:
-            ahead.append(change)
+
+    regrants: list[AddMember]
+    early_revokes: list[RemoveMember]
+    grants: list[AddMember]
+    late_revokes: list[RemoveMember]
+
+
+class _Form(NamedTuple):
+    """The properties that membership grants must have in common to share a statement."""
+
+    group: RoleRef
+    with_clause: str
+    grantor: RoleRef | None
+
+
+def sort_into_phases(additions: Iterable[AddMember], removals: Iterable[RemoveMember]) -> MembershipPhases:
+    """Assign membership changes to phases. Within a phase, a membership is revoked before those it depends on."""
+    phases = MembershipPhases([], [], [], [])
+    for removal in sorted(removals, key=_rank_removal):
+        if removal.early:
+            phases.early_revokes.append(removal)
         else:
-            others.append(change)
-            if change.options.get("admin"):
-                future_admins.add((change.group.oid, change.member.oid))
-    return ahead, early, others, [change for change in ordered if not change.early]
+            phases.late_revokes.append(removal)
+
+    early_groups = {removal.group.oid for removal in phases.early_revokes}
+    future_admins: set[tuple[int, int]] = set()
+    for addition in additions:
+        group = addition.group.oid
+        grantor_is_pending = addition.grantor is not None and (group, addition.grantor.oid) in future_admins
+        if addition.exists and group in early_groups and not grantor_is_pending:
+            phases.regrants.append(addition)
+            continue
+        phases.grants.append(addition)
+        if addition.options.get("admin"):
+            future_admins.add((group, addition.member.oid))
+    return phases
+
+
+def _rank_removal(change: RemoveMember) -> tuple[Any, ...]:
+    return change.late, -change.depth, change.group.name, change.member.name
+
+
+def compose_membership_grants(changes: Iterable[AddMember]) -> Iterator[Statement]:
+    """Yield one GRANT for each combination of group, options and grantor."""
+    for form, similar in group_by(changes, _get_form).items():
+        members = [change.member for change in similar]
+        statement = compose("GRANT {} TO {}" + form.with_clause, form.group, members)
+        yield Statement.of(_add_grantor(statement, form.grantor), tuple(similar))
+
+
+def compose_membership_revokes(changes: Sequence[RemoveMember]) -> Iterator[Statement]:
+    """Yield one REVOKE for each membership or membership option."""
+    for change in changes:
+        template = "REVOKE {} FROM {}"
+        if change.option:
+            template = f"REVOKE {change.option.upper()} OPTION FOR {{}} FROM {{}}"
+        statement = compose(template, change.group, change.member)
+        yield Statement.of(_add_grantor(statement, change.grantor), (change,))
+
+
+def _get_form(change: AddMember) -> _Form:
+    options = []
+    for name in MEMBERSHIP_OPTIONS:
+        if name in change.options:
+            options.append(f"{name} {change.options[name]}".upper())
+
+    with_clause = ""
+    if options == ["ADMIN TRUE"]:
+        with_clause = " WITH ADMIN OPTION"  # PostgreSQL 14 and 15 accept only this spelling.
+    elif options:
+        with_clause = " WITH " + ", ".join(options)
+    return _Form(change.group, with_clause, change.grantor)
+
+
+def _add_grantor(statement: Any, grantor: RoleRef | None) -> Any:
+    if grantor is None:
+        return statement
+    return statement + compose(" GRANTED BY {}", grantor)

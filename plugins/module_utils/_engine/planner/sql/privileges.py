@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""GRANT and REVOKE on objects. Objects and grantees with the same privileges share a statement."""
+"""Compose GRANT and REVOKE on objects. Objects and grantees with the same privileges share a statement."""
 
 from __future__ import annotations
 
@@ -21,206 +21,323 @@ from ...model.quoting import quote, quote_setting, to_text
 from ...model.snapshot import Object, RoleRef, Snapshot
 from ...model.statement import SHOWN, ByKind, Section, Statement, sort_by_role, sort_roles
 
-#: From this version on, the server locks each named object until the transaction ends, but not with ALL ... IN SCHEMA.
+#: The first version in which GRANT and REVOKE lock each named object until the transaction ends. ALL ... IN SCHEMA
+#: takes no such locks.
 LOCKS_NAMED_OBJECTS = 18
 
-#: If at most one object in so many gets more than the others, ALL ... IN SCHEMA gives what they share, and a second
-#: statement names the rest. In 100 schemas of 110 relations, with one such relation in each, that makes 203 locks
-#: instead of 11,103. It takes longer, because the server then reads the whole of pg_class several times for each
-#: schema.
-FEW_OF = 4
+#: If at most one object in this many needs additional privileges, ALL ... IN SCHEMA covers the common ones and a second
+#: statement names the exceptions. For 100 schemas of 110 relations with one exception each, that takes 203 locks
+#: instead of 11,103. It is slower, because the server scans pg_class several times per schema.
+_EXCEPTION_RATIO = 4
 
-#: How many objects each form of ALL ... IN SCHEMA would reach, by form (TABLES, ...) and schema.
+#: The number of objects that ALL ... IN SCHEMA affects, by keyword (such as TABLES) and schema name.
 Inventory = Mapping[tuple[str, str], int]
 
+#: The position of each object keyword in KINDS. Of several kinds with the same keyword, the first counts.
+_RANKS = {kind.keyword: rank for rank, kind in reversed(list(enumerate(KINDS.values())))}
 
-def count_inventory(state: Snapshot) -> Inventory:
-    """Count what each form of ALL ... IN SCHEMA reaches, members of extensions included."""
-    counts: dict[tuple[str, str], int] = {}
-    for group in state.groups:
-        form = KINDS[group.kind].all_in_schema
-        if form and group.column is None and group.schema is not None:
-            key = form, state.schemas[group.schema].name
-            counts[key] = counts.get(key, 0) + group.members.count
-    return counts
+#: The keyword in ALL ... IN SCHEMA, by the keyword for single objects.
+_PLURALS = {kind.keyword: kind.all_in_schema for kind in KINDS.values() if kind.all_in_schema}
+
+_Changes = list[PrivilegeChange]
+_Privileges = tuple[str, ...]
+
+#: Sorted privilege lists, each with its grantees.
+_Assignments = tuple[tuple[_Privileges, tuple[RoleRef, ...]], ...]
 
 
 class _Form(NamedTuple):
-    """What statements have in common, apart from objects, privileges and grantees."""
+    """Everything that defines a statement, except for its objects, privileges and grantees."""
 
     revoke: bool
     keyword: str
     columns: tuple[str, ...]
-    option: bool
+    grant_option: bool
     run_as: RoleRef | None
     depth: int = 0
     cascade: bool = False
 
 
-_Changes = list[PrivilegeChange]
-_Privileges = tuple[str, ...]
+class _SchemaWideKey(NamedTuple):
+    """Identifies the changes for one grantee that an ALL ... IN SCHEMA statement makes."""
 
-#: A section with its form and with what decides on its position among others of that form. The order in which the
-#: catalog is read must not: each GRANT changes it, and the digest would change with it.
-_Composed = tuple[_Form, tuple[Any, ...], Section]
+    form: _Form
+    privileges: _Privileges
+    grantee: RoleRef
 
-#: By form, privileges and grantee: the changes in each schema that ALL ... IN SCHEMA makes.
-_Whole = dict[tuple[_Form, _Privileges, RoleRef], dict[str, _Changes]]
 
-_RANKS = {kind.keyword: rank for rank, kind in reversed(list(enumerate(KINDS.values())))}
+class _NamedObject(NamedTuple):
+    """An object that statements name, with the changes that apply to it."""
 
-#: The word in ALL ... IN SCHEMA, by the keyword for single objects.
-_PLURALS = {kind.keyword: kind.all_in_schema for kind in KINDS.values() if kind.all_in_schema}
+    item: Object
+    schema: str | None
+    changes: dict[_Privileges, _Changes]
+
+
+class _SortableSection(NamedTuple):
+    """A section with its form, and its position among the sections of that form.
+
+    The position must not depend on the order of catalog rows. Every GRANT changes that order, and the digest would
+    change with it.
+    """
+
+    form: _Form
+    position: tuple[Any, ...]
+    section: Section
+
+
+def count_inventory(state: Snapshot) -> Inventory:
+    """Count the objects that each form of ALL ... IN SCHEMA affects, including extension members."""
+    counts: dict[tuple[str, str], int] = {}
+    for group in state.groups:
+        plural = KINDS[group.kind].all_in_schema
+        if plural and group.column is None and group.schema is not None:
+            key = (plural, state.schemas[group.schema].name)
+            counts[key] = counts.get(key, 0) + group.members.count
+    return counts
 
 
 def compose_grants(changes: ByKind, inventory: Inventory) -> Iterator[Section]:
-    """Grant privileges, first those on schemas: to name what is in a schema takes USAGE. Revokes that make room in an
-    ACL run before the grants that need it.
+    """Yield the GRANT statements of a plan.
+
+    Grants on schemas come first, because naming an object requires USAGE on its schema. Revokes that free space in a
+    nearly full ACL come before the grants on objects.
     """
-    grants = [change for change in changes[Grant] if not change.late]
-    making_room = [change for change in changes[Revoke] if change.early]
-    yield from sort_by_role(_compose_changes([c for c in grants if c.target.kind == "schema"], inventory))
-    yield from _compose_changes(making_room, inventory, inside_first=True)
-    yield from sort_by_role(_compose_changes([c for c in grants if c.target.kind != "schema"], inventory))
+    on_schemas: _Changes = []
+    on_objects: _Changes = []
+    for grant in changes[Grant]:
+        if grant.late:
+            continue
+        if grant.target.kind == "schema":
+            on_schemas.append(grant)
+        else:
+            on_objects.append(grant)
+    early_revokes = [revoke for revoke in changes[Revoke] if revoke.early]
+
+    yield from sort_by_role(_compose_changes(on_schemas, inventory))
+    yield from _compose_changes(early_revokes, inventory, dependents_first=True)
+    yield from sort_by_role(_compose_changes(on_objects, inventory))
 
 
 def compose_revokes(changes: ByKind, inventory: Inventory) -> Iterator[Section]:
-    """Revoke privileges, and grant again what this revokes although the plan keeps it. Schemas and databases come last,
-    because the other statements need the privileges on them.
+    """Yield the REVOKE statements of a plan, and the grants that restore what they revoke as a side effect.
+
+    Schemas and databases come last, because the other statements need the privileges on them.
     """
     revokes = [change for change in changes[Revoke] if not (change.covered or change.early)]
-    again = [change for change in changes[Grant] if change.late]
-    for last in (False, True):
-        for part in (revokes, again):
-            now = [change for change in part if (change.target.kind in ("schema", "database")) is last]
-            yield from _compose_changes(now, inventory, inside_first=part is revokes)
+    regrants = [change for change in changes[Grant] if change.late]
+    revokes_by_level = group_by(revokes, _targets_container)
+    regrants_by_level = group_by(regrants, _targets_container)
+    for on_containers in (False, True):
+        yield from _compose_changes(revokes_by_level.get(on_containers, []), inventory, dependents_first=True)
+        yield from _compose_changes(regrants_by_level.get(on_containers, []), inventory)
+
+
+def _targets_container(change: PrivilegeChange) -> bool:
+    return change.target.kind in ("schema", "database")
 
 
 def _compose_changes(
-    changes: Iterable[PrivilegeChange], inventory: Inventory, *, inside_first: bool = False
+    changes: Iterable[PrivilegeChange], inventory: Inventory, *, dependents_first: bool = False
 ) -> list[Section]:
-    """Compose grants and revokes, with ALL ... IN SCHEMA if they are about all that ``inventory`` counts.
+    """Compose grants or revokes, using ALL ... IN SCHEMA where they cover every object in the inventory.
 
-    ``inside_first``: objects before schemas, dependents before their grantors, and columns before their relations.
+    With ``dependents_first``, objects precede their schemas, dependent privileges precede those of their grantors, and
+    columns precede their relations.
     """
-    whole: _Whole = {}
+    schema_wide: dict[_SchemaWideKey, dict[str, _Changes]] = {}
     named: _Changes = []
-    for (form, grantee, schema), same in group_by(changes, lambda c: (_form_of(c), c.grantee, c.target.schema)).items():
-        count = inventory.get((_PLURALS.get(form.keyword, ""), schema or ""), 0)
-        if count < 2 or form.columns:  # the name of a single object says more, and takes one lock as well
-            named += same
+    groups = group_by(changes, lambda change: (_get_form(change), change.grantee, change.target.schema))
+    for (form, grantee, schema), similar in groups.items():
+        object_count = inventory.get((_PLURALS.get(form.keyword, ""), schema or ""), 0)
+        # Naming a single object is clearer, and takes no more locks than naming its schema.
+        if object_count < 2 or form.columns:
+            named += similar
             continue
-        everywhere, elsewhere = _split(same, count)
-        named += elsewhere
-        for privileges, found in everywhere.items():
-            whole.setdefault((form, privileges, grantee), {})[str(schema)] = found
+        complete, partial = _split_by_coverage(similar, object_count)
+        named += partial
+        for privileges, covered in complete.items():
+            by_schema = schema_wide.setdefault(_SchemaWideKey(form, privileges, grantee), {})
+            by_schema[str(schema)] = covered
 
-    def sort_key(composed: _Composed) -> tuple[Any, ...]:
-        form, position, _section = composed
-        rank = _RANKS[form.keyword]
-        first = (-rank, -form.depth, not form.columns) if inside_first else (rank,)
-        return (*first, form.run_as.name if form.run_as else "", *position)
-
-    composed = sorted([*_compose_schemas(whole), *_compose_objects(named)], key=sort_key)
-    return [section for _form, _position, section in composed]
+    sections = list(_compose_schema_wide(schema_wide))
+    sections += _compose_named(named)
+    sections.sort(key=lambda section: _rank_section(section, dependents_first))
+    return [sortable.section for sortable in sections]
 
 
-def _form_of(change: PrivilegeChange) -> _Form:
-    target, keyword = change.target, KINDS[change.target.kind].keyword
+def _rank_section(section: _SortableSection, dependents_first: bool) -> tuple[Any, ...]:
+    form = section.form
+    rank = _RANKS[form.keyword]
+    role_name = form.run_as.name if form.run_as else ""
+    if dependents_first:
+        return -rank, -form.depth, not form.columns, role_name, section.position
+    return rank, role_name, section.position
+
+
+def _get_form(change: PrivilegeChange) -> _Form:
+    keyword = KINDS[change.target.kind].keyword
+    columns = change.target.columns
     if isinstance(change, Grant):
-        return _Form(False, keyword, target.columns, change.with_grant_option, change.run_as)
-    return _Form(True, keyword, target.columns, change.option_only, change.run_as, change.depth, change.cascade)
+        return _Form(False, keyword, columns, change.with_grant_option, change.run_as)
+    return _Form(True, keyword, columns, change.option_only, change.run_as, change.depth, change.cascade)
 
 
-def _split(changes: _Changes, count: int) -> tuple[dict[_Privileges, _Changes], _Changes]:
-    """Split the changes for one grantee and schema: those that reach all ``count`` objects, by privileges, and others.
+def _split_by_coverage(changes: _Changes, object_count: int) -> tuple[dict[_Privileges, _Changes], _Changes]:
+    """Split the changes for one grantee and schema by whether they cover all of its objects.
 
-    If a few objects get more than the rest, a statement of its own names them for that. Not if many do: they would be
-    locked anyway, and the server writes each object once for each statement.
+    If only a few objects need additional privileges, they get a statement of their own. If many do, that gains
+    nothing: they would be locked anyway, and the server rewrites an object's ACL once per statement.
+
+    Returns:
+        The changes that cover all objects, by privilege list, and the remaining changes.
     """
-
-    def reach(some: Iterable[PrivilegeChange]) -> int:
-        return len({item.oid for change in some for item in change.target.objects})
-
     kind = changes[0].target.kind
-    privileges = {name for change in changes for name in change.privileges}
-    everywhere = {name for name in privileges if reach(c for c in changes if name in c.privileges) == count}
-    more = [change for change in changes if change.privileges - everywhere]
-    if everywhere and FEW_OF * reach(more) <= count:
-        whole = [change for change in changes if change.privileges & everywhere]
-        rest = [replace(change, privileges=change.privileges - everywhere) for change in more]
-        return {sort_privileges(frozenset(everywhere), kind): whole}, rest
-    alike = group_by(changes, lambda change: sort_privileges(change.privileges, kind))
-    complete = {names: found for names, found in alike.items() if reach(found) == count}
-    return complete, [change for names, found in alike.items() if names not in complete for change in found]
+    common = _find_common_privileges(changes, object_count)
+    exceptions = [change for change in changes if change.privileges - common]
+    if common and _EXCEPTION_RATIO * _count_objects(exceptions) <= object_count:
+        covered = [change for change in changes if change.privileges & common]
+        additional = [replace(change, privileges=change.privileges - common) for change in exceptions]
+        return {sort_privileges(common, kind): covered}, additional
+
+    complete = {}
+    partial: _Changes = []
+    for privileges, similar in group_by(changes, lambda change: sort_privileges(change.privileges, kind)).items():
+        if _count_objects(similar) == object_count:
+            complete[privileges] = similar
+        else:
+            partial += similar
+    return complete, partial
 
 
-def _compose_schemas(whole: _Whole) -> Iterator[_Composed]:
-    alike = group_by(whole, lambda key: (key[0], key[1], tuple(sorted(whole[key]))))
-    for (form, privileges, schemas), keys in alike.items():
-        grantees = sort_roles(grantee for _form, _privileges, grantee in keys)
-        changes = [c for ref in grantees for found in whole[form, privileges, ref].values() for c in found]
-        names = f"ALL {_PLURALS[form.keyword]} IN SCHEMA {to_text(quote(schemas))}"
-        statement = Statement(_write(form, privileges, names, grantees), changes, all_in_schema=True)
-        position = (0, schemas, form.option, form.cascade, ((privileges, grantees),))
-        yield form, position, Section(form.run_as, [statement], frozenset(schemas))
+def _find_common_privileges(changes: _Changes, object_count: int) -> frozenset[str]:
+    """Return the privileges that the changes grant or revoke on all ``object_count`` objects."""
+    by_privilege: dict[str, _Changes] = {}
+    for change in changes:
+        for privilege in change.privileges:
+            by_privilege.setdefault(privilege, []).append(change)
+
+    common = set()
+    for privilege, with_privilege in by_privilege.items():
+        if _count_objects(with_privilege) == object_count:
+            common.add(privilege)
+    return frozenset(common)
 
 
-def _compose_objects(changes: _Changes) -> Iterator[_Composed]:
-    buckets = group_by(changes, lambda change: (_form_of(change), change.target.schema, change.target.objects))
-    # Objects for which the same roles get the same privileges go together.
-    together: dict[Any, list[tuple[Object, str | None, dict[_Privileges, _Changes]]]] = {}
-    for (form, schema, objects), bucket in buckets.items():
-        behind = group_by(bucket, lambda change: sort_privileges(change.privileges, change.target.kind))
-        given = sorted((privileges, sort_roles(c.grantee for c in found)) for privileges, found in behind.items())
-        together.setdefault((form, tuple(given)), []).extend((item, schema, behind) for item in objects)
-    for (form, given), items in together.items():
-        items.sort(key=lambda item: item[0].oid)  # two runs then lock objects in the same order
+def _count_objects(changes: Iterable[PrivilegeChange]) -> int:
+    oids = set()
+    for change in changes:
+        for item in change.target.objects:
+            oids.add(item.oid)
+    return len(oids)
+
+
+def _compose_schema_wide(changes: Mapping[_SchemaWideKey, Mapping[str, _Changes]]) -> Iterator[_SortableSection]:
+    """Compose ALL ... IN SCHEMA statements. Grantees with the same privileges and schemas share one."""
+    groups = group_by(changes, lambda key: (key.form, key.privileges, tuple(sorted(changes[key]))))
+    for (form, privileges, schemas), keys in groups.items():
+        grantees = sort_roles(key.grantee for key in keys)
+        covered: _Changes = []
+        for grantee in grantees:
+            for in_schema in changes[_SchemaWideKey(form, privileges, grantee)].values():
+                covered += in_schema
+
+        objects = f"ALL {_PLURALS[form.keyword]} IN SCHEMA {to_text(quote(schemas))}"
+        statement = Statement(_write_statement(form, privileges, objects, grantees), covered, all_in_schema=True)
+        # The leading 0 sorts before every OID, and so before the statements that name objects.
+        position = (0, schemas, form.grant_option, form.cascade, ((privileges, grantees),))
+        yield _SortableSection(form, position, Section(form.run_as, [statement], frozenset(schemas)))
+
+
+def _compose_named(changes: _Changes) -> Iterator[_SortableSection]:
+    """Compose statements that name their objects, at most ``BATCH`` at a time."""
+    for (form, assignments), objects in _group_named_objects(changes).items():
+        # Concurrent runs then lock the objects in the same order.
+        objects.sort(key=lambda named: named.item.oid)
         statements: list[Statement] = []
-        for start in range(0, len(items), BATCH):
-            part = items[start : start + BATCH]
-            names = [_quote_object(form.keyword, schema, item) for item, schema, _behind in part]
-            same = {id(behind): behind for _item, _schema, behind in part}.values()
-            for privileges, grantees in given:
-                made = [change for behind in same for change in behind[privileges]]
-                text, shortened = (
-                    _write(form, privileges, _list_objects(form.keyword, names, most), grantees)
-                    for most in (BATCH, SHOWN)
-                )
-                statements.append(Statement(text, made, shortened=shortened if len(names) > SHOWN else None))
-        schemas = frozenset(schema for _item, schema, _behind in items if schema is not None)
-        position = items[0][0].oid, form.columns, form.option, form.cascade, given
-        yield form, position, Section(form.run_as, statements, schemas)
+        for start in range(0, len(objects), BATCH):
+            statements += _compose_batch(form, assignments, objects[start : start + BATCH])
+
+        schemas = frozenset(named.schema for named in objects if named.schema is not None)
+        position = (objects[0].item.oid, form.columns, form.grant_option, form.cascade, assignments)
+        yield _SortableSection(form, position, Section(form.run_as, statements, schemas))
 
 
-def _write(form: _Form, privileges: _Privileges, names: str, grantees: Sequence[RoleRef]) -> str:
-    """Return a statement. ``names``: the quoted names of the objects, after their keyword."""
-    columns = f" ({to_text(quote(form.columns))})" if form.columns else ""
-    what = f"{', '.join(privilege + columns for privilege in privileges)} ON {names}"
+def _group_named_objects(changes: _Changes) -> dict[tuple[_Form, _Assignments], list[_NamedObject]]:
+    """Group the objects on which the same roles gain or lose the same privileges."""
+    groups: dict[tuple[_Form, _Assignments], list[_NamedObject]] = {}
+    by_target = group_by(changes, lambda change: (_get_form(change), change.target.schema, change.target.objects))
+    for (form, schema, objects), on_target in by_target.items():
+        by_privileges = group_by(on_target, lambda change: sort_privileges(change.privileges, change.target.kind))
+        assignments = []
+        for privileges, similar in by_privileges.items():
+            assignments.append((privileges, sort_roles(change.grantee for change in similar)))
+
+        group = groups.setdefault((form, tuple(sorted(assignments))), [])
+        for item in objects:
+            group.append(_NamedObject(item, schema, by_privileges))
+    return groups
+
+
+def _compose_batch(form: _Form, assignments: _Assignments, objects: Sequence[_NamedObject]) -> Iterator[Statement]:
+    """Yield one statement per privilege list, each naming all of the objects."""
+    names = []
+    distinct_changes = {}  # The objects of one target share their changes.
+    for named in objects:
+        names.append(_quote_object(form.keyword, named.schema, named.item))
+        distinct_changes[id(named.changes)] = named.changes
+
+    for privileges, grantees in assignments:
+        covered: _Changes = []
+        for by_privileges in distinct_changes.values():
+            covered += by_privileges[privileges]
+        text = _write_statement(form, privileges, f"{form.keyword} {', '.join(names)}", grantees)
+        shortened = None
+        if len(names) > SHOWN:
+            abbreviated = f"{form.keyword} {', '.join(names[:SHOWN])} /* and {len(names) - SHOWN} more */"
+            shortened = _write_statement(form, privileges, abbreviated, grantees)
+        yield Statement(text, covered, shortened=shortened)
+
+
+def _write_statement(form: _Form, privileges: _Privileges, objects: str, grantees: Sequence[RoleRef]) -> str:
+    """Return the text of a statement. ``objects`` is the quoted SQL that follows ON."""
+    columns = ""
+    if form.columns:
+        columns = f" ({to_text(quote(form.columns))})"
+    privilege_list = ", ".join(privilege + columns for privilege in privileges)
     roles = to_text(quote(grantees))
-    if form.revoke:
-        option = "GRANT OPTION FOR " if form.option else ""
-        return f"REVOKE {option}{what} FROM {roles}{' CASCADE' if form.cascade else ''}"
-    return f"GRANT {what} TO {roles}{' WITH GRANT OPTION' if form.option else ''}"
+
+    if not form.revoke:
+        text = f"GRANT {privilege_list} ON {objects} TO {roles}"
+        if form.grant_option:
+            text += " WITH GRANT OPTION"
+        return text
+
+    command = "REVOKE GRANT OPTION FOR" if form.grant_option else "REVOKE"
+    text = f"{command} {privilege_list} ON {objects} FROM {roles}"
+    if form.cascade:
+        text += " CASCADE"
+    return text
 
 
-def _list_objects(keyword: str, names: Sequence[str], most: int) -> str:
-    more = f" /* and {len(names) - most} more */" if len(names) > most else ""
-    return f"{keyword} {', '.join(names[:most])}{more}"
-
-
-@cache  # several statements name the same objects, and quoting takes most of the time
+@cache  # Several statements name the same objects, and quoting dominates the cost.
 def _quote_object(keyword: str, schema: str | None, item: Object) -> str:
     if keyword == KINDS["parameter"].keyword:
         return to_text(quote_setting(item.name))
     if keyword == KINDS["large_object"].keyword:
         return str(item.oid)
-    name = to_text(sql.Identifier(item.name) if schema is None else sql.Identifier(schema, item.name))
-    # To name a type of another schema takes USAGE there, and a name that is unique needs no types.
-    if item.arguments is None or ("." in item.arguments and not item.overloaded):
+    if schema is None:
+        name = to_text(sql.Identifier(item.name))
+    else:
+        name = to_text(sql.Identifier(schema, item.name))
+    if item.arguments is None:
         return name
-    # Without a mode, the types could also be all the arguments of another routine, its result columns included
-    # (LookupFuncWithArgs in parse_func.c).
-    mode = "IN " if item.arguments and item.overloaded else ""
-    # The server wrote the argument types, quoted and qualified as needed.
-    return f"{name}({mode}{item.arguments})"
+
+    # Naming a type requires USAGE on its schema, and a routine that is not overloaded needs no argument list.
+    if "." in item.arguments and not item.overloaded:
+        return name
+    # The server has already quoted and qualified the types. Without a mode, they could also match all arguments of
+    # another routine, including its output arguments (LookupFuncWithArgs in parse_func.c).
+    if item.arguments and item.overloaded:
+        return f"{name}(IN {item.arguments})"
+    return f"{name}({item.arguments})"

@@ -18,7 +18,7 @@ from ....common.grouping import select
 from ....common.problems import Problem
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.snapshot import Snapshot
-from ...sql.memberships import sort_into_steps
+from ...sql.memberships import sort_into_phases
 from . import hints
 from .authority import Authority
 
@@ -32,7 +32,7 @@ def authorize_members(
     """
     additions = select(changes, AddMember)
     removals = select(changes, RemoveMember)
-    ahead, early, others, late = sort_into_steps(additions, removals)
+    ahead, early, others, late = sort_into_phases(additions, removals)
     if authority.is_superuser(state.server.current_user):
         return list(changes), [], authority.after([*ahead, *early, *others])
     ahead, problems, authority = _add(ahead, state, authority)

@@ -146,12 +146,12 @@ def test_possessions_are_counted_with_what_they_consist_of() -> None:
         drop_locks={A.oid: 20},
     )
     handed = (ReassignOwned(A, O, ""), DropOwned(A, ""), DropRole(A, ""))
-    assert taken(*handed, version=14, role_dependencies=found) == {None: Locks(moved=12, others=5 + 2)}
+    assert taken(*handed, version=14, role_dependencies=found) == {None: Locks(reassigned=12, others=5 + 2)}
     # What is named and handed over is one lock.
     named = grant(target(number=2, first=102), B)
-    assert taken(named, *handed, role_dependencies=found) == {None: Locks(named=1, moved=12, others=5 + 3)}
+    assert taken(named, *handed, role_dependencies=found) == {None: Locks(named=1, reassigned=12, others=5 + 3)}
     gone = (DropOwned(A, "", destroyed_count=3), DropRole(A, ""))
-    assert taken(*gone, role_dependencies=found) == {None: Locks(destroyed=20, others=5 + 1)}
+    assert taken(*gone, role_dependencies=found) == {None: Locks(dropped=20, others=5 + 1)}
 
 
 def test_each_database_is_counted_by_itself() -> None:
@@ -173,7 +173,7 @@ def test_each_database_is_counted_by_itself() -> None:
         changes,
         replace(here, role_dependencies=RoleDependencies(reassign_locks={A.oid: 3}), other_databases={"x": there}),
     )
-    assert found == {None: Locks(named=1, moved=3, others=2), "x": Locks(named=1, moved=7, others=2)}
+    assert found == {None: Locks(named=1, reassigned=3, others=2), "x": Locks(named=1, reassigned=7, others=2)}
 
 
 # ---- judged ----------------------------------------------------------------------------------------------------------
@@ -204,7 +204,7 @@ def test_a_table_that_does_not_grow_has_places_for_the_servers_own_processes(
 
 @pytest.mark.parametrize(("number", "value"), [(401, 48), (480, 48), (481, 64), (20_000, 2000), (20_001, 2016)])
 def test_the_setting_that_is_named_is_enough(number: int, value: int) -> None:
-    found = {None: Locks(moved=number)}
+    found = {None: Locks(reassigned=number)}
     (problem,) = find_lock_problems(found, TABLE)
     assert f"Set max_locks_per_transaction to {value} or more" in str(problem.hint)
     assert not find_lock_warnings(found, LockTable(value, TABLE.transactions))
@@ -214,11 +214,11 @@ def test_the_setting_that_is_named_is_enough(number: int, value: int) -> None:
 def test_the_hint_is_about_what_there_is_most_of() -> None:
     named, owned_objects = (
         find_lock_problems({None: Locks(named=500)}, TABLE),
-        find_lock_problems({"x": Locks(moved=500)}, TABLE),
+        find_lock_problems({"x": Locks(reassigned=500)}, TABLE),
     )
     assert "a few schemas at a time" in str(named[0].hint) and named[0].object is None
-    assert "by hand" in str(owned_objects[0].hint) and owned_objects[0].object == "database x"
-    assert "500 locks in one transaction in database x (500 for tables" in owned_objects[0].message
+    assert "manually" in str(owned_objects[0].hint) and owned_objects[0].object == "database x"
+    assert '500 locks in one transaction in database "x" (500 for tables' in owned_objects[0].message
 
 
 def test_the_servers_own_refusal_is_explained() -> None:
@@ -234,7 +234,9 @@ def test_the_servers_own_refusal_is_explained() -> None:
     found = {None: Locks(named=150)}
     failure = refused("too_many_locks", own, found)
     assert failure.hint is not None
-    assert failure.hint.startswith("The plan takes about 150 locks in one transaction (150 for objects named")
+    assert failure.hint.startswith(
+        "Other sessions hold too many locks: the plan takes about 150 locks in one transaction (150 for objects named"
+    )
     assert "Set max_locks_per_transaction to 16 or more" in failure.hint
     assert failure.sqlstate == "53200" and failure.problems[0].hint == failure.hint
     # A plan that takes little: the others do.

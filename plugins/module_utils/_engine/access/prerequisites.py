@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from ..model.snapshot import Clause, RowPolicy, RowSecurity
+from ..model.snapshot import Clause, RelationCall, RowPolicy, RowSecurity
 from .grants import Grants
 from .obstacles import NO_POLICY, Located, ObjectLookup, Obstacle
 from .role_sets import IMMEDIATE, RoleSet
@@ -66,8 +66,8 @@ class Prerequisites:
 
     def check_calls(self, relation: Located, privilege: str) -> Iterator[Obstacle]:
         """Return the obstacles in the functions that a relation's own definition calls."""
-        for function, caller in self._code.relation_calls.get((relation.item.oid, privilege), ()):
-            yield from self._check_call(function, caller)
+        for call in self._code.relation_calls.get((relation.item.oid, privilege), ()):
+            yield from self._check_call(call.function, _describe_caller(call))
 
     def _cache(self, key: object, find: Callable[[], Iterable[Obstacle]]) -> Sequence[Obstacle]:
         if key not in self._known:
@@ -177,3 +177,10 @@ class Prerequisites:
                 yield Obstacle("owner_lacks_privilege", f"view owner {owner} has {message}", failing)
             behind = self.for_relation(relation, "SELECT", view_owner=view_owner)
             yield from (obstacle for obstacle in behind if obstacle.raises)
+
+
+def _describe_caller(call: RelationCall) -> str:
+    caller_type = call.caller_type.replace("_", " ")
+    if call.caller_name is None:
+        return f"the {caller_type}"
+    return f"{caller_type} {call.caller_name}"

@@ -15,9 +15,10 @@ from typing import Any, NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
-from ..common.timestamps import INFINITY
-from ..db.queries import EXPLODED, NESTED_LOGS, SESSION, SYSTEM_IDENTIFIER, Acls, Query, fetch
-from ..model.settings import is_custom
+from ..common.timestamps import INFINITY, from_microseconds, parse_catalog_timestamp
+from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, Acls, Query, fetch
+from ..model.dependencies import OpenSession
+from ..model.settings import fold_name, is_custom
 from ..model.snapshot import (
     Database,
     Identity,
@@ -28,6 +29,7 @@ from ..model.snapshot import (
     Schema,
     Server,
     Setting,
+    Snapshot,
 )
 
 _CLOCK = "(extract(epoch FROM now()) * 1000000)::int8"
@@ -52,7 +54,7 @@ SELECT current_setting('server_version'),
              WHERE current_setting(name, true) NOT IN (value, 'none')
                AND NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user)),
        has_column_privilege('pg_authid', 'rolpassword', 'SELECT'),
-       ARRAY(SELECT {SESSION} FROM pg_stat_activity
+       ARRAY(SELECT json_build_array(pid, datname, application_name) FROM pg_stat_activity
              WHERE usesysid <> 0 AND pg_get_userbyid(usesysid) = 'unknown (OID=' || usesysid || ')'
                AND NOT EXISTS (SELECT FROM pg_roles AS r WHERE r.oid = usesysid)
              ORDER BY pid),
@@ -130,7 +132,7 @@ class _ServerRow(NamedTuple):
     can_use_plpgsql: bool
     nested_logs: list[str]
     can_read_verifiers: bool
-    orphaned_sessions: list[str]
+    orphaned_sessions: list[list[Any]]
     audit_role: str | None
     synchronous: bool
     max_locks_per_transaction: int
@@ -178,7 +180,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
         memberships=tuple(memberships),
         schemas=schemas,
         databases=databases_by_oid,
-        stray_sessions=tuple(server.orphaned_sessions),
+        stray_sessions=tuple(OpenSession(*row) for row in server.orphaned_sessions),
         passwords=PasswordFacts(
             verifiers=verifiers,
             encryption=server.password_encryption,
@@ -225,7 +227,7 @@ def _decode_server(row: _ServerRow, version: int, system_identifier: str) -> Ser
         session_user=row.session_user,
         current_user=row.current_user,
         process=row.process,
-        clock=row.clock,
+        clock=from_microseconds(row.clock),
         self_grant=frozenset(re.findall("inherit|set", self_grant)),
         audit_role=row.audit_role or None,
         synchronous=row.synchronous,
@@ -235,10 +237,7 @@ def _decode_server(row: _ServerRow, version: int, system_identifier: str) -> Ser
 
 def _decode_role(row: tuple[Any, ...]) -> Role:
     *values, valid_until, comment, config_items = row
-    if valid_until is None:
-        valid_until = INFINITY
-    elif valid_until.lstrip("-") != INFINITY:
-        valid_until = int(valid_until)
+    valid_until = INFINITY if valid_until is None else parse_catalog_timestamp(valid_until)
 
     config = {}
     for item in config_items or ():
@@ -256,7 +255,7 @@ def read_identity(connection: Connection) -> Identity:
     if can_read_identifier:
         (rows,) = fetch(connection, [(SYSTEM_IDENTIFIER, ())])
         system_identifier = rows[0][0]
-    return Identity(system_identifier, database, database_oid, process, clock)
+    return Identity(system_identifier, database, database_oid, process, from_microseconds(clock))
 
 
 def read_settings(connection: Connection, names: Iterable[str]) -> Mapping[str, Setting]:

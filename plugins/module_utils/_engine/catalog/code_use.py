@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 
 from ..common.driver import Connection, psycopg
 from ..db.queries import fetch
-from ..model.snapshot import Clause, CodeUse, ForeignKeyCheck, RowPolicy, RowSecurity, ViewUse
+from ..model.snapshot import Clause, CodeUse, ForeignKeyCheck, RelationCall, RowPolicy, RowSecurity, ViewUse
 
 _Rows = Iterable[tuple[Any, ...]]
 
@@ -77,25 +77,25 @@ WITH RECURSIVE {_CALLS}, domain_calls AS (
     UNION
     SELECT t.oid, d.conname, d.function FROM domain_calls AS d JOIN pg_type AS t ON t.typbasetype = d.type
 )
-SELECT u.relation::int8, u.privileges, u.function::int8, u.caller
+SELECT u.relation::int8, u.privileges, u.function::int8, u.caller_type, u.caller_name
 FROM (
-    SELECT k.conrelid, 'INSERT UPDATE', c.function, 'constraint ' || k.conname
+    SELECT k.conrelid, 'INSERT UPDATE', c.function, 'constraint', k.conname::text
     FROM calls AS c JOIN pg_constraint AS k ON c.classid = 'pg_constraint'::regclass AND k.oid = c.objid
     WHERE strpos(k.conbin::text, c.node) > 0 AND (to_jsonb(k) ->> 'conenforced') IS DISTINCT FROM 'false'
     UNION ALL
-    SELECT a.attrelid, 'INSERT', d.function, 'domain constraint ' || d.conname
+    SELECT a.attrelid, 'INSERT', d.function, 'domain_constraint', d.conname::text
     FROM domain_calls AS d JOIN pg_attribute AS a ON a.atttypid = d.type AND NOT a.attisdropped
     UNION ALL
-    SELECT a.attrelid, 'INSERT', c.function, 'generated column ' || a.attname
+    SELECT a.attrelid, 'INSERT', c.function, 'generated_column', a.attname::text
     FROM calls AS c JOIN pg_attrdef AS e ON c.classid = 'pg_attrdef'::regclass AND e.oid = c.objid
     JOIN pg_attribute AS a ON a.attrelid = e.adrelid AND a.attnum = e.adnum AND a.attgenerated = 's'
     WHERE strpos(e.adbin::text, c.node) > 0
     UNION ALL
-    SELECT i.indrelid, 'INSERT', c.function, 'index ' || i.indexrelid::regclass
+    SELECT i.indrelid, 'INSERT', c.function, 'index', i.indexrelid::regclass::text
     FROM calls AS c JOIN pg_index AS i ON c.classid = 'pg_class'::regclass AND i.indexrelid = c.objid
     WHERE i.indisready AND strpos(coalesce(i.indpred, i.indexprs)::text, c.node) > 0
     UNION ALL
-    SELECT p.partrelid, 'INSERT', c.function, 'the partition key'
+    SELECT p.partrelid, 'INSERT', c.function, 'partition_key', NULL
     FROM calls AS c JOIN pg_partitioned_table AS p ON c.classid = 'pg_class'::regclass AND p.partrelid = c.objid
     WHERE strpos(p.partexprs::text, c.node) > 0
     UNION ALL
@@ -103,20 +103,20 @@ FROM (
            concat_ws(' ', CASE WHEN t.tgtype & 4 <> 0 THEN 'INSERT' END, CASE WHEN t.tgtype & 8 <> 0 THEN 'DELETE' END,
                      CASE WHEN t.tgtype & 16 <> 0 AND t.tgattr::text = '' THEN 'UPDATE' END,
                      CASE WHEN t.tgtype & 32 <> 0 THEN 'TRUNCATE' END),
-           c.function, 'trigger ' || t.tgname
+           c.function, 'trigger', t.tgname::text
     FROM calls AS c JOIN pg_trigger AS t ON c.classid = 'pg_trigger'::regclass AND t.oid = c.objid
     WHERE t.tgenabled IN ('O', 'A') AND strpos(t.tgqual::text, c.node) > 0
-) AS u(relation, privileges, function, caller)
+) AS u(relation, privileges, function, caller_type, caller_name)
 JOIN pg_class AS t ON t.oid = u.relation AND t.relkind IN ('r', 'p')
 UNION
 SELECT r.ev_class::int8,
        CASE WHEN strpos(r.ev_action::text, c.node) < strpos(r.ev_action::text, ':targetList ')
             THEN 'SELECT UPDATE DELETE' ELSE 'SELECT' END,
-       c.function::int8, 'view ' || r.ev_class::regclass
+       c.function::int8, 'view', r.ev_class::regclass::text
 FROM calls AS c JOIN pg_rewrite AS r ON c.classid = 'pg_rewrite'::regclass AND r.oid = c.objid AND r.ev_type = '1'
 JOIN pg_class AS v ON v.oid = r.ev_class AND v.relkind = 'v'
 WHERE strpos(r.ev_action::text, c.node) > 0
-ORDER BY 1, 4, 3
+ORDER BY 1, 4, 5, 3
 """
 
 # The third column says whether the owner needs EXECUTE instead of the caller.
@@ -274,11 +274,11 @@ def _group_by_first_column(rows: _Rows) -> dict[int, list[Any]]:
     return groups
 
 
-def _decode_relation_calls(rows: _Rows) -> dict[tuple[int, str], list[tuple[int, str]]]:
-    calls: dict[tuple[int, str], list[tuple[int, str]]] = {}
-    for relation, privileges, function, caller in rows:
+def _decode_relation_calls(rows: _Rows) -> dict[tuple[int, str], list[RelationCall]]:
+    calls: dict[tuple[int, str], list[RelationCall]] = {}
+    for relation, privileges, function, caller_type, caller_name in rows:
         for privilege in privileges.split():
-            calls.setdefault((relation, privilege), []).append((function, caller))
+            calls.setdefault((relation, privilege), []).append(RelationCall(function, caller_type, caller_name))
     return calls
 
 

@@ -20,9 +20,18 @@ from typing import Any
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
 from ..common.problems import NAMED
-from ..db.queries import EXPLODED, SESSION, Acls, Query, fetch
+from ..db.queries import EXPLODED, Acls, Query, fetch
 from ..model.acl import Acl
-from ..model.dependencies import AclGroup, DefaultAclKey, Dependency, ServerSubscription, Wrapper
+from ..model.dependencies import (
+    AclGroup,
+    DefaultAclKey,
+    Dependency,
+    DependentObject,
+    OpenSession,
+    RoleDependencies,
+    ServerSubscription,
+    Wrapper,
+)
 from .owner_code import compose_code_query, decode_code
 
 #: For each catalog that pg_shdepend refers to: the ACL column, the owner column, and the catalog that has them.
@@ -168,7 +177,7 @@ GROUP BY role
 """
 
 _SESSIONS = f"""
-SELECT usesysid::int8, count(*), (array_agg({SESSION} ORDER BY pid))[:{NAMED}]
+SELECT usesysid::int8, count(*), (array_agg(json_build_array(pid, datname, application_name) ORDER BY pid))[:{NAMED}]
 FROM pg_stat_activity
 WHERE usesysid = ANY(%s::oid[]) AND pid <> pg_backend_pid()
 GROUP BY usesysid
@@ -217,11 +226,11 @@ WITH RECURSIVE destroyed AS (
 SELECT role::int8, count(*) FILTER (WHERE classid NOT IN ('pg_default_acl'::regclass, 'pg_user_mapping'::regclass)),
        (SELECT count(*) FROM dependents AS d WHERE d.role = g.role),
        ARRAY(
-           SELECT pg_describe_object(classid, objid, coalesce(objsubid, 0))
-                  || coalesce(' of ' || (SELECT quote_ident(pg_get_userbyid(relowner)) FROM pg_class
-                                         WHERE oid = objid AND objsubid IS NULL) || ' is a partition of ',
-                              ' depends on ')
-                  || pg_describe_object(onclass, onobj, 0)
+           SELECT json_build_array(
+               pg_describe_object(classid, objid, coalesce(objsubid, 0)),
+               pg_describe_object(onclass, onobj, 0),
+               (SELECT pg_get_userbyid(relowner) FROM pg_class WHERE oid = objid AND objsubid IS NULL)
+           )
            FROM (SELECT * FROM dependents AS d WHERE d.role = g.role ORDER BY objid, onobj LIMIT {NAMED}) AS d
        )
 FROM destroyed AS g
@@ -229,7 +238,9 @@ GROUP BY role
 """
 
 
-def read_role_dependencies(connection: Connection, roles: Iterable[int], destroyed: Iterable[int] = ()) -> RoleDependencies:
+def read_role_dependencies(
+    connection: Connection, roles: Iterable[int], destroyed: Iterable[int] = ()
+) -> RoleDependencies:
     """Return the objects, privileges and sessions that depend on some roles, in one round trip.
 
     Args:
@@ -254,12 +265,12 @@ def read_role_dependencies(connection: Connection, roles: Iterable[int], destroy
     first_sessions = {}
     for role, count, sessions in rows["sessions"]:
         session_counts[role] = count
-        first_sessions[role] = tuple(sessions)
+        first_sessions[role] = tuple(OpenSession(*row) for row in sessions)
 
     dependents = {}
     drop_locks = {}
     for role, lock_count, dependent_count, first_dependents in rows["dependents"]:
-        dependents[role] = (dependent_count, _decode_labels(first_dependents))
+        dependents[role] = (dependent_count, tuple(DependentObject(*row) for row in first_dependents))
         drop_locks[role] = lock_count
 
     decode_acl = Acls()
@@ -277,7 +288,7 @@ def read_role_dependencies(connection: Connection, roles: Iterable[int], destroy
         policies=_group_by_role(exclusive_policies),
         policy_owners=_group_by_role(policy_owners),
         sessions=session_counts,
-        session_labels=first_sessions,
+        first_sessions=first_sessions,
         closed_databases=frozenset(name for (name,) in rows["closed_databases"]),
         schemas=_group_by_role(rows["schemas"]),
         superuser_objects=_group_by_role(rows["superuser_objects"]),

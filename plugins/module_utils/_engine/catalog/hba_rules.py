@@ -14,6 +14,7 @@ from typing import NamedTuple
 from ..common.driver import Connection
 from ..db.queries import fetch
 from ..model.memberships import Memberships
+from ..model.snapshot import Snapshot
 
 #: Groups whose members authenticate with tokens or tickets on managed services, which do not expose pg_hba.conf.
 _MANAGED_SERVICE_GROUPS = ("rds_iam", "rds_ad", "cloudsqliamuser", "alloydbiamuser")

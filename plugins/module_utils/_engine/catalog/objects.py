@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
 from ..db.queries import EXPLODED, Acls, Query, fetch
-from ..model.snapshot import DefaultAcl, Object, Trigger
+from ..model.snapshot import DefaultAcl, Object, ObjectGroup, ObjectList, Trigger
 
 # aclitem has no sort order, so the grouping must use hashing, which rules out ordered aggregates.
 _GROUPS = """
@@ -331,7 +331,9 @@ def read_objects(connection: Connection, schemas: Sequence[int]) -> SchemaObject
     decode_acl = Acls()
     groups = []
     for schema, kind, owner, column, extension, count, items, explicit, acl in relations + columns + routines + types:
-        groups.append(ObjectGroup(kind, schema, owner, decode_acl(acl, explicit), ObjectList(count, items), extension, column))
+        groups.append(
+            ObjectGroup(kind, schema, owner, decode_acl(acl, explicit), ObjectList(count, items), extension, column)
+        )
 
     default_acls = []
     for owner, schema, type_code, acl in default_rows:

@@ -17,6 +17,7 @@ from typing import Any
 
 from ..common.driver import Connection
 from ..db.queries import fetch
+from ..model.dependencies import OwnedCode
 
 # The foreign key actions that write to the referencing table: CASCADE, SET NULL and SET DEFAULT.
 _WRITES = "('c', 'n', 'd')"

@@ -70,7 +70,7 @@ def read_risky_users(
         users: The OIDs of the roles that can use each object.
         granted: The relations on which the plan grants SELECT, by role.
     """
-    roles = set()
+    roles: set[int] = set()
     for code_users in users.values():
         roles.update(map(_get_existing_role, code_users))
     oids = [code.oid for code in users]

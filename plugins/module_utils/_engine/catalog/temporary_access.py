@@ -4,17 +4,18 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Query the catalogs for ways in which a member could keep temporary access."""
+"""Read the ownerships and privileges through which a member could retain temporary access after it expires."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from ..common.driver import Connection
-from ..db.queries import Query, fetch
+from ..db.queries import fetch
 
-# An owner can give things away for good. These entries cover all databases. Default privileges are left out: a borrower
-# can set some for the group, and could so prevent the next loan.
+# An owner can grant permanent access to its objects. pg_shdepend covers all databases. Default privileges are excluded,
+# because a temporary member can define them for the group, and would thereby block the next request.
 _OWNED = """
 SELECT refobjid::int8, count(*) FROM pg_shdepend
 WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[]) AND deptype = 'o'
@@ -22,98 +23,62 @@ WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[]) AND depty
 GROUP BY refobjid
 """
 
-# The other databases in which roles have privileges.
-_ELSEWHERE = """
+_OTHER_DATABASES = """
 SELECT DISTINCT d.datname FROM pg_shdepend AS s JOIN pg_database AS d ON d.oid = s.dbid
 WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = ANY(%s::oid[]) AND s.deptype = 'a'
     AND d.datname <> current_database()
 ORDER BY 1
 """
 
-# What a role can make of these is not checked again later: a trigger and a foreign table go on working, a setting of a
-# role stays, and so does what was granted to others. Each login can grant something on temporary objects, large
-# objects and later objects. That must not prevent a loan, so the last two only count for those who can create tables.
-_LASTING = """
+# The privileges whose effects outlast a revoke: triggers and foreign tables keep working, role settings persist, and so
+# do privileges that were granted to others. Every login can grant privileges on its temporary objects, large objects
+# and future objects. That must not block a request, so the first are ignored, and the other two count only if their
+# owner can create tables.
+_PERSISTENT_PRIVILEGES = """
 WITH permanent AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^pg_temp_')
-SELECT grantee::int8, min(privilege || CASE WHEN onward THEN ' with grant option' ELSE '' END || ' on ' || name)
+SELECT DISTINCT ON (grantee) grantee::int8, privilege, grantable, kind, name
 FROM (
-    SELECT (aclexplode(relacl)).*, 'table ' || oid::regclass, 'TRIGGER' FROM pg_class WHERE relpersistence <> 't'
-    UNION ALL SELECT (aclexplode(attacl)).*, 'table ' || attrelid::regclass, '' FROM pg_attribute
+    SELECT (aclexplode(relacl)).*, 'table', oid::regclass::text, 'TRIGGER' FROM pg_class
+        WHERE relpersistence <> 't'
+    UNION ALL SELECT (aclexplode(attacl)).*, 'table', attrelid::regclass::text, '' FROM pg_attribute
         WHERE attrelid NOT IN (SELECT oid FROM pg_class WHERE relpersistence = 't')
-    UNION ALL SELECT (aclexplode(proacl)).*, 'function ' || oid::regprocedure,
+    UNION ALL SELECT (aclexplode(proacl)).*, 'function', oid::regprocedure::text,
         CASE WHEN prosecdef AND prorettype = 'trigger'::regtype THEN 'EXECUTE' ELSE '' END FROM pg_proc
         WHERE pronamespace IN (TABLE permanent)
-    UNION ALL SELECT (aclexplode(srvacl)).*, 'foreign server ' || srvname, 'USAGE' FROM pg_foreign_server
-    UNION ALL SELECT (aclexplode(fdwacl)).*, 'foreign data wrapper ' || fdwname, 'USAGE' FROM pg_foreign_data_wrapper
-    UNION ALL SELECT (aclexplode(nspacl)).*, 'schema ' || nspname, '{create}' FROM pg_namespace
-    UNION ALL SELECT (aclexplode(datacl)).*, 'database ' || datname, '{create}' FROM pg_database
-    UNION ALL SELECT (aclexplode(spcacl)).*, 'tablespace ' || spcname, '' FROM pg_tablespace
-    UNION ALL SELECT (aclexplode(typacl)).*, 'type ' || format_type(oid, NULL), '' FROM pg_type
+    UNION ALL SELECT (aclexplode(srvacl)).*, 'foreign_server', srvname::text, 'USAGE' FROM pg_foreign_server
+    UNION ALL SELECT (aclexplode(fdwacl)).*, 'foreign_data_wrapper', fdwname::text, 'USAGE'
+        FROM pg_foreign_data_wrapper
+    UNION ALL SELECT (aclexplode(nspacl)).*, 'schema', nspname::text, '{create}' FROM pg_namespace
+    UNION ALL SELECT (aclexplode(datacl)).*, 'database', datname::text, '{create}' FROM pg_database
+    UNION ALL SELECT (aclexplode(spcacl)).*, 'tablespace', spcname::text, '' FROM pg_tablespace
+    UNION ALL SELECT (aclexplode(typacl)).*, 'type', format_type(oid, NULL), '' FROM pg_type
         WHERE typnamespace IN (TABLE permanent)
-    UNION ALL SELECT (aclexplode(lanacl)).*, 'language ' || lanname, '' FROM pg_language
-    UNION ALL SELECT (aclexplode(lomacl)).*, 'large object ' || oid, '' FROM pg_largeobject_metadata
+    UNION ALL SELECT (aclexplode(lanacl)).*, 'language', lanname::text, '' FROM pg_language
+    UNION ALL SELECT (aclexplode(lomacl)).*, 'large_object', oid::text, '' FROM pg_largeobject_metadata
         WHERE lomacl IS NOT NULL AND EXISTS (SELECT FROM permanent WHERE has_schema_privilege(lomowner, oid, 'CREATE'))
-    UNION ALL SELECT (aclexplode(defaclacl)).*, 'later objects', 'TRIGGER' FROM pg_default_acl
+    UNION ALL SELECT (aclexplode(defaclacl)).*, 'default_acl', NULL, 'TRIGGER' FROM pg_default_acl
         WHERE EXISTS (SELECT FROM permanent WHERE has_schema_privilege(defaclrole, oid, 'CREATE'))
     {parameters}
-) AS a (grantor, grantee, privilege, onward, name, lasting)
-WHERE grantee = ANY(%s::oid[]) AND (onward OR privilege = lasting)
-GROUP BY grantee
+) AS a (grantor, grantee, privilege, grantable, kind, name, persistent)
+WHERE grantee = ANY(%s::oid[]) AND (grantable OR privilege = persistent)
+ORDER BY grantee, privilege, grantable, kind, name
 """
 
-_PARAMETERS = "UNION ALL SELECT (aclexplode(paracl)).*, 'parameter ' || parname, {} FROM pg_parameter_acl"
+_PARAMETERS = "UNION ALL SELECT (aclexplode(paracl)).*, 'parameter', parname, {} FROM pg_parameter_acl"
 
-
-_ABILITIES = """
+_REVOCATION_SUPPORT = """
 SELECT pg_has_role('pg_signal_backend', 'USAGE'), current_setting('max_prepared_transactions') <> '0'
 """
 
-
-def read_revocation_support(connection: Connection) -> tuple[bool, ...]:
-    """Return whether the admin login can terminate sessions, and whether prepared transactions are enabled."""
-    ((row,),) = fetch(connection, [(_ABILITIES, ())])
-    return tuple(row)
-
-
-def read_databases(connection: Connection, roles: Sequence[int]) -> list[str]:
-    """Return the other databases in which roles have privileges."""
-    (rows,) = fetch(connection, [(_ELSEWHERE, (list(roles),))])
-    return [name for (name,) in rows]
-
-
-def read_persistent_privileges(connection: Connection, roles: Sequence[int]) -> dict[int, str]:
-    """Return which roles have privileges in the connected database that can leave access for good, with one of them.
-
-    This takes about 0.1 s with 10,000 tables.
-    """
-    version = connection.info.server_version
-    parameters = " ".join(map(_PARAMETERS.format, ("'SET'", "'ALTER SYSTEM'") if version >= 150000 else ()))
-    # Where a member can SET ROLE, a function that they create as the group keeps its rights.
-    query = _LASTING.replace("{parameters}", parameters).replace("{create}", "CREATE" if version < 160000 else "")
-    (rows,) = fetch(connection, [(query, (list(roles),))])
-    return dict(rows)
-
-
-def count_owned(connection: Connection, roles: Sequence[int]) -> dict[int, int]:
-    """Return how many objects in all databases belong to roles. Those that own nothing are left out."""
-    (rows,) = fetch(connection, [(_OWNED, (list(roles),))])
-    return dict(rows)
-
-
-_USED = """
+_REFERENCED_ROLES = """
 SELECT DISTINCT refobjid::int8 FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[])
 """
 
+_GRANTORS = "SELECT pg_get_userbyid(grantor) FROM pg_auth_members WHERE roleid = %s AND member = %s ORDER BY 1"
 
-def read_used_roles(connection: Connection, roles: Sequence[int]) -> frozenset[int]:
-    """Return the roles that own something or have privileges on something, in any database."""
-    (rows,) = fetch(connection, [(_USED, (list(roles),))])
-    return frozenset(oid for (oid,) in rows)
-
-
-# Entries of pg_shdepend that are newer than the membership belong to what its member has created since then, or to
-# default privileges that are for this member.
-_LEFT = """
+# Rows of pg_shdepend that are newer than the membership belong to objects that were created since it was granted, or to
+# default privileges that were granted to the member.
+_CREATED_OBJECTS = """
 SELECT coalesce(d.datname, current_database()), s.classid::int8, s.objid::int8
 FROM pg_shdepend AS s LEFT JOIN pg_database AS d ON d.oid = s.dbid
 WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = ANY(%s::oid[])
@@ -130,26 +95,104 @@ WHERE o.identity IS NOT NULL ORDER BY 1
 """
 
 
+class RevocationSupport(NamedTuple):
+    """Server conditions that determine whether temporary access can be revoked reliably.
+
+    Attributes:
+        can_terminate_sessions: Whether the admin login has the privileges of pg_signal_backend.
+        has_prepared_transactions: Whether prepared transactions, which can hold locks indefinitely, are enabled.
+    """
+
+    can_terminate_sessions: bool
+    has_prepared_transactions: bool
+
+
+class PersistentPrivilege(NamedTuple):
+    """A privilege whose effects remain after it is revoked.
+
+    Attributes:
+        privilege: The SQL keyword.
+        grantable: Whether it includes the grant option.
+        kind: The object type, or ``default_acl`` for a default privilege.
+        name: The name of the object, or None for a default privilege.
+    """
+
+    privilege: str
+    grantable: bool
+    kind: str
+    name: str | None
+
+
+def read_revocation_support(connection: Connection) -> RevocationSupport:
+    """Return the conditions under which temporary access would have to be revoked."""
+    (rows,) = fetch(connection, [(_REVOCATION_SUPPORT, ())])
+    return RevocationSupport(*rows[0])
+
+
+def read_databases(connection: Connection, roles: Sequence[int]) -> list[str]:
+    """Return the names of the other databases in which any of these roles has privileges."""
+    (rows,) = fetch(connection, [(_OTHER_DATABASES, (list(roles),))])
+    return [name for (name,) in rows]
+
+
+def read_persistent_privileges(connection: Connection, roles: Sequence[int]) -> dict[int, PersistentPrivilege]:
+    """Return one persistent privilege in the connected database for each of these roles that has any.
+
+    This takes about 0.1 s for 10,000 tables.
+    """
+    version = connection.info.server_version // 10000
+    parameters = ""
+    if version >= 15:
+        parameters = _PARAMETERS.format("'SET'") + " " + _PARAMETERS.format("'ALTER SYSTEM'")
+    # Before PostgreSQL 16, every member can SET ROLE to the group and create a function that keeps its privileges.
+    create = "CREATE" if version < 16 else ""
+    query = _PERSISTENT_PRIVILEGES.replace("{parameters}", parameters).replace("{create}", create)
+    (rows,) = fetch(connection, [(query, (list(roles),))])
+    return {row[0]: PersistentPrivilege(*row[1:]) for row in rows}
+
+
+def count_owned(connection: Connection, roles: Sequence[int]) -> dict[int, int]:
+    """Return the number of objects that each role owns in all databases. Roles that own none are omitted."""
+    (rows,) = fetch(connection, [(_OWNED, (list(roles),))])
+    return dict(rows)
+
+
+def read_used_roles(connection: Connection, roles: Sequence[int]) -> frozenset[int]:
+    """Return those of the roles that own objects or have privileges in any database."""
+    (rows,) = fetch(connection, [(_REFERENCED_ROLES, (list(roles),))])
+    return frozenset(oid for (oid,) in rows)
+
+
 def read_grantors(connection: Connection, group: int, member: int) -> list[str]:
-    """Return who has granted a membership."""
-    query = "SELECT pg_get_userbyid(grantor) FROM pg_auth_members WHERE roleid = %s AND member = %s ORDER BY 1"
-    (rows,) = fetch(connection, [(query, (group, member))])
+    """Return the names of the roles that have granted a membership."""
+    (rows,) = fetch(connection, [(_GRANTORS, (group, member))])
     return [name for (name,) in rows]
 
 
 def read_created(
     connection: Connection, owners: Sequence[int], member: int, row_version: str
 ) -> dict[str, list[tuple[int, int]]]:
-    """Return what roles have come to own since ``member`` became a member, by database: catalog and OID of each."""
-    (rows,) = fetch(connection, [(_LEFT, (list(owners), member, row_version))])
-    found: dict[str, list[tuple[int, int]]] = {}
+    """Return up to 1,000 objects that roles have acquired since a membership was granted.
+
+    Args:
+        connection: A connection with an open transaction.
+        owners: The OIDs of the roles whose objects to find.
+        member: The OID of the temporary member.
+        row_version: The ID of the transaction that granted the membership.
+
+    Returns:
+        The catalog OID and the object OID of each object, by database name.
+    """
+    (rows,) = fetch(connection, [(_CREATED_OBJECTS, (list(owners), member, row_version))])
+    objects: dict[str, list[tuple[int, int]]] = {}
     for database, catalog, oid in rows:
-        found.setdefault(database, []).append((catalog, oid))
-    return found
+        objects.setdefault(database, []).append((catalog, oid))
+    return objects
 
 
 def read_names(connection: Connection, objects: Sequence[tuple[int, int]]) -> list[str]:
-    """Return the types and names of objects in the connected database."""
-    query: Query = (_NAMES, ([catalog for catalog, _oid in objects], [oid for _catalog, oid in objects]))
-    (rows,) = fetch(connection, [query])
-    return [text for (text,) in rows]
+    """Return the type and identity of objects from ``read_created`` that are in the connected database."""
+    catalogs = [catalog for catalog, _oid in objects]
+    oids = [oid for _catalog, oid in objects]
+    (rows,) = fetch(connection, [(_NAMES, (catalogs, oids))])
+    return [identity for (identity,) in rows]

@@ -17,7 +17,7 @@ from collections.abc import Collection
 from ..common.driver import Connection
 from ..common.privileges import KINDS
 from ..db.queries import EXPLODED, Acls, fetch
-from ..model.snapshot import Snapshot, Uninspected
+from ..model.snapshot import ObjectGroup, ObjectList, Snapshot, Uninspected
 from .objects import SCHEMALESS_CATALOGS, SchemalessCatalog
 
 # The bootstrap superuser, with OID 10, owns all parameters.

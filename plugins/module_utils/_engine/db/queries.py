@@ -27,10 +27,6 @@ EXPLODED = """(
     FROM (SELECT {acl} AS acl) AS a, aclexplode(CASE WHEN cardinality(a.acl) > 50 THEN a.acl[:] ELSE a.acl END) AS e
 )"""
 
-#: Describes an open session. Every login can see whose a session is, its database and its application.
-SESSION = """'session ' || pid || coalesce(' in database ' || datname, '')
-    || coalesce(', application ' || nullif(application_name, ''), '')"""
-
 #: Settings that log or keep statements inside others, with the value that stops it. Only superusers can set them.
 NESTED_LOGS = """
     ('pg_stat_statements.track', 'top'), ('auto_explain.log_min_duration', '-1'), ('log_statement_stats', 'off'),

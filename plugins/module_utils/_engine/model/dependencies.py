@@ -148,6 +148,36 @@ class OwnedCode(NamedTuple):
     objects: tuple[tuple[int, str, str], ...]
 
 
+class OpenSession(NamedTuple):
+    """A row of pg_stat_activity, limited to the columns that every login can read."""
+
+    pid: int
+    database: str | None
+    application: str | None
+
+    def __str__(self) -> str:
+        text = f"session {self.pid}"
+        if self.database is not None:
+            text += f" in database {self.database}"
+        if self.application:
+            text += f", application {self.application}"
+        return text
+
+
+class DependentObject(NamedTuple):
+    """An object that DROP OWNED is not meant to drop, but that depends on one that it drops.
+
+    Attributes:
+        label: The result of pg_describe_object(), or None if the object was dropped concurrently.
+        depends_on: The same for the object that it depends on.
+        partition_owner: The name of its owner if it is a partition of that object, otherwise None.
+    """
+
+    label: str | None
+    depends_on: str | None
+    partition_owner: str | None
+
+
 @dataclass(frozen=True)
 class RoleDependencies:
     """What depends on some roles, and what dropping them needs. Mappings are by the role's OID."""
@@ -162,7 +192,7 @@ class RoleDependencies:
     policy_owners: Mapping[int, tuple[tuple[int, str], ...]] = field(default_factory=dict)
     #: The number of open sessions in the whole cluster, and descriptions of the first ones.
     sessions: Mapping[int, int] = field(default_factory=dict)
-    session_labels: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
+    first_sessions: Mapping[int, tuple[OpenSession, ...]] = field(default_factory=dict)
     #: Databases that allow no connections.
     closed_databases: frozenset[str] = frozenset()
     #: The schemas in which a new owner of the role's objects needs CREATE.
@@ -173,7 +203,7 @@ class RoleDependencies:
     server_subscriptions: tuple[ServerSubscription, ...] = ()
     #: What keeps DROP OWNED from destroying the role's objects, or would be destroyed although another role owns it:
     #: the number, and the first descriptions.
-    dependents: Mapping[int, tuple[int, tuple[str, ...]]] = field(default_factory=dict)
+    dependents: Mapping[int, tuple[int, tuple[DependentObject, ...]]] = field(default_factory=dict)
     #: How many relations REASSIGN OWNED locks, and how many objects DROP OWNED destroys and locks.
     reassign_locks: Mapping[int, int] = field(default_factory=dict)
     drop_locks: Mapping[int, int] = field(default_factory=dict)

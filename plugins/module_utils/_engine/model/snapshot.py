@@ -18,7 +18,7 @@ from typing import NamedTuple
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID
 from ..common.timestamps import EPOCH, INFINITY, Timestamp
 from .acl import Acl
-from .dependencies import RoleDependencies
+from .dependencies import OpenSession, RoleDependencies
 
 
 class RoleRef(NamedTuple):
@@ -261,6 +261,20 @@ class ForeignKeyCheck(NamedTuple):
     name: str
 
 
+class RelationCall(NamedTuple):
+    """A function that a relation's own definition calls.
+
+    Attributes:
+        function: The OID of the function.
+        caller_type: The type of the calling object, such as ``constraint``, ``index`` or ``partition_key``.
+        caller_name: Its name, or None for a partition key.
+    """
+
+    function: int
+    caller_type: str
+    caller_name: str | None
+
+
 class CodeUse(NamedTuple):
     """What code in the database uses, by OID.
 
@@ -278,7 +292,7 @@ class CodeUse(NamedTuple):
     views: tuple[ViewUse, ...] = ()
     trigger_functions: frozenset[int] = frozenset()
     referenced: frozenset[int] = frozenset()
-    relation_calls: Mapping[tuple[int, str], list[tuple[int, str]]] = {}
+    relation_calls: Mapping[tuple[int, str], list[RelationCall]] = {}
     function_calls: Mapping[int, list[tuple[int, bool]]] = {}
     foreign_keys: Mapping[tuple[int, str], list[ForeignKeyCheck]] = {}
     row_security: Mapping[int, RowSecurity] = {}
@@ -437,8 +451,8 @@ class Snapshot:
     #: The server's parameters by their names in lower case; empty if the manifest declares no settings. Unknown ones
     #: with a dot in their names are only here if SET on them is granted. Their context is ``custom``.
     settings: Mapping[str, Setting] = field(default_factory=dict)
-    #: Descriptions of sessions whose role no longer exists.
-    stray_sessions: tuple[str, ...] = ()
+    #: Sessions whose role no longer exists.
+    stray_sessions: tuple[OpenSession, ...] = ()
     #: What belongs to the roles that the run may drop.
     role_dependencies: RoleDependencies = field(default_factory=RoleDependencies)
     #: The states of other databases in which these roles own something, by name; and why others could not be read.

@@ -376,7 +376,8 @@ def _is_something_to_do(options: RunOptions, progress: Progress, decision: Decis
 
 
 def _warn_about_server(state: Snapshot) -> list[str]:
-    server, strays = state.server, state.stray_sessions
+    server = state.server
+    strays = [str(session) for session in state.stray_sessions]
     warnings: list[str] = []
     if strays:
         many = f"{len(strays)} sessions belong to roles that no longer exist"

@@ -53,11 +53,11 @@ class GrantTemporaryAccess(Goal):
         group = state.role_oid(request.group)
         reached = sorted(Memberships(state).find_groups(group)) if group else []
         owned = catalog.count_owned(connection, reached)
-        lasting = catalog.read_persistent_privileges(connection, reached)
+        lasting = _describe_persistent_privileges(connection, reached)
         databases = catalog.read_databases(connection, reached)
         for database in databases:
             with self._options.connect_to(database) as other, read_only(other, self._options):
-                for role, privilege in catalog.read_persistent_privileges(other, reached).items():
+                for role, privilege in _describe_persistent_privileges(other, reached).items():
                     lasting.setdefault(role, f"{privilege} in {database}")
 
         history = _find_history(records, request)
@@ -111,6 +111,20 @@ def find_records_to_revoke(records: Records, request: LoanRequest) -> list[Tempo
     message = f'role "{request.to}" has no temporary membership in "{request.group}"'
     hint = f"Active temporary memberships: {join_names(active) or 'none'}."
     raise as_failure([Problem(path="lend", role=request.to, message=message, hint=hint)])
+
+
+def _describe_persistent_privileges(connection: Connection, roles: list[int]) -> dict[int, str]:
+    """Describe one privilege of each role that would let a temporary member retain access."""
+    descriptions = {}
+    for role, found in catalog.read_persistent_privileges(connection, roles).items():
+        privilege = found.privilege
+        if found.grantable:
+            privilege += " with grant option"
+        target = "future objects"
+        if found.name is not None:
+            target = f"{found.kind.replace('_', ' ')} {found.name}"
+        descriptions[role] = f"{privilege} on {target}"
+    return descriptions
 
 
 def _is_active(record: TemporaryAccess) -> bool:

@@ -30,6 +30,7 @@ from ...model.dependencies import (
     POLICY,
     DefaultAclKey,
     Dependency,
+    DependentObject,
     ObjectAddress,
     RoleDependencies,
     Row,
@@ -123,14 +124,15 @@ class _DropBlockers:
         if heir is not None:
             yield from self._find_unsuitable_objects(drop, heir)
         elif role.oid in self._emptied.swept:
-            count, labels = state.role_dependencies.dependents.get(role.oid, (0, ()))
+            count, dependents = state.role_dependencies.dependents.get(role.oid, (0, ()))
+            labels = [_describe_dependent(dependent) for dependent in dependents]
             if count:
                 message = f"DROP OWNED BY {role.name} would fail because of other objects: {join_names(labels, count)}"
                 hint = "Give the retirement reassign_owned_to, or drop or detach the other objects first."
                 yield _blocked(drop, message, hint)
         sessions = state.role_dependencies.sessions.get(role.oid, 0)
         if sessions and not drop.terminate_sessions:
-            labels = state.role_dependencies.session_labels.get(role.oid, ())
+            labels = [str(session) for session in state.role_dependencies.first_sessions.get(role.oid, ())]
             message = f"role {role.name} has {_counted(sessions, 'open session')}: {join_names(labels, sessions)}"
             yield _blocked(drop, message, "Close them, or retire the role with terminate_sessions: true.")
 
@@ -288,6 +290,14 @@ def _describe_kind(dependency: Dependency) -> str:
         return "user mappings"
     objects = "default privileges" if dependency.catalog == "pg_default_acl" else "objects"
     return f"{_DESCRIPTIONS.get(dependency.deptype, dependency.deptype)} {objects}"
+
+
+def _describe_dependent(dependent: DependentObject) -> str:
+    if dependent.label is None or dependent.depends_on is None:
+        return "an object"
+    if dependent.partition_owner is not None:
+        return f"{dependent.label} of {dependent.partition_owner} is a partition of {dependent.depends_on}"
+    return f"{dependent.label} depends on {dependent.depends_on}"
 
 
 def _counted(count: int, noun: str) -> str:

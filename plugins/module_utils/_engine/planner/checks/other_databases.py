@@ -56,7 +56,7 @@ def exclude_shared_objects(belongings: RoleDependencies, database: str) -> RoleD
         dependencies=tuple(entry for entry in belongings.dependencies if entry.database == database),
         acls=tuple(group for group in belongings.acls if group.catalog not in _SHARED),
         sessions={},
-        session_labels={},
+        first_sessions={},
         closed_databases=frozenset(),
     )
 

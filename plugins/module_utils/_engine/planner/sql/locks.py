@@ -28,7 +28,7 @@ from ...common.failure import Failure
 from ...common.grouping import group_by
 from ...common.privileges import PUBLIC_OID
 from ...common.problems import Problem
-from ...model.changes import Change, DropOwned, Grant, TransientUsage, ReassignOwned, Revoke, Target
+from ...model.changes import Change, DropOwned, Grant, ReassignOwned, Revoke, Target, TransientUsage
 from ...model.dependencies import OWNER, POLICY, RoleDependencies
 from ...model.snapshot import LockTable, Snapshot
 from ...model.statement import Statement
@@ -72,10 +72,12 @@ class Locks(NamedTuple):
         return ", ".join(f"{count} for {objects}" for count, objects in parts if count)
 
 
-def count_locks(statements: Sequence[Statement], changes: Iterable[Change], state: Snapshot) -> Mapping[str | None, Locks]:
+def count_locks(
+    statements: Sequence[Statement], changes: Iterable[Change], state: Snapshot
+) -> Mapping[str | None, Locks]:
     """Return the locks that a plan takes, by database. The key None stands for the connected database."""
     version = state.server.version
-    counts = {}
+    counts: dict[str | None, Locks] = {}
     for database, local_changes in group_by(changes, lambda change: change.database).items():
         named: set[tuple[str, int]] = set()
         if version >= LOCKS_NAMED_OBJECTS:
@@ -110,7 +112,11 @@ def _find_named_objects(statements: Iterable[Statement], database: str | None) -
 
 
 def _count_in_database(
-    changes: Sequence[Change], named: set[tuple[str, int]], role_dependencies: RoleDependencies, database: str, version: int
+    changes: Sequence[Change],
+    named: set[tuple[str, int]],
+    role_dependencies: RoleDependencies,
+    database: str,
+    version: int,
 ) -> Locks:
     reassigned = 0
     dropped = 0

@@ -52,7 +52,9 @@ class AccessLossGuard:
         sessions: Mapping[int, bool],
         code: Mapping[int, str],
         keys: Collection[tuple[int, str]] = (),
+        rule_tables: Mapping[int, str] | None = None,
     ) -> None:
+        code = {**{oid: f"a rule on {table}" for oid, table in (rule_tables or {}).items()}, **code}
         self._access = access
         roles, state = access.before.roles, access.before.state
         self._database = state.server.database

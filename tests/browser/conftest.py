@@ -11,9 +11,11 @@ from pathlib import Path
 
 import companions
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.page import page
 
 from tests.support.browser import Chromium
 from tests.support.downloads import fetch_or_skip
+from tests.support.unit import reports
 
 
 @pytest.fixture(scope="session")
@@ -25,10 +27,6 @@ def chromium() -> Iterator[Chromium]:
 @pytest.fixture(scope="session")
 def pages(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     """Write the pages of all samples, and return their paths."""
-    from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.page import page
-
-    from tests.support.unit import reports
-
     folder = tmp_path_factory.mktemp("pages")
     shop, hostile = reports.text_of(reports.shop()), reports.text_of(reports.hostile())
     texts = {"shop": [shop], "hostile": [hostile], "two": [shop, hostile], "large": [reports.text_of(reports.large())]}

@@ -11,12 +11,10 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support import harness  # noqa: F401  makes the collection importable
+from tests.support.fuzz.caller import OUTCOMES
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    from tests.support.fuzz.caller import OUTCOMES
-
     for kind, counted in sorted(OUTCOMES.items()):
         terminalreporter.write_line(f"{kind}: {sum(counted.values())} inputs")
         for outcome, count in counted.most_common():

@@ -11,13 +11,13 @@ from collections.abc import Callable
 from typing import Any
 
 import psycopg
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS
 from hypothesis import given, note
 from hypothesis import strategies as st
 
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.hypothesis_settings import create_settings
 from tests.support.savepoints import run_under_savepoint
-from tests.support.zygote import engine
 
 LONG = os.environ.get("PROPERTIES") == "long"
 
@@ -77,11 +77,10 @@ def databases(draw: st.DrawFn, version: int) -> list[str]:
         place = draw(st.sampled_from(["", "IN SCHEMA s1 "]))
         change = f"{place}GRANT SELECT ON TABLES TO {draw(role)}"
         setup.append(f"ALTER DEFAULT PRIVILEGES FOR ROLE {draw(role)} {change}")
-    kinds = engine("common.privileges").KINDS
     for _number in range(draw(st.integers(5, 30))):
         kind = draw(st.sampled_from(sorted(targets)))
         target, who = draw(st.sampled_from(targets[kind])), draw(st.one_of(role, role, st.just("PUBLIC")))
-        privilege = draw(st.sampled_from(["ALL", *sorted(kinds[kind].privileges_on(version))]))
+        privilege = draw(st.sampled_from(["ALL", *sorted(KINDS[kind].privileges_on(version))]))
         if kind == "table" and privilege in ("SELECT", "UPDATE") and draw(some):
             privilege += " (a)"
         setup.append(

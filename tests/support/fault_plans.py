@@ -15,9 +15,10 @@ import hmac
 import re
 from typing import Any
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store.schema import compose_tables
+
 from tests.support.harness import Database
 from tests.support.passwords import KEY, make_scram_verifier
-from tests.support.zygote import engine
 
 OLD, NEW, KEPT, FRESH = "old password of app", "new password of app", "password of keep", "password of fresh"
 GONE = "password of gone"
@@ -102,7 +103,7 @@ class FaultPlan:
         state = self.db.state
         with state.transaction():
             state.execute(f"CREATE SCHEMA role_reconcile AUTHORIZATION {self.login}; SET LOCAL ROLE {self.login}")
-            state.execute(";".join(engine("store.schema").compose_tables()))
+            state.execute(";".join(compose_tables()))
             for name, text in (("app", OLD), ("keep", KEPT), ("gone", GONE)):
                 state.execute(
                     "INSERT INTO role_reconcile.password_fingerprint"

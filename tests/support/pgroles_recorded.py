@@ -23,6 +23,8 @@ from urllib.parse import quote
 
 import yaml
 
+from tests.support import servers
+from tests.support.harness import Cluster, Database, Runner
 from tests.support.paths import DATA
 
 FILE = DATA / "pgroles_recorded.yml"
@@ -92,9 +94,6 @@ def _apply(program: str, db: Any, path: Path, case: dict[str, Any]) -> None:
 
 
 def main() -> None:
-    from tests.support import servers
-    from tests.support.harness import Cluster, Database, Runner
-
     program = sys.argv[1]
     whole = read_recorded()
     version = subprocess.run([program, "--version"], check=True, capture_output=True, text=True).stdout.split()[-1]

@@ -244,7 +244,7 @@ def _install(home: Path) -> None:
 
 async def _install_from_conda_forge(release: str, home: Path | None = None) -> str:
     """The newest release on conda-forge that begins like this. If there is a folder for it, it is installed."""
-    import rattler
+    import rattler  # noqa: PLC0415 - only needed to install a server
 
     # Keep the cache beside the servers, which share files with it, and not in the user's home.
     cache = choose_servers_directory() / "cache"
@@ -261,7 +261,7 @@ async def _install_from_conda_forge(release: str, home: Path | None = None) -> s
 
 def find_newest(version: int) -> str:
     """Return the newest release of a major version, from npm if conda-forge has none."""
-    from rattler.exceptions import SolverError
+    from rattler.exceptions import SolverError  # noqa: PLC0415
 
     try:
         return asyncio.run(_install_from_conda_forge(str(version)))

@@ -27,7 +27,6 @@ import sys
 import time
 import traceback
 from dataclasses import dataclass, field
-from typing import Any
 
 from tests.support.module_program import COLLECTION, apply_patch
 
@@ -39,11 +38,6 @@ LATE = (
     "ansible.module_utils._internal._json._profiles._module_legacy_c2m",
     "ansible.module_utils._internal._json._profiles._module_legacy_m2c",
 )
-
-
-def engine(name: str) -> Any:
-    """Import a module of the engine, such as `run.plan`. Patches in tests can call this as well."""
-    return importlib.import_module(f"{COLLECTION}.plugins.module_utils._engine.{name}")
 
 
 def preload() -> None:

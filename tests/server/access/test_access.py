@@ -16,13 +16,28 @@ from typing import Any
 
 import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access import role_sets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.compare_access import compare_access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.effective import EffectiveAccess
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.cluster import read_cluster
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.code_use import read_code_use
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.objects import read_objects
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.sections import build_policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions, RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.state import apply_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.all_objects import with_everything
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
 from hypothesis import note
 from hypothesis import strategies as st
 
 from tests.support.access_strategies import EXAMPLES, OBJECTS, PREDEFINED, ROLES, try_databases
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.savepoints import run_under_savepoint
-from tests.support.zygote import engine
 
 FUNCTIONS = {
     "database": "has_database_privilege",
@@ -59,23 +74,21 @@ END $$
 
 def read_access(connection: psycopg.Connection[Any]) -> Any:
     """Read the catalog, and return who can do what in it."""
-    state = engine("catalog.cluster").read_cluster(connection, [])
+    state = read_cluster(connection, [])
     schemas = [schema.oid for schema in state.schemas.values() if schema.name in ("s1", "s2")]
-    objects = engine("catalog.objects")
-    groups, *_rest = objects.read_objects(connection, schemas)
-    state = replace(state, groups=groups, code_use=engine("catalog.code_use").read_code_use(connection))
-    return engine("access.effective").EffectiveAccess(state)
+    groups, *_rest = read_objects(connection, schemas)
+    state = replace(state, groups=groups, code_use=read_code_use(connection))
+    return EffectiveAccess(state)
 
 
 def list_questions(access: Any, version: int) -> dict[tuple[str, int, str | None, str], Any]:
     """List all objects and columns with each of their privileges, and where `access` has them."""
-    kinds = engine("common.privileges").KINDS
     questions = {}
     for (kind, schema, column), found in access.objects.items():
         for alike in found:
             for item in alike.members.objects():
                 if schema is not None or kind == "database" or item.name in ("s1", "s2"):
-                    names = kinds[kind].column_privileges if column else kinds[kind].privileges_on(version)
+                    names = KINDS[kind].column_privileges if column else KINDS[kind].privileges_on(version)
                     for privilege in names:
                         questions[kind, item.oid, column, privilege] = alike
     return questions
@@ -128,7 +141,6 @@ def check_views(connection: psycopg.Connection[Any], access: Any) -> int:
 
 def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[str]:
     """Compare all answers with the server's, and return how many there were."""
-    module = engine("access.role_sets")
     access = read_access(connection)
     roles = access.roles
     by = "SET" if version >= 16 else "MEMBER"
@@ -145,7 +157,7 @@ def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[s
             bit = 1 << roles.names.index(name)
             said = [
                 any(access.find_granted(level, one, question[3]) & bit for one in tables)
-                for level in (module.IMMEDIATE, module.AFTER_SET_ROLE)
+                for level in (role_sets.IMMEDIATE, role_sets.AFTER_SET_ROLE)
             ]
             has = (name, question) in answers
             after = has or any((other, question) in answers for other in names if (name, other) in becomes)
@@ -164,7 +176,7 @@ def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[s
         for other in ROLES:
             if other == name:
                 continue
-            reached = roles.find_becoming(module.AFTER_SELF_GRANT, access.state.role_oid(other))
+            reached = roles.find_becoming(role_sets.AFTER_SELF_GRANT, access.state.role_oid(other))
             can = bool(reached & 1 << roles.names.index(name))
             counts["can get a role" if can else "cannot get a role"] += 1
             assert can == (other in got), (name, other, can)
@@ -174,7 +186,7 @@ def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[s
 @pytest.mark.each_version
 def test_access_agrees_with_the_server(server: Cluster, runner: Runner, monkeypatch: pytest.MonkeyPatch) -> None:
     # Nobody here becomes a superuser by running programs on the server.
-    monkeypatch.setattr(engine("access.role_sets"), "AS_GOOD_AS_SUPERUSERS", frozenset())
+    monkeypatch.setattr(role_sets, "AS_GOOD_AS_SUPERUSERS", frozenset())
     counts: Counter[str] = Counter()
 
     def check(_data: st.DataObject, connection: psycopg.Connection[Any]) -> None:
@@ -187,11 +199,10 @@ def test_access_agrees_with_the_server(server: Cluster, runner: Runner, monkeypa
 def list_changes(before: Any, after: Any) -> set[tuple[Any, ...]]:
     """Return who loses and gains what, with the names of roles."""
     names = after.roles.names
-    list_bits = engine("access.role_sets").list_bits
     return {
         (change.lost, change.qualifier, *change[3:], names[number])
-        for change in engine("access.compare_access").compare_access(before, after)
-        for number in list_bits(change.roles)
+        for change in compare_access(before, after)
+        for number in role_sets.list_bits(change.roles)
     }
 
 
@@ -225,33 +236,29 @@ def manifests(draw: st.DrawFn) -> dict[str, Any]:
 
 def check_prediction(manifest: dict[str, Any], connection: psycopg.Connection[Any]) -> str:
     """Check that a plan changes who can do what as predicted. Return which case this was."""
-    access, run = engine("access.effective"), engine("model.options").RunOptions()
+    run = RunOptions()
     try:
-        policy = engine("manifest.sections").build_policy(manifest)
-    except engine("common.problems").ManifestInvalid:
+        policy = build_policy(manifest)
+    except ManifestInvalid:
         return "not valid"
 
     def read(changes: Any) -> Any:
-        state, scope, _policy, _lookups = engine("reconcile.inspect").inspect(connection, policy, run)
-        return engine("reconcile.all_objects").with_everything(connection, state, scope, changes)
+        state, scope, _policy, _lookups = inspect(connection, policy, run)
+        return with_everything(connection, state, scope, changes)
 
-    state, scope, policy, lookups = engine("reconcile.inspect").inspect(connection, policy, run)
-    options = engine("model.options").PolicyOptions()
-    outcome = engine("planner.plan").make_plan(policy, state, scope, lookups, options)
+    state, scope, policy, lookups = inspect(connection, policy, run)
+    options = PolicyOptions()
+    outcome = make_plan(policy, state, scope, lookups, options)
     if outcome.problems:
         return "refused"
     everything = read(outcome.plan.changes)
-    before = access.EffectiveAccess(everything)
-    predicted = access.EffectiveAccess(
-        engine("planner.projection.state").apply_plan(everything, outcome), before.roles.names
-    )
-    inventory = engine("planner.sql.privileges").count_inventory(state)
-    for statement in engine("planner.sql.order").compose_statements(
-        outcome.plan.changes, inventory, state.server.version
-    ):
+    before = EffectiveAccess(everything)
+    predicted = EffectiveAccess(apply_plan(everything, outcome), before.roles.names)
+    inventory = count_inventory(state)
+    for statement in compose_statements(outcome.plan.changes, inventory, state.server.version):
         note(statement.text)
         connection.execute(statement.text)
-    actual = access.EffectiveAccess(read(outcome.plan.changes), before.roles.names)
+    actual = EffectiveAccess(read(outcome.plan.changes), before.roles.names)
     assert predicted.roles.superusers == actual.roles.superusers
     changes = list_changes(before, predicted)
     assert changes == list_changes(before, actual)

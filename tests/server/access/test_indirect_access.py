@@ -11,9 +11,14 @@ from typing import Any, NamedTuple
 
 import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.compare_access import compare_access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.effective import EffectiveAccess
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.all_objects import with_everything
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
 
 from tests.support.harness import Database
-from tests.support.zygote import engine
 
 #: The login web has no USAGE on the schema private.
 SETUP = """
@@ -214,10 +219,10 @@ def connection(db: Database) -> Iterator[Connection]:
 
 
 def read_access(connection: Connection, earlier: Any = None) -> Any:
-    policy, options = engine("model.policy").Policy(), engine("model.options").RunOptions()
-    state, scope, *_rest = engine("reconcile.inspect").inspect(connection, policy, options)
-    state = engine("reconcile.all_objects").with_everything(connection, state, scope, ())
-    return engine("access.effective").EffectiveAccess(state, earlier and earlier.roles.names)
+    policy, options = Policy(), RunOptions()
+    state, scope, *_rest = inspect(connection, policy, options)
+    state = with_everything(connection, state, scope, ())
+    return EffectiveAccess(state, earlier and earlier.roles.names)
 
 
 def list_changes(before: Any, after: Any, role: str = "web", **fields: bool) -> set[str]:
@@ -225,7 +230,7 @@ def list_changes(before: Any, after: Any, role: str = "web", **fields: bool) -> 
     bit = 1 << after.roles.names.index(role)
     return {
         f"{privilege} {name}"
-        for change in engine("access.compare_access").compare_access(before, after)
+        for change in compare_access(before, after)
         if change.roles & bit and all(getattr(change, field) == value for field, value in fields.items())
         for privilege in change.privileges
         for name in change.names or [f"future {change.key[0]}"]

@@ -10,9 +10,9 @@ from typing import Any
 
 import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.hba_rules import read_hba_rules
 
 from tests.support.harness import Database, Result
-from tests.support.zygote import engine
 
 READ = "{role: app, privileges: [SELECT], object: {type: table, schema: s, name: t}}"
 MANIFEST = f"""
@@ -171,7 +171,7 @@ def test_membership_that_changes_how_a_role_logs_in(db: Database) -> None:
 
 def test_pg_hba_conf_is_read(db: Database) -> None:
     with db.connection.transaction():
-        rules = engine("catalog.hba_rules").read_hba_rules(db.connection)
+        rules = read_hba_rules(db.connection)
     assert [(rule.where[0], rule.how) for rule in rules][:2] == [("local", ("trust",)), ("host", ("md5",))]
     assert rules[0].databases == rules[0].users == {"all"}
 

@@ -18,15 +18,13 @@ from typing import Any
 
 import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import verifiers
 from hypothesis import assume, given
 from hypothesis import strategies as st
 from psycopg import sql
 
 from tests.support.harness import Cluster
 from tests.support.properties import examples, seed_by_version
-from tests.support.zygote import engine
-
-verifiers = engine("common.verifiers")
 
 ROLE = 'verified o\'r "not" é'
 PASSWORD = "pénçil Ⅸ"

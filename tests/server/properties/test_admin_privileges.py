@@ -22,6 +22,17 @@ from typing import Any
 
 import psycopg
 import yaml
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import summary
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.sections import build_policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions, RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.hints import (
+    add_declarations,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
 from hypothesis import given, note
 from hypothesis import strategies as st
 
@@ -29,7 +40,6 @@ from tests.support.harness import Cluster, Database, Runner
 from tests.support.hypothesis_settings import create_settings
 from tests.support.savepoints import run_under_savepoint
 from tests.support.strategies import quote
-from tests.support.zygote import engine
 
 LONG = os.environ.get("PROPERTIES") == "long"
 EXAMPLES = int(os.environ.get("AUTHORITY_EXAMPLES", "2000" if LONG else "250"))
@@ -204,28 +214,26 @@ def plan_example(
     manifest: dict[str, Any], connection: psycopg.Connection[Any], session_role: str | None
 ) -> tuple[Any, list[str], list[Any]]:
     """Run the pipeline. Return its decision, its statements, and its problems as a run reports them."""
-    policy = engine("manifest.sections").build_policy(manifest)
-    run = engine("model.options").RunOptions()
-    state, scope, policy, lookups = engine("reconcile.inspect").inspect(connection, policy, run)
-    options = engine("model.options").PolicyOptions()
-    outcome = engine("planner.plan").make_plan(policy, state, scope, lookups, options)
-    statements = engine("planner.sql.order").compose_statements(
+    policy = build_policy(manifest)
+    run = RunOptions()
+    state, scope, policy, lookups = inspect(connection, policy, run)
+    options = PolicyOptions()
+    outcome = make_plan(policy, state, scope, lookups, options)
+    statements = compose_statements(
         outcome.plan.changes,
-        engine("planner.sql.privileges").count_inventory(state),
+        count_inventory(state),
         state.server.version,
         session_role=session_role,
     )
-    reported = engine("planner.checks.permissions.hints").add_declarations(
-        outcome.problems, outcome.plan.managed, policy, options, state
-    )
+    reported = add_declarations(outcome.problems, outcome.plan.managed, policy, options, state)
     return outcome, [statement.text for statement in statements], reported
 
 
 def compare_with_server(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
     """Check that the server refuses what the plan says. Return which case this was."""
     try:
-        engine("manifest.sections").build_policy(scene["manifest"])
-    except engine("common.problems").ManifestInvalid as invalid:
+        build_policy(scene["manifest"])
+    except ManifestInvalid as invalid:
         return f"not valid: {invalid.problems[0].message[:30]}"
     session_role = begin_example(scene, connection, database)
     outcome, sql, _reported = plan_example(scene["manifest"], connection, session_role)
@@ -260,11 +268,10 @@ def compare_with_server(scene: dict[str, Any], connection: psycopg.Connection[An
 
 def follow_hints(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
     """Follow the hints once, to the letter. Check that the plan then runs, and revokes none of the granted rights."""
-    summary = engine("common.summary")
     manifest = copy.deepcopy(scene["manifest"])
     try:
-        engine("manifest.sections").build_policy(manifest)
-    except engine("common.problems").ManifestInvalid:
+        build_policy(manifest)
+    except ManifestInvalid:
         return "not valid"
     session_role = begin_example(scene, connection, database)
     _outcome, planned, problems = plan_example(manifest, connection, session_role)

@@ -15,6 +15,13 @@ from typing import Any, TypeAlias
 
 import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.items import build_items
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions, RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.all_objects import with_everything
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
 from hypothesis import event, given, note
 from hypothesis import strategies as st
 
@@ -22,7 +29,6 @@ from tests.support.access_strategies import ROLES, try_databases
 from tests.support.harness import Cluster, Database, Result, Runner
 from tests.support.properties import Trial, examples
 from tests.support.strategies import cases
-from tests.support.zygote import engine
 
 #: Kind, schema, name, column and privilege.
 Right: TypeAlias = "tuple[str, str | None, str, str | None, str]"
@@ -288,14 +294,13 @@ STATEMENTS = {
 
 def explain_here(connection: psycopg.Connection[Any], questions: list[str]) -> list[dict[str, Any]]:
     """Return ``explain`` for the uncommitted state of a connection."""
-    options = engine("model.options")
-    inspected = engine("reconcile.inspect").inspect(connection, engine("model.policy").Policy(), options.RunOptions())
+    inspected = inspect(connection, Policy(), RunOptions())
     state, scope, policy, lookups = inspected
-    decision = engine("planner.plan").make_plan(policy, state, scope, lookups, options.PolicyOptions())
-    everything = engine("reconcile.all_objects").with_everything(connection, state, scope, ())
-    explained, problems = engine("explain.questions").explain_access(questions, everything, decision, lookups, None)
+    decision = make_plan(policy, state, scope, lookups, PolicyOptions())
+    everything = with_everything(connection, state, scope, ())
+    explained, problems = explain_access(questions, everything, decision, lookups, None)
     assert not problems
-    return list(engine("explain.items").build_items(explained, brief=False))
+    return list(build_items(explained, brief=False))
 
 
 def try_statement(connection: psycopg.Connection[Any], role: str, statement: str) -> str:

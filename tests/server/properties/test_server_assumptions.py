@@ -10,13 +10,14 @@ from dataclasses import dataclass
 
 import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import default_acl
 from hypothesis import given, note
 from hypothesis import strategies as st
 
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.properties import examples
 from tests.support.strategies import NAMES, quote
-from tests.support.zygote import engine
 
 #: What ``acldefault()`` takes for each kind.
 ACLDEFAULT = {
@@ -28,10 +29,8 @@ ACLDEFAULT = {
 
 @pytest.mark.each_version
 def test_computed_default_acl_equals_the_servers(server: Cluster) -> None:
-    kinds = engine("common.privileges").KINDS
-    default_acl = engine("model.acl").default_acl
     compared = set()
-    for name, kind in kinds.items():
+    for name, kind in KINDS.items():
         if kind.since > server.version:
             continue
         for owner in (10, 16384, 2**31, 2**32 - 1):
@@ -45,7 +44,7 @@ def test_computed_default_acl_equals_the_servers(server: Cluster) -> None:
         compared.add(name)
     # Default privileges exist for the kinds that have a letter.
     assert compared >= {"table", "view", "materialized_view", "sequence", "function", "schema", "database", "type"}
-    assert len(compared) == len(kinds) - (server.version < 15)
+    assert len(compared) == len(KINDS) - (server.version < 15)
 
 
 #: Types for CREATE FUNCTION, with other spellings. {s} is the schema of the routine.

@@ -19,6 +19,10 @@ from functools import partial
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import connect
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
 
 from tests.support import faults, patches
@@ -159,14 +163,14 @@ def test_plan_contains_every_change(db: Database) -> None:
     passwords = options.PasswordOptions(update="on_change", key=KEY.encode())
     policy_options = options.PolicyOptions()
     run_options = options.RunOptions(passwords=passwords, policy_options=policy_options)
-    connection = engine("db.connection").connect(
+    connection = connect(
         {"login_host": db.server.socket_directory, "login_port": db.server.port, "login_user": "postgres", "login_db": db.name}
     )  # fmt: skip
     with connection:
         transaction.begin(connection, run_options)
-        state, scope, policy, lookups = engine("reconcile.inspect").inspect(connection, policy, run_options)
+        state, scope, policy, lookups = inspect(connection, policy, run_options)
         state = state.with_fingerprints({"gone": None})
-        outcome = engine("planner.plan").make_plan(policy, state, scope, lookups, policy_options, passwords=passwords)
+        outcome = make_plan(policy, state, scope, lookups, policy_options, passwords=passwords)
         connection.execute("ROLLBACK")
     assert not outcome.problems
     planned = outcome.plan.changes
@@ -180,7 +184,7 @@ def test_plan_contains_every_change(db: Database) -> None:
             for change in planned
         )
 
-    kinds = {name for name, kind in engine("common.privileges").KINDS.items() if kind.since <= db.version}
+    kinds = {name for name, kind in KINDS.items() if kind.since <= db.version}
     for change_type in (changes.Grant, changes.Revoke):
         privileges = [change for change in planned if isinstance(change, change_type)]
         assert {change.target.kind for change in privileges} == kinds

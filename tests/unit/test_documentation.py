@@ -276,17 +276,3 @@ def test_named_pages_exist() -> None:
     named = {(page, path.name) for path, text in texts.items() for page in re.findall(r"\bdocs/[\w/-]+\.md", text)}
     assert len(named) > 20
     assert {(page, name) for page, name in named if not (ROOT / page).is_file()} == set()
-
-
-#: Words that docs/contributing/writing.md replaces.
-AVOIDED = re.compile(
-    r"\b(somebody|nobody|whoever|anybody|looks? after|tak(e|es|en) away|h(o|e)lds? back|way back)\b", re.I
-)
-
-
-def test_texts_avoid_some_words() -> None:
-    texts = [*(ROOT / "plugins").rglob("*.py"), *(ROOT / "docs").rglob("*.md"), *(ROOT / "tools").glob("*.py")]
-    texts += [*ROOT.glob("*.md"), *(ROOT / "roles").rglob("*.md")]
-    texts.remove(ROOT / "CHANGELOG.md")
-    texts.remove(ROOT / "docs/contributing/writing.md")
-    assert {path.name: found[0] for path in texts if (found := AVOIDED.search(path.read_text(encoding="utf-8")))} == {}

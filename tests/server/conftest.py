@@ -8,6 +8,9 @@ A test that uses ``db`` runs on the newest version it supports. Select others wi
 that contains a version. With ``--share``, as in ``make test``, each test runs on one supported version, which depends
 only on its ID. Tests marked ``each_version`` run on all of them, and ``--pg`` narrows the selection.
 ``@pytest.mark.versions(min=15, max=16)`` limits a test to some versions.
+
+If the newest version cannot be installed on this machine, its tests move to the newest one that can. Those that need
+it, or run on each version, are reported as skipped.
 """
 
 from __future__ import annotations
@@ -25,6 +28,9 @@ from tests.support import faults, servers
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.other_databases import Others, Session
 from tests.support.selection import derive_number
+
+_AVAILABLE_VERSIONS = servers.list_available()
+_NEWEST_AVAILABLE = _AVAILABLE_VERSIONS[-1]
 
 _clusters: dict[int, Cluster] = {}
 
@@ -58,14 +64,38 @@ def _requested(config: pytest.Config) -> list[int]:
 
 def _choose_versions(metafunc: pytest.Metafunc) -> list[int]:
     """Return the versions that a test runs on."""
-    asked, sharing = _requested(metafunc.config), metafunc.config.getoption("--share")
-    candidates = servers.SUPPORTED if sharing or not asked else asked
-    fitting = [version for version in candidates if _fits(version, metafunc.definition.iter_markers())]
-    if not sharing:
-        return fitting if asked else fitting[-1:]
-    if fitting and not metafunc.definition.get_closest_marker("each_version"):
-        fitting = [fitting[derive_number(metafunc.definition.nodeid) % len(fitting)]]
-    return [version for version in fitting if version in asked or not asked]
+    test = metafunc.definition
+    requested = _requested(metafunc.config)
+    if metafunc.config.getoption("--share"):
+        return [version for version in _assign_versions(test) if version in requested or not requested]
+    if requested:
+        return _list_fitting(requested, test)
+    if _fits(_NEWEST_AVAILABLE, test.iter_markers()):
+        return [_NEWEST_AVAILABLE]
+    return _list_fitting(servers.SUPPORTED, test)[-1:]
+
+
+def _list_fitting(versions: Iterable[int], test: pytest.Item) -> list[int]:
+    return [version for version in versions if _fits(version, test.iter_markers())]
+
+
+def _assign_versions(test: pytest.Item) -> list[int]:
+    """Return the versions that ``make test`` runs a test on."""
+    fitting = _list_fitting(servers.SUPPORTED, test)
+    if not fitting or test.get_closest_marker("each_version"):
+        return fitting
+    assigned = fitting[derive_number(test.nodeid) % len(fitting)]
+    if assigned not in _AVAILABLE_VERSIONS and _NEWEST_AVAILABLE in fitting:
+        # The assigned version stays, so that the cases that need it are reported as skipped.
+        return [_NEWEST_AVAILABLE, assigned]
+    return [assigned]
+
+
+def _has_moved(item: pytest.Item, version: int) -> bool:
+    """Return whether ``make test`` runs this case on another version because its own is unavailable."""
+    if version in _AVAILABLE_VERSIONS or not item.config.getoption("--share"):
+        return False
+    return not item.get_closest_marker("each_version") and _fits(_NEWEST_AVAILABLE, item.iter_markers())
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -88,7 +118,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             return not elsewhere
         version = parameters["server"]
         # For a test without versions, pytest passes a placeholder.
-        return isinstance(version, int) and _fits(version, item.iter_markers())
+        return isinstance(version, int) and _fits(version, item.iter_markers()) and not _has_moved(item, version)
 
     dropped = [item for item in items if not runs(item)]
     if dropped:
@@ -116,6 +146,8 @@ def runner() -> Iterator[Runner]:
 def server(request: pytest.FixtureRequest) -> Cluster:
     """Return the running server of one version. It starts when first needed and stops at the end."""
     version: int = request.param
+    if reason := servers.explain_unavailable(version):
+        pytest.skip(reason)
     if version not in _clusters:
         _clusters[version] = Cluster(servers.start(version))
     return _clusters[version]

@@ -195,6 +195,24 @@ def list_installed() -> list[int]:
     return [version for version in VERSIONS if find_binaries(version)]
 
 
+def explain_unavailable(version: int) -> str | None:
+    """Return why this machine cannot run a major version, or None if it is installed or can be installed."""
+    if find_binaries(version) or not _comes_from_npm(_choose_release(version)):
+        return None
+    if shutil.which("npm") and shutil.which("node"):
+        return None
+    return f"PostgreSQL {version} cannot be installed without npm"
+
+
+def list_available() -> list[int]:
+    """Return the major versions that are installed or can be installed, oldest first."""
+    return [version for version in VERSIONS if explain_unavailable(version) is None]
+
+
+def _comes_from_npm(release: str) -> bool:
+    return "beta" in release
+
+
 def install_psql() -> Path:
     """Install the newest psql from conda-forge, which works with every server, and return its path."""
     prepare([18])
@@ -226,7 +244,7 @@ def prepare(versions: list[int]) -> None:
 
 
 def _install(home: Path) -> None:
-    if "beta" not in home.name:
+    if not _comes_from_npm(home.name):
         try:
             asyncio.run(_install_from_conda_forge(home.name, home))
         except ImportError as error:
@@ -512,6 +530,16 @@ def stop_on_signals() -> None:
     signal.signal(signal.SIGHUP, leave)
 
 
+def _prepare_available(versions: list[int]) -> None:
+    """Install the versions that this machine can run, and name the others."""
+    for version in versions:
+        reason = explain_unavailable(version)
+        if reason:
+            print(f"skipped: {reason}", flush=True)
+        else:
+            prepare([version])
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description="PostgreSQL servers for the tests and the demo")
     commands = parser.add_subparsers(dest="command", required=True)
@@ -535,7 +563,7 @@ def main() -> int:
             except KeyboardInterrupt:
                 pass
             return 0
-        prepare(options.versions or list(VERSIONS))
+        _prepare_available(options.versions or list(VERSIONS))
     except ServerError as error:
         print(error, file=sys.stderr)
         return 1

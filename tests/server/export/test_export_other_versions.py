@@ -16,7 +16,7 @@ from tests.support import servers
 from tests.support.harness import Cluster, Database, Runner, start_another_server
 
 #: The oldest and the newest version, with all changes of PostgreSQL in between.
-ENDS = (servers.SUPPORTED[0], servers.SUPPORTED[-1])
+ENDS = (servers.SUPPORTED[0], servers.list_available()[-1])
 
 
 @pytest.fixture(scope="module")

@@ -16,14 +16,14 @@ import yaml
 from tests.support import side_effects
 from tests.support.harness.results import Result
 from tests.support.harness.tasks import Manifest, TaskDatabase
-from tests.support.servers import VERSIONS
+from tests.support.servers import VERSIONS, list_available
 
 #: Versions on which `converge` also repeats the check run. The apply is repeated on all of them.
-CHECKED_AGAIN = frozenset({VERSIONS[0], VERSIONS[-1]})
+CHECKED_AGAIN = frozenset({VERSIONS[0], list_available()[-1]})
 
 
 #: Input that is refused before the run connects: the PostgreSQL version makes no difference, so test one.
-UNCONNECTED = pytest.mark.versions(min=VERSIONS[-1])
+UNCONNECTED = pytest.mark.versions(min=list_available()[-1])
 
 
 class Database(TaskDatabase):

@@ -1,89 +1,90 @@
-# Everything is made under .build/. CONTRIBUTING.md says what a checkout needs.
+# Everything is created under .build/. CONTRIBUTING.md lists the prerequisites, and noxfile.py defines the checks.
 PYTHON ?= python3
-CHECKS = $(PYTHON) tools/checks.py
+NOX = $(PYTHON) tools/run_nox.py
+SUITE = $(PYTHON) tools/run_suite.py
+BIN = .build/venvs/dev/bin
 
-# Server tests: versions (PG=16,18) and pytest's -k (K="idm or quo"). Playbooks: TARGETS="name ...".
 PG ?=
 K ?=
 TARGETS ?=
-comma = ,
-
-# Fuzzer: how many inputs of each of the two kinds (FUZZ_EXAMPLES=30000).
+MUTANTS ?=
 FUZZ_EXAMPLES ?= 12000
-
-# Benchmark: BENCH_PG=18 BENCH_SIZES=10x10,20x50 BENCH_ROUNDS=1 BENCH_TOOLS=none leave something out.
 export BENCH_PG BENCH_SIZES BENCH_ROUNDS BENCH_TOOLS
 
-.PHONY: help test test-all lint units sanity playbooks server-tests generate mutants faults load fuzz bench docs build demo \
-	demo-server update-tools clean
+comma = ,
+
+.PHONY: help test test-all lint units sanity playbooks server-tests generate mutants faults load fuzz bench docs build \
+	dev servers demo demo-server update-tools clean
 
 help:
-	@echo "make test          everything that CI runs, in about 20 minutes"
-	@echo "make lint units    linters, and the tests that need no server: two minutes"
-	@echo "make server-tests  tests against real servers (PG=16,18 K=expression)"
-	@echo "make playbooks     ansible-test integration (TARGETS=...)"
-	@echo "make sanity        ansible-test sanity"
-	@echo "make generate      write the option documentation from manifest/spec.py"
+	@echo "make test          run everything that CI runs, in about 20 minutes on two cores (JOBS=2)"
+	@echo "make lint units    run the linters and the unit tests, in about two minutes"
+	@echo "make server-tests  run the tests against PostgreSQL (PG=16,18 K=expression)"
+	@echo "make playbooks     run ansible-test integration (TARGETS='name ...')"
+	@echo "make sanity        run ansible-test sanity"
+	@echo "make dev           install the development environment in .build/venvs/dev"
+	@echo "make generate      regenerate the option documentation and the JSON Schema"
 	@echo "make docs          build the documentation in .build/docs/html"
-	@echo "make demo          a guided tour on a PostgreSQL 18 of its own"
-	@echo "make demo-server   the tour's database, left running to explore"
+	@echo "make demo          run a guided tour on a throwaway PostgreSQL 18"
+	@echo "make demo-server   start the tour's database and leave it running"
 	@echo "make build         build the collection's archive in .build/dist"
 	@echo "make update-tools  update tools/locks to the newest releases"
 	@echo "make clean         remove .build"
 	@echo
 	@echo "Before a release:"
-	@echo "make test-all      every test on every version of PostgreSQL and ansible-core: a night"
-	@echo "make mutants       put bugs into the engine, to see that the tests find them"
-	@echo "make faults        interrupt runs at every statement (PG=16,18)"
-	@echo "make load          many runs at the same time (PG=16,18 LOAD_ROUNDS=40)"
-	@echo "make fuzz          random input (FUZZ_EXAMPLES=...)"
-	@echo "make bench         speed, beside other tools (BENCH_PG, BENCH_SIZES, BENCH_ROUNDS, BENCH_TOOLS)"
+	@echo "make test-all      run every test on every version of PostgreSQL and ansible-core, overnight"
+	@echo "make mutants       inject bugs and check that the tests catch them (MUTANTS='planner/ store/' PG=18)"
+	@echo "make faults        interrupt a run at every statement (PG=16,18)"
+	@echo "make load          start many runs concurrently (PG=16,18 LOAD_ROUNDS=40)"
+	@echo "make fuzz          test with random input (FUZZ_EXAMPLES=12000)"
+	@echo "make bench         compare speed with other tools (BENCH_PG=18 BENCH_SIZES=10x10 BENCH_ROUNDS=1 BENCH_TOOLS=none)"
 
 test:
-	@$(CHECKS)
+	@$(SUITE)
 
 test-all:
-	@$(CHECKS) --all
+	@TEST_ALL=1 $(SUITE)
 
-lint units sanity docs:
-	@$(CHECKS) $@
+dev lint sanity docs build:
+	@$(NOX) -s $@
+
+units:
+	@$(NOX) -s units -- -n auto
 
 playbooks:
-	@$(CHECKS) $@ $(if $(TARGETS),--targets $(TARGETS))
+	@$(NOX) -s playbooks -- $(TARGETS)
 
-# The environment for contributors; what follows runs in it.
-DEV = bin=$$($(PYTHON) tools/environments.py dev) &&
-SERVERS = $(DEV) "$$bin/python" tests/support/servers.py prepare $(subst $(comma), ,$(PG)) &&
+generate: dev
+	@$(BIN)/python tools/generate.py
 
-generate:
-	@$(DEV) "$$bin/python" tools/generate.py
+servers: dev
+	@$(BIN)/python tests/support/servers.py prepare $(subst $(comma), ,$(filter-out all,$(PG)))
 
-server-tests:
-	@$(SERVERS) "$$bin/pytest" -q -n auto $(if $(PG),--pg $(PG)) $(if $(K),-k "$(K)") tests/server
+server-tests: servers
+	@$(BIN)/pytest -q -n auto $(if $(PG),--pg $(PG)) $(if $(K),-k "$(K)") tests/server
 
-mutants:
-	@$(SERVERS) "$$bin/python" tools/mutants.py
+mutants: servers
+	@$(BIN)/python tools/mutants.py $(if $(PG),--pg $(PG)) $(MUTANTS)
 
-faults:
-	@$(SERVERS) FAULTS=long "$$bin/pytest" -q --pg $(or $(PG),all) tests/server/resilience/test_faults.py
+faults: servers
+	@FAULTS=long $(BIN)/pytest -q --pg $(or $(PG),all) tests/server/resilience/test_faults.py
 
-load:
-	@$(SERVERS) LOAD=long "$$bin/pytest" -q --pg $(or $(PG),all) -k test_twenty_runs_at_once tests/server/resilience/test_load.py
+load: servers
+	@LOAD=long $(BIN)/pytest -q --pg $(or $(PG),all) -k test_twenty_runs_at_once tests/server/resilience/test_load.py
 
-fuzz:
-	@$(SERVERS) FUZZ=long FUZZ_EXAMPLES=$(FUZZ_EXAMPLES) "$$bin/pytest" -q -s --pg $(or $(PG),all) tests/fuzz tests/server/manifest/test_bad_input.py
+fuzz: servers
+	@FUZZ=long FUZZ_EXAMPLES=$(FUZZ_EXAMPLES) $(BIN)/pytest -q -s --pg $(or $(PG),all) \
+		tests/fuzz tests/server/manifest/test_bad_input.py
 
-bench:
-	@$(DEV) "$$bin/python" tests/bench/bench.py
-
-build:
-	@$(CHECKS) --build
+bench: dev
+	@PYTHONPATH=tools $(BIN)/python -m benchmarks.bench
 
 update-tools:
 	@$(PYTHON) tools/update.py
 
 demo demo-server:
-	@bin=$$($(PYTHON) tools/environments.py demo) && PATH="$$bin:$$PATH" demo/run $(filter-out demo,$(@:demo-%=%))
+	@$(NOX) -s demo
+	@PATH="$$(cd .build/venvs/demo/bin && pwd -P):$$PATH" demo/run $(if $(filter demo-server,$@),server)
 
 clean:
 	rm -rf .build/* .build

@@ -35,6 +35,8 @@ build_ignore:
   - "*.ruff_cache"
   - .venv
   - Makefile
+  - benchmarks
+  - noxfile.py
   - tools
   - tests/output
   - tests/integration/integration_config.yml

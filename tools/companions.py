@@ -1,9 +1,11 @@
-#!/usr/bin/env python
 # Copyright (c) 2026, the pg_access.reconcile authors
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Fetch what the tests need beside Ansible and PostgreSQL: other collections, and programs like `pass` and Chromium."""
+"""Fetch what the tests need besides Ansible and PostgreSQL: other collections, and programs such as Chromium.
+
+Everything is unpacked under `.build/companions/`, once. Each `fetch_*` function writes its commands' output to `log`.
+"""
 
 from __future__ import annotations
 
@@ -13,171 +15,186 @@ import shutil
 import subprocess
 import tempfile
 import zipfile
+from collections.abc import Callable
 from pathlib import Path
 from typing import TextIO
 
-from environments import LOCKS
 from layout import BUILD, hold_lock
+from lockfiles import read_lock
 
-COLLECTIONS = ("amazon/aws", "awx/awx", "community/general", "community/postgresql")
+#: A function that returns the path of a program, or raises `Unavailable`.
+Fetcher = Callable[[TextIO], Path]
 
-#: The release of pgroles that the collection reads files of.
-PGROLES = "0.15.0"
+_DIRECTORY = BUILD / "companions"
 
-#: The last release of ldap2pg in Python. Version 6 is in no package registry.
-LDAP2PG = "5.9"
+_COLLECTIONS = ("amazon/aws", "awx/awx", "community/general", "community/postgresql")
 
-#: The files that make a collection and its plugins work.
-PARTS = ("plugins/", "meta/", "MANIFEST.json")
+#: The parts of a collection that its plugins need.
+_COLLECTION_PARTS = ("plugins/", "meta/", "MANIFEST.json")
 
+#: The release of pgroles whose files the collection reads.
+_PGROLES_VERSION = "0.15.0"
 
-def fetch_collections(python: Path, log: TextIO, *, oldest: bool = False) -> Path:
-    """Return the folder `ansible_collections` with some collections from a release of the package `ansible`.
-
-    This needs no Ansible Galaxy, and the collections fit the release's ansible-core.
-    """
-    releases = (LOCKS / "collections.txt").read_text(encoding="utf-8").split("\n")
-    release = [line for line in releases if line.startswith("ansible==")][-1 if oldest else 0]
-    folder = BUILD / "companions" / release.replace("==", "-")
-    with hold_lock("companions"):
-        if not folder.is_dir():
-            folder.parent.mkdir(parents=True, exist_ok=True)
-            with tempfile.TemporaryDirectory(dir=folder.parent) as scratch:
-                pip = [str(python), "-m", "pip", "--disable-pip-version-check", "download", "--quiet", "--no-deps"]
-                command = [*pip, "--only-binary", ":all:", "--dest", scratch, release]
-                subprocess.run(command, check=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-                unpacked = Path(scratch) / "made"
-                _unpack(next(Path(scratch).glob("*.whl")), unpacked)
-                unpacked.rename(folder)
-    return folder / "ansible_collections"
-
-
-def _unpack(wheel: Path, folder: Path) -> None:
-    wanted = tuple(f"ansible_collections/{name}/{part}" for name in COLLECTIONS for part in PARTS)
-    with zipfile.ZipFile(wheel) as archive:
-        archive.extractall(folder, [name for name in archive.namelist() if name.startswith(wanted)])
-    for name in COLLECTIONS:
-        if not (folder / "ansible_collections" / name / "MANIFEST.json").is_file():
-            raise OSError(f"{wheel.name} has no collection {name}")
-
-
-def link_collections(folder: Path, source: Path) -> None:
-    """Link the fetched collections into another folder `ansible_collections`."""
-    for name in COLLECTIONS:
-        target = folder / name
-        target.parent.mkdir(parents=True, exist_ok=True)
-        target.unlink(missing_ok=True)
-        target.symlink_to(source / name)
+#: The last release of ldap2pg that is written in Python. Version 6 is not in any package registry.
+_LDAP2PG_VERSION = "5.9"
 
 
 class Unavailable(Exception):
     """A program is not installed and cannot be fetched."""
 
 
-def fetch_pass(log: TextIO) -> Path:
-    """Return the folder of the program `pass`, which is a shell script."""
-    for program in ("bash", "gpg", "gpgconf"):
+def _run(log: TextIO, *command: str | Path) -> None:
+    subprocess.run(command, check=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+
+def _require_programs(*programs: str) -> None:
+    for program in programs:
         if not shutil.which(program):
             raise Unavailable(f"{program} is not installed")
-    installed = shutil.which("pass")
-    return Path(installed).parent if installed else _fetch_program("usr/bin/pass", ("pass",), log).parent
+
+
+def fetch_collections(python: Path, log: TextIO) -> Path:
+    """Return an `ansible_collections` directory with the collections that the tests use.
+
+    They come from the locked release of the `ansible` package, so Ansible Galaxy is not needed.
+
+    Args:
+        python: An interpreter with pip.
+        log: Receives pip's output.
+    """
+    requirement = read_lock("collections.txt")[0]
+    directory = _DIRECTORY / requirement.replace("==", "-")
+    with hold_lock("companions"):
+        if not directory.is_dir():
+            _DIRECTORY.mkdir(parents=True, exist_ok=True)
+            with tempfile.TemporaryDirectory(dir=_DIRECTORY) as scratch:
+                options = ("--disable-pip-version-check", "--quiet", "--no-deps", "--only-binary", ":all:")
+                _run(log, python, "-m", "pip", "download", *options, "--dest", scratch, requirement)
+                unpacked = Path(scratch) / "unpacked"
+                _unpack_collections(next(Path(scratch).glob("*.whl")), unpacked)
+                unpacked.rename(directory)
+    return directory / "ansible_collections"
+
+
+def _unpack_collections(wheel: Path, destination: Path) -> None:
+    with zipfile.ZipFile(wheel) as archive:
+        for collection in _COLLECTIONS:
+            prefixes = tuple(f"ansible_collections/{collection}/{part}" for part in _COLLECTION_PARTS)
+            members = [name for name in archive.namelist() if name.startswith(prefixes)]
+            archive.extractall(destination, members)
+            if not (destination / "ansible_collections" / collection / "MANIFEST.json").is_file():
+                raise OSError(f'"{wheel.name}" does not contain the collection "{collection}"')
+
+
+def link_collections(destination: Path, source: Path) -> None:
+    """Link the collections that `fetch_collections` put in `source` into another `ansible_collections` directory."""
+    for collection in _COLLECTIONS:
+        link = destination / collection
+        link.parent.mkdir(parents=True, exist_ok=True)
+        link.unlink(missing_ok=True)
+        link.symlink_to(source / collection)
+
+
+def fetch_pass(log: TextIO) -> Path:
+    """Return the directory that contains the password manager `pass`."""
+    _require_programs("bash", "gpg", "gpgconf")
+    if installed := shutil.which("pass"):
+        return Path(installed).parent
+    return _fetch_from_debian("usr/bin/pass", ("pass",), log).parent
 
 
 def fetch_pgbouncer(log: TextIO) -> Path:
-    """Return the path of PgBouncer. If it was fetched, its libraries are in `usr/lib` beside it."""
-    path = os.pathsep.join((os.environ.get("PATH", ""), "/usr/sbin"))
-    installed = shutil.which("pgbouncer", path=path)
-    return Path(installed) if installed else _fetch_program("usr/sbin/pgbouncer", ("pgbouncer",), log)
+    """Return the path of PgBouncer. A fetched copy has its libraries in the neighboring `usr/lib`."""
+    search_path = os.pathsep.join((os.environ.get("PATH", ""), "/usr/sbin"))
+    if installed := shutil.which("pgbouncer", path=search_path):
+        return Path(installed)
+    return _fetch_from_debian("usr/sbin/pgbouncer", ("pgbouncer",), log)
 
 
 def fetch_pgroles(log: TextIO) -> Path:
-    """Return the path of pgroles, which this compiles from its makers' package in 5 minutes."""
-    folder = BUILD / "companions" / f"pgroles-{PGROLES}"
-    if not shutil.which("cargo"):
-        raise Unavailable("cargo is not installed")
+    """Return the path of pgroles. Compiling its crate takes about five minutes."""
+    _require_programs("cargo")
+    directory = _DIRECTORY / f"pgroles-{_PGROLES_VERSION}"
+    program = directory / "bin" / "pgroles"
     with hold_lock("companion-pgroles"):
-        if not (folder / "bin" / "pgroles").is_file():
-            command = ["cargo", "install", "--quiet", "--locked", "--root", str(folder), f"pgroles-cli@{PGROLES}"]
-            subprocess.run(command, check=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-    return folder / "bin" / "pgroles"
+        if not program.is_file():
+            _run(log, "cargo", "install", "--quiet", "--locked", "--root", directory, f"pgroles-cli@{_PGROLES_VERSION}")
+    return program
 
 
 def fetch_ldap2pg(log: TextIO) -> Path:
-    """Return the path of ldap2pg. It needs python-ldap, which PyPI only has as source, so conda-forge has the rest."""
-    folder = BUILD / "companions" / f"ldap2pg-{LDAP2PG}"
-    if not shutil.which("micromamba"):
-        raise Unavailable("micromamba is not installed")
-    packages = ("python=3.11", "pip", "psycopg2", "python-ldap", "pyyaml", "setuptools<81")
-    create = ("micromamba", "create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", "--prefix")
-    install = ("-m", "pip", "install", "--quiet", "--no-deps", f"ldap2pg=={LDAP2PG}")
+    """Return the path of ldap2pg. Its dependencies come from conda-forge, because python-ldap has no wheels."""
+    _require_programs("micromamba")
+    directory = _DIRECTORY / f"ldap2pg-{_LDAP2PG_VERSION}"
+    program = directory / "bin" / "ldap2pg"
     with hold_lock("companion-ldap2pg"):
-        if not (folder / "bin" / "ldap2pg").is_file():
-            for command in ((*create, folder, *packages), (folder / "bin" / "python", *install)):
-                subprocess.run(command, check=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-    return folder / "bin" / "ldap2pg"
+        if not program.is_file():
+            options = ("--yes", "--quiet", "--override-channels", "--channel", "conda-forge")
+            packages = ("python=3.11", "pip", "psycopg2", "python-ldap", "pyyaml", "setuptools<81")
+            _run(log, "micromamba", "create", *options, "--prefix", directory, *packages)
+            python = directory / "bin" / "python"
+            _run(log, python, "-m", "pip", "install", "--quiet", "--no-deps", f"ldap2pg=={_LDAP2PG_VERSION}")
+    return program
 
 
 def fetch_slapd(log: TextIO) -> Path:
-    """Return the path of the LDAP server slapd. Beside it are its libraries, and Debian's python-ldap."""
-    return _fetch_program("usr/sbin/slapd", ("slapd", "python3-ldap"), log)
+    """Return the path of the LDAP server. Its libraries and Debian's python-ldap are unpacked with it."""
+    return _fetch_from_debian("usr/sbin/slapd", ("slapd", "python3-ldap"), log)
 
 
 def fetch_chromium(log: TextIO) -> Path:
-    """Return the path of a headless Chromium, with a font.
+    """Return the path of a headless Chromium, which is unpacked with a font.
 
-    An installed Chromium is not used, because its version and fonts would influence the tests.
+    An installed Chromium is ignored, because its version and fonts would affect the tests.
     """
     packages = ("chromium-headless-shell", "fonts-dejavu-core")
-    return _fetch_program("usr/lib/chromium/chromium-headless-shell", packages, log)
+    return _fetch_from_debian("usr/lib/chromium/chromium-headless-shell", packages, log)
 
 
-def _fetch_program(program: str, packages: tuple[str, ...], log: TextIO) -> Path:
-    """Unpack a program from Debian's packages below `.build`, which needs no rights.
+def _fetch_from_debian(program: str, packages: tuple[str, ...], log: TextIO) -> Path:
+    """Unpack Debian packages, which needs no root privileges, and return the path of a program in them.
 
-    There is no lock file for these, because Debian's archives only keep the newest releases.
+    Their versions are not locked, because Debian's archives keep only the newest ones.
     """
-    folder = BUILD / "companions" / packages[0]
-    with hold_lock(f"companion-{packages[0]}"):
-        if not (folder / program).is_file():
+    name = packages[0]
+    directory = _DIRECTORY / name
+    with hold_lock(f"companion-{name}"):
+        if not (directory / program).is_file():
             if not shutil.which("apt-get") or not shutil.which("dpkg"):
-                raise Unavailable(f"{packages[0]} is not installed, and there is no apt-get to fetch it")
+                raise Unavailable(f"{name} is not installed and cannot be fetched without apt-get")
             try:
-                _unpack_packages(packages, folder, log)
+                _unpack_debian_packages(packages, directory, log)
             except (OSError, subprocess.CalledProcessError) as error:
-                raise Unavailable(f"{packages[0]} could not be fetched: {error}") from error
-    return folder / program
+                raise Unavailable(f"could not fetch {name}: {error}") from error
+    return directory / program
 
 
-def _unpack_packages(names: tuple[str, ...], folder: Path, log: TextIO) -> None:
-    """Unpack packages and their dependencies."""
-    folder.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=folder.parent) as scratch:
+def _list_missing_packages(packages: tuple[str, ...], log: TextIO) -> list[str]:
+    """Return the packages that apt-get would install for these, including dependencies."""
+    command = ("apt-get", "--simulate", "--no-install-recommends", "install", *packages)
 
-        def run(*command: str) -> str:
-            process = subprocess.run(
-                command,
-                check=True,
-                cwd=scratch,
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=log,
-                text=True,
-            )
-            log.write(process.stdout)
-            return process.stdout
+    def simulate() -> subprocess.CompletedProcess[str]:
+        return subprocess.run(command, check=False, stdin=subprocess.DEVNULL, capture_output=True, text=True)
 
-        simulate = ("apt-get", "--simulate", "--no-install-recommends", "install", *names)
-        try:
-            plan = run(*simulate)
-        except subprocess.CalledProcessError:
-            if os.geteuid() != 0:
-                raise
-            run("apt-get", "--quiet", "update")
-            plan = run(*simulate)
-        # Installed dependencies are not needed again, but the packages themselves are.
-        needed = dict.fromkeys((*re.findall(r"^Inst (\S+)", plan, re.M), *names))
-        run("apt-get", "--quiet", "download", *needed)
+    simulation = simulate()
+    if simulation.returncode != 0 and os.geteuid() == 0:
+        # A fresh container has no package lists.
+        _run(log, "apt-get", "--quiet", "update")
+        simulation = simulate()
+    log.write(simulation.stdout + simulation.stderr)
+    simulation.check_returncode()
+    return re.findall(r"^Inst (\S+)", simulation.stdout, re.MULTILINE)
+
+
+def _unpack_debian_packages(packages: tuple[str, ...], destination: Path, log: TextIO) -> None:
+    """Unpack these packages, whether or not they are installed, and their missing dependencies."""
+    needed = sorted({*_list_missing_packages(packages, log), *packages})
+    _DIRECTORY.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=_DIRECTORY) as scratch:
+        download = ("apt-get", "--quiet", "download", *needed)
+        subprocess.run(download, check=True, cwd=scratch, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        unpacked = Path(scratch) / "unpacked"
         for archive in sorted(Path(scratch).glob("*.deb")):
-            run("dpkg", "-x", archive.name, "made")
-        shutil.rmtree(folder, ignore_errors=True)
-        (Path(scratch) / "made").rename(folder)
+            _run(log, "dpkg", "-x", archive, unpacked)
+        shutil.rmtree(destination, ignore_errors=True)
+        unpacked.rename(destination)

@@ -3,126 +3,128 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Update the locks in `tools/locks/` to the newest releases, and print the changes."""
+"""Update the lock files in `tools/locks/` to the newest releases, and print the changes."""
 
 from __future__ import annotations
 
 import email
+import os
 import re
 import subprocess
-import sys
 import tempfile
 import zipfile
+from email.message import Message
 from pathlib import Path
 
-import environments
-import pythons
-from layout import ROOT
+import toolchain
+from layout import ROOT, VENVS
+from lockfiles import LOCKS, parse_package_name, read_lock
+from run_nox import install_nox
 
-#: The oldest ansible-core that meta/runtime.yml allows.
-OLDEST_CORE = int(re.findall(r">=2\.(\d+)", (ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8"))[0])
+_UV = VENVS / "nox" / "bin" / "uv"
+_PYTHON = VENVS / "nox" / "bin" / "python"
 
-#: The releases of the package `ansible` with the collections for the tests: for most versions of ansible-core, and for
-#: the oldest. 13 is the last one with awx.awx.
-COLLECTIONS = ("ansible==13.*", "ansible==9.*")
-
-
-def run(*command: str | Path) -> str:
-    return subprocess.run([str(word) for word in command], check=True, stdout=subprocess.PIPE, text=True).stdout
+#: The release of the `ansible` package that provides collections for the tests. 13 is the last one with awx.awx.
+_ANSIBLE_PACKAGE = "ansible==13.*"
 
 
-def compile_requirements(uv: Path, *words: str | Path) -> list[str]:
-    """Return the releases that satisfy the requirements today, one per line."""
-    text = run(uv, "pip", "compile", "--quiet", "--no-header", "--no-annotate", "--no-config", *words)
-    return text.splitlines()
+def run(*command: str | Path, stdin: str = "") -> list[str]:
+    """Run a command with the user's package index, and return the lines of its output."""
+    variables = {**os.environ, **toolchain.build_uv_variables()}
+    process = subprocess.run(
+        command, check=True, cwd=ROOT, env=variables, input=stdin, stdout=subprocess.PIPE, text=True
+    )
+    return process.stdout.splitlines()
 
 
-def list_packages(uv: Path) -> list[str]:
-    group = f"{ROOT / 'pyproject.toml'}:dev"
-    return compile_requirements(uv, "--universal", "--python-version", "3.10", "--group", group)
+def resolve(*arguments: str, stdin: str = "") -> list[str]:
+    """Return the pins that `uv pip compile` chooses."""
+    return run(_UV, "pip", "compile", "--quiet", "--no-header", "--no-annotate", *arguments, stdin=stdin)
 
 
-def download_wheel(python: Path, requirement: str, folder: Path) -> Path:
-    """Download a wheel for any Python."""
-    words = ("--quiet", "--no-deps", "--only-binary", ":all:", "--python-version", "3.99", "--dest", folder)
-    run(python, "-m", "pip", "--disable-pip-version-check", "download", *words, requirement)
-    (wheel,) = folder.glob("*.whl")
-    return wheel
+def resolve_group(group: str) -> list[str]:
+    """Return the pins for a dependency group in pyproject.toml, for every supported Python."""
+    return resolve("--universal", "--python-version", "3.10", "--group", group)
 
 
-def list_ansible_cores(uv: Path, packages: list[str]) -> list[str]:
-    """Return each supported release with its Pythons, and with the packages that it needs in older releases."""
-    newest = max(int(minor) for minor in re.findall(r"^ansible-core==2\.(\d+)", "\n".join(packages), re.M))
-    # Packages for old Pythons do not matter for new ones.
-    known = {line.partition(" ;")[0] for line in packages if "version < " not in line}
-    lines = []
-    for minor in range(OLDEST_CORE, newest + 1):
-        with tempfile.TemporaryDirectory() as scratch:
-            wheel = download_wheel(uv.with_name("python"), f"ansible-core==2.{minor}.*", Path(scratch))
-            with zipfile.ZipFile(wheel) as archive:
-                (name,) = (name for name in archive.namelist() if name.endswith(".dist-info/METADATA"))
-                metadata = email.message_from_bytes(archive.read(name))
-        classifiers = "\n".join(metadata.get_all("Classifier", []))
-        supported = sorted(int(number) for number in re.findall(r":: Python :: 3\.(\d+)$", classifiers, re.M))
-        release = metadata["Version"]
-        with tempfile.NamedTemporaryFile("w", suffix=".in") as requirements:
-            requirements.write(f"ansible-core=={release}\n")
-            requirements.flush()
-            releases = compile_requirements(uv, "--python-version", f"3.{supported[-1]}", requirements.name)
-        others = [line for line in releases if line not in known and not line.startswith("ansible-core==")]
-        lines.append(" ".join([release, f"3.{supported[0]}", f"3.{supported[-1]}", *others]))
-    return lines
+def fetch_metadata(requirement: str) -> Message:
+    """Return the metadata of the newest wheel that satisfies a requirement, whichever Python it needs."""
+    options = ("--quiet", "--no-deps", "--only-binary", ":all:", "--python-version", "3.99")
+    with tempfile.TemporaryDirectory() as scratch:
+        run(_PYTHON, "-m", "pip", "--disable-pip-version-check", "download", *options, "--dest", scratch, requirement)
+        (wheel,) = Path(scratch).glob("*.whl")
+        with zipfile.ZipFile(wheel) as archive:
+            (name,) = [name for name in archive.namelist() if name.endswith(".dist-info/METADATA")]
+            return email.message_from_bytes(archive.read(name))
 
 
-def list_collections(uv: Path) -> list[str]:
-    lines = []
-    for requirement in COLLECTIONS:
-        with tempfile.NamedTemporaryFile("w", suffix=".in") as requirements:
-            requirements.write(requirement + "\n")
-            requirements.flush()
-            lines += compile_requirements(uv, "--no-deps", "--python-version", "3.12", requirements.name)
-    return lines
+def resolve_core_release(minor: int, shared_pins: set[str]) -> str:
+    """Return the line of ansible-core.txt for ansible-core 2.`minor`."""
+    metadata = fetch_metadata(f"ansible-core==2.{minor}.*")
+    version = metadata["Version"]
+    classifiers = "\n".join(metadata.get_all("Classifier", []))
+    python_minors = sorted(map(int, re.findall(r":: Python :: 3\.(\d+)$", classifiers, re.MULTILINE)))
+    newest_python = f"3.{python_minors[-1]}"
+
+    fields = [version, f"3.{python_minors[0]}", newest_python]
+    for pin in resolve("--python-version", newest_python, "-", stdin=f"ansible-core=={version}"):
+        if pin not in shared_pins and parse_package_name(pin) != "ansible-core":
+            fields.append(pin)
+    return " ".join(fields)
 
 
-def list_postgresql(uv: Path, python: Path, packages: list[str]) -> list[str]:
-    """Return the newest release of each major version."""
-    (rattler,) = (line for line in packages if line.startswith("py-rattler=="))
-    program = ROOT / "tests" / "support" / "servers.py"
-    return run(uv, "run", "--no-project", "--python", python, "--with", rattler, program, "newest").splitlines()
+def resolve_core_releases(dev_pins: list[str]) -> list[str]:
+    """Return a line for each series of ansible-core, from the oldest that meta/runtime.yml allows."""
+    runtime = (ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8")
+    oldest_minor = int(re.findall(r">=2\.(\d+)", runtime)[0])
+    newest_minor = max(map(int, re.findall(r"^ansible-core==2\.(\d+)", "\n".join(dev_pins), re.MULTILINE)))
+
+    # Each release is tested with its newest Python, so pins that apply only to old ones do not count.
+    shared_pins = set()
+    for pin in dev_pins:
+        if "version < " not in pin:
+            shared_pins.add(pin.partition(" ;")[0])
+    return [resolve_core_release(minor, shared_pins) for minor in range(oldest_minor, newest_minor + 1)]
 
 
-def main() -> int:
-    python = pythons.find_newest(low=(3, 10))
-    if python is None:
-        raise SystemExit("no Python 3.10 or later with venv was found")
-    uv = environments.install_uv(python, sys.stderr)
-    packages = list_packages(uv)
-    locks = {
-        "python.txt": ("The Python packages of the groups in pyproject.toml.", packages),
-        "ansible-core.txt": (
-            "ansible-core releases, each with its oldest and newest Python and what python.txt has too new for it.",
-            list_ansible_cores(uv, packages),
-        ),
-        "collections.txt": (
-            "The package ansible, for the other collections in it. The last release fits the oldest ansible-core.",
-            list_collections(uv),
-        ),
-        "postgresql.txt": (
-            "PostgreSQL servers: releases on conda-forge. Those with beta in their name are on npm.",
-            list_postgresql(uv, python, packages),
-        ),
-    }
-    changes = 0
-    for name, (title, lines) in locks.items():
-        path = environments.LOCKS / name
-        before = path.read_text(encoding="utf-8").splitlines()[2:] if path.is_file() else []
-        path.write_text("\n".join((f"# {title}", "# Written by `make update-tools`.", *lines, "")), encoding="utf-8")
-        for line in sorted({*before} ^ {*lines}, key=lambda line: (re.split("[= ]", line)[0], line in lines)):
-            print(f"{name}: {'+' if line in lines else '-'} {line}")
-            changes += 1
-    print("Run make test, then commit tools/locks." if changes else "Everything is the newest release.")
-    return 0
+def resolve_postgresql_releases(dev_pins: list[str]) -> list[str]:
+    """Return the newest release of each major version of PostgreSQL."""
+    (rattler,) = [pin for pin in dev_pins if parse_package_name(pin) == "py-rattler"]
+    return run(_UV, "run", "--no-project", "--python", _PYTHON, "--with", rattler, "tests/support/servers.py", "newest")
+
+
+def write_lock(name: str, title: str, lines: list[str]) -> None:
+    """Replace a lock file, and print the lines that change."""
+    old_lines = read_lock(name)
+    header = [f"# {title}", "# Written by `make update-tools`."]
+    (LOCKS / name).write_text("\n".join(header + lines) + "\n", encoding="utf-8")
+
+    changes = [f"- {line}" for line in old_lines if line not in lines]
+    changes += [f"+ {line}" for line in lines if line not in old_lines]
+    for change in sorted(changes, key=lambda change: parse_package_name(change[2:])):
+        print(f"{name}: {change}")
+
+
+def main() -> None:
+    install_nox()
+    # Resolve everything first, so that a failure leaves the locks consistent.
+    dev_pins = resolve_group("dev")
+    nox_pins = resolve_group("nox")
+    core_releases = resolve_core_releases(dev_pins)
+    ansible_pins = resolve("--no-deps", "--python-version", "3.12", "-", stdin=_ANSIBLE_PACKAGE)
+    postgresql_releases = resolve_postgresql_releases(dev_pins)
+
+    write_lock("python.txt", "The Python packages for the dependency groups in pyproject.toml.", dev_pins)
+    write_lock("nox.txt", "nox and uv, which install the other environments and run the checks.", nox_pins)
+    write_lock(
+        "ansible-core.txt", "Release, oldest and newest Python, and pins that override python.txt.", core_releases
+    )
+    write_lock("collections.txt", "The ansible package, which provides other collections for the tests.", ansible_pins)
+    write_lock(
+        "postgresql.txt", "PostgreSQL releases. Betas come from npm, the others from conda-forge.", postgresql_releases
+    )
+    print("The locks are up to date. If they changed, run make test and commit tools/locks.")
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -1,24 +1,22 @@
-#!/usr/bin/env python
 # Copyright (c) 2026, the pg_access.reconcile authors
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Write the folder for Sphinx: `docs/`, and pages from other folders.
+"""Assemble the source directory for Sphinx from `docs/` and the Markdown pages elsewhere in the checkout.
 
-Those pages are written for readers of the repository. So their links, and links to them, are changed for the site. A
-link to a file that is not a page leads to the repository.
+The pages are written to be read in the repository, so their links are converted for the site. A link to a file that is
+not a page points to the repository.
 """
 
 from __future__ import annotations
 
-import os
 import posixpath
 import re
 import shutil
 from pathlib import Path
 
-#: Pages from outside `docs/`, by their path in the checkout.
-BORROWED = {
+#: Pages from outside `docs/`: their paths in the checkout, and their names on the site.
+_EXTERNAL_PAGES = {
     "CHANGELOG.md": "changelog.md",
     "CODE_OF_CONDUCT.md": "code-of-conduct.md",
     "CONTRIBUTING.md": "contributing.md",
@@ -26,73 +24,101 @@ BORROWED = {
     "demo/README.md": "demo.md",
 }
 
-#: The README is for people who have not found the site yet. Links to it lead to the start page.
-START = {"README.md": "index.md", "docs/index.md": "index.md"}
+#: The README is not part of the site, so links to it lead to the start page.
+_START_PAGES = {"README.md": "index.md", "docs/index.md": "index.md"}
 
-_LINK = re.compile(r"(?<!\\)(\]\()([^)\s]+)(\))")
-#: Manual anchors, as in release notes, and links to them. Sphinx can give the same names to headings.
-_ANCHOR = re.compile(r"(<a (?:id=\"|href=\"#))")
+#: The title of the module reference, which antsibull-docs would name after the collection.
+_REFERENCE_TITLE = "Modules, roles and filters"
 
+_LINK = re.compile(r"(?<!\\)\]\(([^)\s]+)\)")
 _FENCE = re.compile(r"^ *(```|~~~)")
+
+#: Explicit anchors, as in the changelog, and links to them. They get a prefix, because Sphinx can generate the same
+#: names for headings.
+_ANCHOR = re.compile(r"(<a (?:id=\"|href=\"#))")
 
 
 def list_pages(root: Path) -> dict[str, str]:
-    """Return the path of each page in the checkout, with its name in the site's folder."""
-    names = {path.relative_to(root).as_posix(): path.name for path in sorted((root / "docs").rglob("*.md"))}
-    names |= {name: page for name, page in BORROWED.items() if (root / name).is_file()}
-    roles = sorted((root / "roles").glob("*/README.md"))
-    return names | {path.relative_to(root).as_posix(): f"role-{path.parent.name}.md" for path in roles}
+    """Return the name of each page on the site, by its path in the checkout."""
+    pages = {}
+    for path in sorted((root / "docs").rglob("*.md")):
+        pages[path.relative_to(root).as_posix()] = path.name
+    for source, name in _EXTERNAL_PAGES.items():
+        if (root / source).is_file():
+            pages[source] = name
+    for path in sorted((root / "roles").glob("*/README.md")):
+        pages[path.relative_to(root).as_posix()] = f"role-{path.parent.name}.md"
+    return pages
 
 
-def write_pages(root: Path, target: Path, repository: str) -> None:
-    """Write the new folder `target`. Links to other files lead to `repository`."""
-    shutil.copytree(root / "docs", target, ignore=shutil.ignore_patterns("*.md"))
+def write_pages(root: Path, destination: Path) -> None:
+    """Create Sphinx's source directory, which must not exist yet, from the checkout in `root`."""
+    shutil.copytree(root / "docs", destination, ignore=shutil.ignore_patterns("*.md"))
+    galaxy = (root / "galaxy.yml").read_text(encoding="utf-8")
+    (repository,) = re.findall(r"^repository: (\S+)$", galaxy, re.MULTILINE)
     pages = list_pages(root)
-    for source, page in pages.items():
+    for source, name in pages.items():
         text = (root / source).read_text(encoding="utf-8")
-        (target / page).write_text(convert_links(text, source, pages, repository), encoding="utf-8")
-
-
-#: The title of the module reference. antsibull-docs would use the collection's name.
-REFERENCE = "Modules, roles and filters"
+        (destination / name).write_text(convert_links(text, source, pages, repository), encoding="utf-8")
 
 
 def trim_reference(reference: Path) -> None:
-    """Remove what this site does not need from the module reference: tables of contents, which the theme shows anyway,
-    and an empty index of environment variables. Rename its first page.
+    """Adapt the output of antsibull-docs to the site.
+
+    This removes the tables of contents, which the theme already shows, and the empty index of environment variables,
+    and replaces the title.
     """
     for page in reference.glob("*.rst"):
         text = page.read_text(encoding="utf-8")
         if "No environment variables have been defined." in text:
             page.unlink()
-        else:
-            text = re.sub(r"^\.\. contents::.*\n(?:   .*\n)*", "", text, flags=re.M)
-            if page.name == "index.rst":
-                text = re.sub(r"^.+\n=+$", f"{REFERENCE}\n{'=' * len(REFERENCE)}", text, count=1, flags=re.M)
-            page.write_text(text, encoding="utf-8")
+            continue
+        text = re.sub(r"^\.\. contents::.*\n(?:   .*\n)*", "", text, flags=re.MULTILINE)
+        if page.name == "index.rst":
+            heading = f"{_REFERENCE_TITLE}\n{'=' * len(_REFERENCE_TITLE)}"
+            text = re.sub(r"^.+\n=+$", heading, text, count=1, flags=re.MULTILINE)
+        page.write_text(text, encoding="utf-8")
 
 
 def convert_links(text: str, source: str, pages: dict[str, str], repository: str) -> str:
-    """Convert the relative links of a page for the site. Code blocks stay unchanged."""
-    lines, fence = [], ""
+    """Convert the relative links of a page for the site, except in code blocks.
+
+    Args:
+        text: The page, in Markdown.
+        source: Its path in the checkout.
+        pages: The result of `list_pages`.
+        repository: The URL of the repository.
+    """
+
+    def replace_link(link: re.Match[str]) -> str:
+        return f"]({_convert_link(link[1], source, pages, repository)})"
+
+    lines = []
+    open_fence = None
     for line in text.split("\n"):
-        if mark := _FENCE.match(line):
-            fence = "" if fence == mark.group(1) else fence or mark.group(1)
-        elif not fence:
-            line = _LINK.sub(lambda match: match[1] + _convert(match[2], source, pages, repository) + match[3], line)
+        fence = _FENCE.match(line)
+        if fence and open_fence is None:
+            open_fence = fence[1]
+        elif fence and fence[1] == open_fence:
+            open_fence = None
+        elif open_fence is None:
+            line = _LINK.sub(replace_link, line)
             line = _ANCHOR.sub(r"\1at-", line)
         lines.append(line)
     return "\n".join(lines)
 
 
-def _convert(link: str, source: str, pages: dict[str, str], repository: str) -> str:
-    path, hash_mark, anchor = link.partition("#")
+def _convert_link(link: str, source: str, pages: dict[str, str], repository: str) -> str:
+    path = link.partition("#")[0]
     if not path or re.match(r"[a-z]+:", path):
         return link
-    target = posixpath.normpath(posixpath.join(os.path.dirname(source), path))
-    if page := {**pages, **START}.get(target):
-        return page + hash_mark + anchor
-    # Sphinx copies files beside the pages, and knows the pages that it generates.
+
+    fragment = link.removeprefix(path)
+    target = posixpath.normpath(posixpath.join(posixpath.dirname(source), path))
+    page = _START_PAGES.get(target) or pages.get(target)
+    if page:
+        return page + fragment
+    # Sphinx copies the other files in docs/, and generates the reference there.
     if target.startswith("docs/"):
-        return target.removeprefix("docs/") + hash_mark + anchor
-    return f"{repository}/blob/main/{target}{hash_mark}{anchor}"
+        return target.removeprefix("docs/") + fragment
+    return f"{repository}/blob/main/{target}{fragment}"

@@ -21,7 +21,7 @@ from tests.support.paths import CHECKOUT
 ADDED = {"MANIFEST.json", "FILES.json"}
 
 #: Only for checkouts.
-CHECKOUT_ONLY = (".ci/", ".github/", "tools/", ".gitignore", "Makefile", "galaxy.yml")
+CHECKOUT_ONLY = (".ci/", ".github/", "benchmarks/", "tools/", ".gitignore", "Makefile", "noxfile.py", "galaxy.yml")
 
 #: In bytes. Galaxy accepts twenty times as much, but images and project updates have to transfer it.
 LARGEST = 2_000_000

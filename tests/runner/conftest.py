@@ -13,15 +13,13 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-import environments
 import pytest
-import pythons
 import tree
+from layout import VENVS
 from psycopg import sql
 
 from tests.support import servers
 from tests.support.harness import Cluster, Database, Runner, start_another_server
-from tests.support.paths import CHECKOUT
 from tests.support.runner.jobs import PROJECT, Controller
 from tests.support.runner.leaks import Secrets, make_secret
 
@@ -41,11 +39,10 @@ GRANT SELECT ON inventory.item TO intern;
 @pytest.fixture(scope="session")
 def programs() -> Path:
     """Return the folder with the programs of an execution environment: ansible-runner, ansible-playbook and Python."""
-    lines = (CHECKOUT / "requirements.txt").read_text(encoding="utf-8").splitlines()
-    needed = ("ansible-core", "ansible-runner", *(line for line in lines if line and not line.startswith("#")))
-    python = pythons.find_newest(low=(3, 10))
-    assert python
-    return environments.create_environment("job", python, requirements=needed)
+    bin_directory = VENVS / "job" / "bin"
+    if not (bin_directory / "ansible-runner").is_file():
+        pytest.fail("the job environment is not installed: run python3 tools/run_nox.py -s job")
+    return bin_directory
 
 
 @pytest.fixture(scope="session")

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import tree
 import website
+from layout import VENVS
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 
@@ -82,8 +83,8 @@ def test_release_commands(tmp_path: Path) -> None:
     (block,) = [text for text in re.findall(r"^ *```console\n(.*?)^ *```", page, re.M | re.S) if "antsibull" in text]
     commands = re.sub(r"^ *(?:\$ )?", "", block, flags=re.M)
     # Skip the environment, which takes a minute to create: the checkout has one.
-    assert "(python3 tools/environments.py dev)" in commands
-    commands = commands.replace("tools/environments.py", str(CHECKOUT / "tools/environments.py"))
+    assert "make dev\n" in commands
+    commands = commands.replace("make dev\n", "").replace("$PWD/.build/venvs", str(VENVS))
     copy = tmp_path / "clone"
     for name in tree.list_files():
         (copy / name).parent.mkdir(parents=True, exist_ok=True)

@@ -1,4 +1,4 @@
 ---
 setup_postgresql_version: 18
-# Where servers are kept between runs. tools/checks.py sets it in integration_config.yml.
+# Where servers are kept between runs. noxfile.py sets it in integration_config.yml.
 setup_postgresql_servers: ""

@@ -1,0 +1,106 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Check that statements and round trips are recognized on the wire."""
+
+from __future__ import annotations
+
+import struct
+
+import pytest
+
+from benchmarks.inspection import count_inspection_trips
+from benchmarks.traffic import Statement, Traffic
+
+STARTUP = struct.pack("!II", 8, 196608)
+TLS = struct.pack("!II", 8, 80877103)
+
+
+def build_message(kind: bytes, body: bytes = b"") -> bytes:
+    return kind + struct.pack("!I", len(body) + 4) + body
+
+
+READY = build_message(b"Z", b"I")
+
+
+def build_query(text: bytes) -> bytes:
+    return build_message(b"Q", text + b"\0")
+
+
+def build_parse(text: bytes, name: bytes = b"") -> bytes:
+    return build_message(b"P", name + b"\0" + text + b"\0" + struct.pack("!H", 0))
+
+
+def build_bind(*values: bytes | None, name: bytes = b"") -> bytes:
+    encoded = b"".join(
+        struct.pack("!i", -1) if value is None else struct.pack("!i", len(value)) + value for value in values
+    )
+    return build_message(
+        b"B", b"\0" + name + b"\0" + struct.pack("!HH", 0, len(values)) + encoded + struct.pack("!H", 0)
+    )
+
+
+EXECUTE, SYNC = build_message(b"E", b"\0" + struct.pack("!I", 0)), build_message(b"S")
+
+
+def log_in() -> Traffic:
+    traffic = Traffic()
+    traffic.read_requests(STARTUP)
+    traffic.read_answers(build_message(b"R", struct.pack("!I", 0)) + READY)
+    return traffic
+
+
+def test_login_and_tls_request_are_round_trips() -> None:
+    traffic = Traffic()
+    traffic.read_requests(TLS)
+    traffic.read_answers(b"N")
+    traffic.read_requests(STARTUP)
+    traffic.read_answers(build_message(b"R", struct.pack("!I", 10)))
+    traffic.read_requests(build_message(b"p", b"SCRAM"))
+    traffic.read_answers(build_message(b"R", struct.pack("!I", 0)) + READY)
+    assert (traffic.login, traffic.round_trips, traffic.statements) == (3, 3, [])
+
+
+def test_pipeline_is_one_round_trip() -> None:
+    traffic = log_in()
+    traffic.read_requests(
+        build_parse(b"SELECT 1") + build_bind() + EXECUTE + build_parse(b"SELECT 2") + build_bind() + EXECUTE + SYNC
+    )
+    traffic.read_answers(build_message(b"C", b"SELECT 1\0") * 2 + READY)
+    traffic.read_requests(build_query(b"COMMIT"))
+    traffic.read_answers(build_message(b"C", b"COMMIT\0") + READY)
+    assert [[statement.text for statement in trip] for trip in traffic.trips] == [["SELECT 1", "SELECT 2"], ["COMMIT"]]
+    assert traffic.round_trips == 3
+
+
+@pytest.mark.parametrize("size", [1, 3, 7, 1000])
+def test_messages_can_arrive_in_pieces(size: int) -> None:
+    traffic = Traffic()
+    requests = TLS + STARTUP + build_parse(b"SELECT $1", b"p") + build_bind(b"it's", name=b"p") + EXECUTE + SYNC
+    for start in range(0, len(requests), size):
+        traffic.read_requests(requests[start : start + size])
+    answers = b"N" + READY + build_message(b"D", b"x" * 50) + READY
+    for start in range(0, len(answers), size):
+        traffic.read_answers(answers[start : start + size])
+    assert traffic.statements == [Statement("SELECT $1", ("it's",))]
+    assert (traffic.login, len(traffic.trips)) == (2, 1)
+
+
+def test_parameters_are_replaced_by_values() -> None:
+    values = tuple(f"v{number}" for number in range(1, 11))
+    assert Statement("f($1, $10, $2)", values).literal == "f('v1', 'v10', 'v2')"
+    assert Statement("$1 $2", ("it's", None)).literal == "'it''s' NULL"
+    # A value can look like a parameter.
+    assert Statement("$1 $2", ("a", "costs $1")).literal == "'a' 'costs $1'"
+
+
+def build_traffic(*texts: list[str]) -> Traffic:
+    return Traffic(trips=[[Statement(text) for text in trip] for trip in texts])
+
+
+def test_lock_and_plan_are_not_inspection() -> None:
+    lock = ["SET LOCAL lock_timeout = '30s'", "SELECT pg_advisory_xact_lock(1, 2)"]
+    read, plan = ["SELECT 1", "\nWITH x AS (SELECT 2) SELECT"], ["CREATE ROLE a", "SELECT 1"]
+    assert count_inspection_trips(build_traffic(["SELECT 0"], ["BEGIN"], lock, read, read, plan, read, ["COMMIT"])) == 2
+    assert count_inspection_trips(build_traffic(["BEGIN"], read, ["ROLLBACK"])) == 1

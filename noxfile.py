@@ -1,0 +1,497 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The checks behind `make test`, and the virtual environments that they run in.
+
+`python3 tools/run_nox.py --list` shows the sessions. With TEST_ALL=1, they cover every test on every version.
+
+The sessions `dev`, `demo`, `job` and `core-*` only install an environment into `.build/venvs/`. The checks require and
+share them. nox starts sessions in the order of their definition, so the longest ones come first.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import signal
+import sys
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import wraps
+from pathlib import Path
+
+import nox
+from nox.command import CommandFailed
+
+sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parent / "tools")]
+
+import bootstrap_pip
+import companions
+import toolchain
+import tree
+import website
+from layout import BUILD, LOGS, NAME, NAMESPACE, RESULTS, ROOT, VENVS
+from lockfiles import LOCKS, CoreRelease, build_constraints, read_core_releases
+
+from tests.support import servers
+
+nox.needs_version = ">=2026.10.20"
+nox.options.allow_parallel = True
+nox.options.default_venv_backend = "uv"
+nox.options.download_python = "never"
+nox.options.reuse_venv = "yes"
+# Relative, because nox replaces the names of environments with hashes if their paths are long.
+nox.options.envdir = os.path.relpath(VENVS, ROOT)
+
+SessionFunction = Callable[[nox.Session], None]
+
+TEST_ALL = bool(os.environ.get("TEST_ALL"))
+
+#: pytest's option for the fixed selection of versions and cases that `make test` runs.
+SELECTION = () if TEST_ALL else ("--share",)
+
+#: The integration targets of `make test`. `make test-all` runs every target.
+CI_TARGETS = ("pg_role_export", "pg_role_reconcile", "playbooks")
+
+#: The tests that depend on the release of ansible-core.
+CORE_TESTS = (
+    "tests/unit/plugins/action",
+    "tests/unit/plugins/plugin_utils",
+    "tests/server/execution/test_controller_and_host.py",
+    "tests/server/passwords/test_secrets.py::test_playbook_shows_and_keeps_no_password",
+)
+
+#: Sanity tests that only `make test-all` runs, because a faster tool covers them or they repeat for each Python.
+SLOW_SANITY_TESTS = ("changelog", "compile", "import", "pep8", "pylint")
+
+SESSION_TIMEOUT_SECONDS = 3600
+
+COLLECTION = f"{NAMESPACE}.{NAME}"
+DEV = VENVS / "dev" / "bin"
+PYTHON = toolchain.require_python()
+OLDEST_SERVER = servers.SUPPORTED[0]
+NEWEST_SERVER = servers.list_available()[-1]
+
+CORES = read_core_releases()
+RUNNABLE_CORES = [core for core in CORES if toolchain.find_python(core.python_minors)]
+
+
+# Helpers
+
+
+def isolate_environment() -> None:
+    """Unset the variables that would point a tool to another project, collection or server."""
+    prefixes = ("ANSIBLE_", "GIT_", "PG", "PYTEST_")
+    names = ("MAKEFLAGS", "MAKELEVEL", "PYTHONDONTWRITEBYTECODE", "PYTHONHOME", "PYTHONPATH", "VIRTUAL_ENV")
+    for name in list(os.environ):
+        if name != "PG_SERVERS_DIR" and (name.startswith(prefixes) or name in names):
+            del os.environ[name]
+    os.environ.update(LC_ALL="C.UTF-8", NO_COLOR="1")
+
+
+@contextmanager
+def log_to_file(name: str) -> Iterator[None]:
+    """Send this process's output to the session's log, and print the log only if the session fails.
+
+    While the session runs, a marker file tells tools/run_suite.py to report its progress.
+    """
+    log = LOGS / f"{name}.log"
+    marker = RESULTS / f"{name}.running"
+    marker.touch()
+    console = os.dup(1)
+    with log.open("w", encoding="utf-8") as stream:
+        os.dup2(stream.fileno(), 1)
+        os.dup2(stream.fileno(), 2)
+    try:
+        yield
+    except (CommandFailed, KeyboardInterrupt):
+        os.write(console, log.read_bytes())
+        raise
+    finally:
+        os.dup2(console, 1)
+        os.dup2(console, 2)
+        marker.unlink()
+
+
+def abort_session(_signal: int, _frame: object) -> None:
+    print(f"session timed out after {SESSION_TIMEOUT_SECONDS} seconds", file=sys.stderr)
+    # This is the only exception on which nox stops the running command.
+    raise KeyboardInterrupt
+
+
+def check(
+    name: str, *, requires: tuple[str, ...] = ("dev",), default: bool = True
+) -> Callable[[SessionFunction], None]:
+    """Register a session that runs in the shared environments, with a timeout.
+
+    Args:
+        name: The name of the session, and of its log, tree and home directory.
+        requires: The sessions that install its environments.
+        default: Whether `make test`, or `make test-all` if TEST_ALL is set, includes it.
+    """
+
+    def register(function: SessionFunction) -> None:
+        @nox.session(name=name, python=False, requires=requires, default=default)
+        @wraps(function)
+        def run_check(session: nox.Session) -> None:
+            isolate_environment()
+            signal.signal(signal.SIGALRM, abort_session)
+            signal.alarm(SESSION_TIMEOUT_SECONDS)
+            if os.environ.get("LOG_TO_FILES"):
+                with log_to_file(name):
+                    function(session)
+            else:
+                function(session)
+
+    return register
+
+
+def record_skip(session: nox.Session, reason: str) -> None:
+    """Report that the session continues without one of its tests."""
+    session.warn(f"skipped: {reason}")
+    RESULTS.mkdir(exist_ok=True)
+    (RESULTS / f"{session.name}.skipped").write_text(reason + "\n", encoding="utf-8")
+
+
+def run_pytest(session: nox.Session, *arguments: str, bin_directory: Path = DEV) -> None:
+    """Run pytest with a JUnit report. Arguments after `--` on the nox command line are added."""
+    pytest = bin_directory / "pytest"
+    # The summary builds its rerun commands from the name of the suite.
+    report = (f"--junitxml={RESULTS / session.name}.xml", "-o", f"junit_suite_name={os.path.relpath(pytest, ROOT)}")
+    session.run(pytest, "-q", *report, *arguments, *session.posargs, terminate_timeout=20)
+
+
+def prepare_servers(session: nox.Session, *versions: int) -> None:
+    session.run(DEV / "python", "tests/support/servers.py", "prepare", *map(str, sorted(set(versions))))
+
+
+def build_variables(home: Path, bin_directory: Path = DEV) -> dict[str, str]:
+    """Return the environment variables for Ansible's tools, which find each other on PATH and write to HOME."""
+    return {"HOME": str(home), "PATH": f"{bin_directory}{os.pathsep}{toolchain.build_search_path()}"}
+
+
+def build_tree_variables(session: nox.Session, collection: Path) -> dict[str, str]:
+    """Return the environment variables with which Ansible's tools find the collection in a tree."""
+    variables = build_variables(toolchain.create_home(session.name))
+    variables["ANSIBLE_COLLECTIONS_PATH"] = str(collection.parents[2])
+    return variables
+
+
+def run_ansible_test(session: nox.Session, command: str, *arguments: str, bin_directory: Path = DEV) -> None:
+    """Run ansible-test in the session's own tree, because it writes to the collection's directory."""
+    home = toolchain.create_home(session.name)
+    bootstrap_pip.seed_cache(bin_directory / "python", home)
+    variables = build_variables(home, bin_directory)
+    with session.chdir(tree.refresh(session.name)):
+        session.run(bin_directory / "ansible-test", command, "--color", "no", *arguments, env=variables)
+
+
+# Environments
+
+
+def install(session: nox.Session, *requirements: str, constraints: Path = LOCKS / "python.txt") -> None:
+    """Make the session's environment contain exactly these requirements, in their locked versions, and pip."""
+    session.install("--exact", "-c", str(constraints), "pip", *requirements, env=toolchain.build_uv_variables())
+    tree.link_checkout()
+
+
+@nox.session(python=PYTHON, default=False)
+def dev(session: nox.Session) -> None:
+    """Install the development environment, with the newest ansible-core."""
+    install(session, "--group", "dev")
+
+
+@nox.session(python=PYTHON, default=False)
+def demo(session: nox.Session) -> None:
+    """Install only what the demo needs."""
+    install(session, "--group", "demo")
+
+
+@nox.session(python=PYTHON, default=False)
+def job(session: nox.Session) -> None:
+    """Install only what an execution environment contains."""
+    install(session, "ansible-core", "ansible-runner", "-r", "requirements.txt")
+
+
+def name_environment(core: CoreRelease) -> str:
+    """Return the name of the environment for a release of ansible-core, and of the session that installs it."""
+    if core is RUNNABLE_CORES[-1]:
+        return "dev"
+    return f"core-{core.series.replace('.', '-')}"
+
+
+def define_core_environment(core: CoreRelease) -> None:
+    @nox.session(name=name_environment(core), python=toolchain.find_python(core.python_minors), default=False)
+    def install_core(session: nox.Session) -> None:
+        """Install the test dependencies with an older ansible-core."""
+        constraints = VENVS / session.name / "constraints.txt"
+        constraints.write_text("\n".join(build_constraints(core)), encoding="utf-8")
+        install(session, "--group", "tests", constraints=constraints)
+
+
+for core in RUNNABLE_CORES[:-1]:
+    define_core_environment(core)
+
+
+# Checks
+
+
+def define_server_check(version: int) -> None:
+    @check(f"server-{version}", default=TEST_ALL or version in servers.SUPPORTED)
+    def server(session: nox.Session) -> None:
+        """Run the server tests on one version of PostgreSQL."""
+        # Some tests apply an export from one version to another.
+        prepare_servers(session, version, OLDEST_SERVER, NEWEST_SERVER)
+        run_pytest(session, "tests/server", "--pg", str(version), *SELECTION)
+
+
+for version in reversed(servers.VERSIONS):
+    define_server_check(version)
+
+
+@check("awx")
+def awx(session: nox.Session) -> None:
+    """Test the AWX role against a simulated controller."""
+    prepare_servers(session, NEWEST_SERVER)
+    run_pytest(session, "tests/awx", *SELECTION)
+
+
+@check("playbooks")
+def playbooks(session: nox.Session) -> None:
+    """Run ansible-test integration. Arguments after `--` select the targets."""
+    prepare_servers(session, NEWEST_SERVER)
+    collection = tree.refresh(session.name)
+    companions.link_collections(collection.parents[1], companions.fetch_collections(DEV / "python", sys.stderr))
+
+    # ansible-test does not pass environment variables on, so paths go into its configuration file.
+    config = {"setup_postgresql_servers": str(servers.choose_servers_directory())}
+    try:
+        config["setup_playbooks_pass"] = str(companions.fetch_pass(sys.stderr))
+    except companions.Unavailable as error:
+        record_skip(session, f"community.general.passwordstore: {error}")
+    (collection / tree.INTEGRATION_CONFIG).write_text(json.dumps(config), encoding="utf-8")
+
+    default_targets = () if TEST_ALL else CI_TARGETS
+    run_ansible_test(session, "integration", "-v", *(session.posargs or default_targets))
+
+
+def compare_with_tool(session: nox.Session, fetch: companions.Fetcher, module: str) -> None:
+    """Let another tool apply its own files, and check that the collection then has nothing to change."""
+    prepare_servers(session, 18)
+    try:
+        program = fetch(sys.stderr)
+    except companions.Unavailable as error:
+        session.skip(f"{session.name}: {error}")
+    search_path = f"{tree.link_checkout()}{os.pathsep}{ROOT / 'tools'}"
+    session.run(DEV / "python", "-m", module, program, env={"PYTHONPATH": search_path})
+
+
+@check("pgroles", default=TEST_ALL)
+def pgroles(session: nox.Session) -> None:
+    """Compare the collection with pgroles."""
+    compare_with_tool(session, companions.fetch_pgroles, "tests.support.pgroles_recorded")
+
+
+@check("ldap2pg", default=TEST_ALL)
+def ldap2pg(session: nox.Session) -> None:
+    """Compare the collection with ldap2pg."""
+    compare_with_tool(session, companions.fetch_ldap2pg, "tests.support.ldap2pg_recipe")
+
+
+def define_full_sanity_check(core: CoreRelease) -> None:
+    environment = name_environment(core)
+
+    @check(f"sanity-{core.series}", requires=(environment,), default=TEST_ALL)
+    def full_sanity(session: nox.Session) -> None:
+        """Run every sanity test of one release of ansible-core."""
+        run_ansible_test(session, "sanity", "--venv", bin_directory=VENVS / environment / "bin")
+
+
+for core in RUNNABLE_CORES:
+    define_full_sanity_check(core)
+
+
+def build_archive(session: nox.Session, destination: Path) -> Path:
+    """Build the collection's archive as the only file in `destination`, and return its path."""
+    shutil.rmtree(destination, ignore_errors=True)
+    variables = build_variables(toolchain.create_home(session.name))
+    with session.chdir(tree.refresh(session.name)):
+        session.run(DEV / "ansible-galaxy", "collection", "build", "--output-path", destination, env=variables)
+    return next(destination.glob("*.tar.gz"))
+
+
+def run_galaxy_importer(session: nox.Session, archive: Path) -> None:
+    home = toolchain.create_home(session.name)
+    config = home / "galaxy-importer.cfg"
+    config.write_text("[galaxy-importer]\nRUN_ANSIBLE_TEST=false\nLOG_LEVEL_MAIN=INFO\n", encoding="utf-8")
+    variables = {**build_variables(home), "GALAXY_IMPORTER_CONFIG": str(config)}
+    with session.chdir(home):
+        session.run(DEV / "python", "-m", "galaxy_importer.main", archive, env=variables)
+
+
+def run_installed_demo(session: nox.Session, archive: Path) -> None:
+    """Install the archive, run its demo, and check that the demo writes nothing next to the collection."""
+    bin_directory = VENVS / "demo" / "bin"
+    with tempfile.TemporaryDirectory(prefix="pg-access-installed-") as scratch, session.chdir(scratch):
+        directory = Path(scratch)
+        home = directory / "home"
+        home.mkdir()
+        variables = build_variables(home, bin_directory)
+        install_arguments = ("collection", "install", "--offline", "--collections-path", directory, archive)
+        session.run(bin_directory / "ansible-galaxy", *install_arguments, env=variables)
+
+        installed = set(directory.rglob("*"))
+        session.run(directory / "ansible_collections" / NAMESPACE / NAME / "demo" / "run", env=variables)
+        created = set(directory.rglob("*")) - installed - set(home.rglob("*"))
+        if created:
+            session.error(f"the demo wrote outside its home directory: {', '.join(map(str, sorted(created)))}")
+
+
+@check("package", requires=("dev", "demo"))
+def package(session: nox.Session) -> None:
+    """Test the archive, check it as Ansible Galaxy does, and run the demo from it."""
+    run_pytest(session, "tests/packaging")
+    archive = build_archive(session, BUILD / "archives")
+    run_galaxy_importer(session, archive)
+    run_installed_demo(session, archive)
+
+
+@check("runner", requires=("dev", "job"))
+def runner(session: nox.Session) -> None:
+    """Run jobs with ansible-runner, as AWX does."""
+    prepare_servers(session, NEWEST_SERVER)
+    run_pytest(session, "tests/runner", *SELECTION)
+
+
+@check("docs")
+def docs(session: nox.Session) -> None:
+    """Build the documentation in .build/docs/html without warnings, and test its links and layout."""
+    collection = tree.refresh(session.name)
+    variables = build_tree_variables(session, collection)
+    source = BUILD / "docs" / "source"
+    reference = source / "reference"
+    shutil.rmtree(source.parent, ignore_errors=True)
+    website.write_pages(collection, source)
+    reference.mkdir()
+
+    with session.chdir(collection):
+        session.run(DEV / "antsibull-docs", "lint-collection-docs", "--plugin-docs", ".", env=variables)
+        options = ("--use-current", "--squash-hierarchy", "--fail-on-error", "--dest-dir", reference)
+        session.run(DEV / "antsibull-docs", "collection", *options, COLLECTION, env=variables)
+    website.trim_reference(reference)
+    with session.chdir(source.parent):
+        session.run(DEV / "sphinx-build", "-W", "--keep-going", "-n", "-q", "-b", "html", source, "html", env=variables)
+    run_pytest(session, "tests/site")
+
+
+def list_linters(collection: Path) -> list[tuple[Path, tuple[str, ...]]]:
+    """Return the working directory and the command of each linter."""
+    mypy = ("mypy", "--config-file", str(ROOT / "pyproject.toml"))
+    # Tests pass options with `**`, and import names from the module that uses them.
+    relaxed_codes = [f"--disable-error-code={code}" for code in ("arg-type", "call-overload", "unused-ignore")]
+    relaxed_mypy = (*mypy, *relaxed_codes, "--implicit-reexport")
+    suites = ("support", "server", "fuzz", "awx", "browser", "runner", "packaging", "site")
+    suite_directories = [f"tests/{suite}" for suite in suites]
+    # mypy finds the collection under its full name only from the top of a tree.
+    tree_top = collection.parents[2]
+    return [
+        (ROOT, ("ruff", "check", ".")),
+        (ROOT, ("ruff", "format", "--check", ".")),
+        (ROOT, ("python", "tools/generate.py", "--check")),
+        (ROOT, ("python", "tools/mutants.py", "--check")),
+        (ROOT, ("shellcheck", ".ci/run")),
+        (collection, ("antsibull-changelog", "lint")),
+        (tree_top, (*mypy, "-p", f"ansible_collections.{COLLECTION}.plugins")),
+        (tree_top, (*relaxed_mypy, "-p", f"ansible_collections.{COLLECTION}.tests.unit")),
+        (ROOT, (*mypy, "tools")),
+        (ROOT, (*mypy, "--python-executable", sys.executable, "--follow-imports=silent", "noxfile.py")),
+        (ROOT, (*relaxed_mypy, "--ignore-missing-imports", "benchmarks", *suite_directories)),
+        (collection, ("ansible-lint", "--offline", "--strict", "--nocolor")),
+    ]
+
+
+@check("lint")
+def lint(session: nox.Session) -> None:
+    """Run every linter and type check, even after one has failed."""
+    collection = tree.refresh(session.name)
+    variables = build_tree_variables(session, collection)
+    failed = []
+    for directory, (program, *arguments) in list_linters(collection):
+        os.chdir(directory)
+        try:
+            session.run(DEV / program, *arguments, env=variables, silent=True)
+        except CommandFailed:
+            failed.append(program)
+    if failed:
+        session.warn(f"failed linters: {', '.join(failed)}")
+        raise CommandFailed
+
+
+@check("sanity", default=not TEST_ALL)
+def sanity(session: nox.Session) -> None:
+    """Run the fast sanity tests of ansible-test, and import the modules with Python 3.9."""
+    skip_options = [f"--skip-test={test}" for test in SLOW_SANITY_TESTS]
+    run_ansible_test(session, "sanity", "--venv", *skip_options)
+    if toolchain.find_python(range(9, 10)):
+        run_ansible_test(session, "sanity", "--venv", "--test", "import", "--python", "3.9")
+    else:
+        record_skip(session, "importing the modules requires Python 3.9")
+
+
+@check("units")
+def units(session: nox.Session) -> None:
+    """Run the unit tests."""
+    run_pytest(session, "tests/unit")
+
+
+@check("browser")
+def browser(session: nox.Session) -> None:
+    """Test the HTML report in Chromium."""
+    run_pytest(session, "tests/browser", *SELECTION)
+
+
+@check("fuzz")
+def fuzz(session: nox.Session) -> None:
+    """Run a short, fixed series of random inputs."""
+    run_pytest(session, "tests/fuzz", *SELECTION)
+
+
+@check("benchmarks", default=TEST_ALL)
+def benchmarks(session: nox.Session) -> None:
+    """Test the benchmark's own code. `make bench` takes the measurements."""
+    prepare_servers(session, OLDEST_SERVER, NEWEST_SERVER)
+    run_pytest(session, "benchmarks/tests")
+
+
+def define_core_check(core: CoreRelease) -> None:
+    environment = name_environment(core)
+
+    @check(f"ansible-{core.series}", requires=("dev", environment), default=TEST_ALL or core is RUNNABLE_CORES[0])
+    def core_tests(session: nox.Session) -> None:
+        """Run the tests that depend on ansible-core with one release of it."""
+        prepare_servers(session, NEWEST_SERVER)
+        run_pytest(session, *CORE_TESTS, bin_directory=VENVS / environment / "bin")
+
+
+def define_skipped_core_check(core: CoreRelease) -> None:
+    @check(f"ansible-{core.series}", requires=())
+    def skip_core(session: nox.Session) -> None:
+        """Report that this machine has no Python for a release of ansible-core."""
+        minors = core.python_minors
+        session.skip(f"ansible-core {core.series} requires Python 3.{minors[0]} to 3.{minors[-1]}")
+
+
+for core in CORES:
+    if core in RUNNABLE_CORES:
+        define_core_check(core)
+    else:
+        define_skipped_core_check(core)
+
+
+@check("build", default=False)
+def build(session: nox.Session) -> None:
+    """Build the collection's archive in .build/dist."""
+    print(build_archive(session, BUILD / "dist"))

@@ -67,7 +67,7 @@ def test_generated_manifests(manifest: dict[str, Any]) -> None:
 
 
 def test_a_file_name_that_is_not_unicode() -> None:
-    assert_round_trip(Policy(lines={"caf\udce9.yml: roles[0]": 2}))
+    assert_round_trip(Policy(line_numbers={"caf\udce9.yml: roles[0]": 2}))
 
 
 def test_passwords_travel_separately() -> None:

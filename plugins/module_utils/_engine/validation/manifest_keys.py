@@ -44,7 +44,7 @@ ROLE_KEYS = frozenset(
         "member_of",
         "external",
         "privilege_reconciliation",
-        "lend",
+        "temporary_access",
         "until",
         "reason",
     }

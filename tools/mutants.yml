@@ -211,7 +211,7 @@ planner/diff/filters.py:
     with: and
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_the_override_keeps_only_undeclared_revokes_whose_grantee_carries_it
 
-model/changes.py:
+model/change_kinds/memberships.py:
   - fault: Additive mode removes memberships
     in: RemoveMember
     replace: only_adds = False

@@ -190,7 +190,7 @@ def test_ordinary_heir_inherits_code_with_a_warning(db: Database, superuser: boo
     assert f"can run with the rights of heir: {used}; view api.mine (" in get_reassign_statement(result)
     (warning,) = [text for text in result.warnings if "rights" in text]
     assert warning.endswith(f"code of old can run with the rights of heir: {used}")
-    assert "runs_with_its_rights: [function api.run(text) for PUBLIC, " in result.diff[0]["after"]
+    assert "runs_as_new_owner: [function api.run(text) for PUBLIC, " in result.diff[0]["after"]
 
 
 def test_superuser_is_warned_of_functions_that_its_own_statements_call(db: Database) -> None:

@@ -273,8 +273,8 @@ def test_expiry_beyond_the_calendar_is_listed_as_not_undone(db: Database, undo: 
     manifest = {"roles": [{"name": "a", "createdb": True}, {"name": "b"}]}
     assert not db.reconcile(manifest, undo_file=str(undo)).failed
     assert read_not_undone(undo) == [
-        "the expiry of role a was a date that only the server can write",
-        "the expiry of role b was a date that only the server can write",
+        "the previous VALID UNTIL of role a was outside the years 1 to 9999",
+        "the previous VALID UNTIL of role b was outside the years 1 to 9999",
     ]
     db.runs(undo)
     assert db.attribute("a", "rolcreatedb") is False
@@ -489,8 +489,8 @@ def test_undo_restores_what_remains_after_a_retirement(db: Database, undo: Path)
     listed = read_not_undone(undo)
     for words in (
         "role old is dropped with its attributes, password, settings, comment and memberships",
-        "what role old owned belongs to heir",
-        "the privileges of role old, and those it granted, are gone",
+        "the objects of role old belong to heir",
+        "the privileges held or granted by role old are revoked",
         "SELECT on table s.t was granted to y by old; it comes back as granted by postgres",
     ):
         assert words in listed

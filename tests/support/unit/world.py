@@ -291,6 +291,6 @@ def statements(changes: Iterable[Change], inventory: Any, version: int, **option
 
 
 def kinds_of_changes() -> list[type[Change]]:
-    """Every kind of change, in the order of their definitions."""
+    """Return every kind of change."""
     defined = [value for value in vars(model).values() if isinstance(value, type) and issubclass(value, Change)]
     return [kind for kind in defined if not kind.__subclasses__()]

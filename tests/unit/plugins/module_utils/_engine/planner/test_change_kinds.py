@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import NamedTuple
 
 import pytest
@@ -154,14 +155,14 @@ EXAMPLES = (
         model.ReassignOwned(A, O, "retirements[0]"),
         'REASSIGN OWNED BY "a" TO "o"',
         "retirements[0]",
-        "what role a owned belongs to o",
+        "the objects of role a belong to o",
         ("+ {role: a, reassign_owned_to: o}",),
     ),
     Example(
         model.DropOwned(A, "retirements[0]", policies=("p on s.t",)),
         'DROP OWNED BY "a" /* deletes policies: p on s.t */',
         "retirements[0]",
-        "the privileges of role a, and those it granted, are gone, and so are: policy p on s.t",
+        "the privileges held or granted by role a are revoked, and these objects are dropped: policy p on s.t",
         ("- {role: a, policies: [p on s.t]}",),
     ),
     Example(
@@ -175,7 +176,7 @@ EXAMPLES = (
 
 
 def test_every_kind_has_an_example() -> None:
-    assert [type(example.change) for example in EXAMPLES] == kinds_of_changes()
+    assert Counter(type(example.change) for example in EXAMPLES) == Counter(kinds_of_changes())
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: type(example.change).__name__)

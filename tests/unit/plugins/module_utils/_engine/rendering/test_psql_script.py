@@ -110,7 +110,7 @@ def test_many_rules_are_a_few_and_a_count() -> None:
     "flags, reason",
     [
         ({"transient": True}, "only until the revoke that needs it has run"),
-        ({"compensating": True, "late": True}, "keeps what another statement revokes too"),
+        ({"compensating": True, "late": True}, "restores privileges that another statement revokes"),
         ({"sources": ("grants[1]",)}, "grants[1]"),
     ],
 )

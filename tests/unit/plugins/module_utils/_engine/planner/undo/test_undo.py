@@ -90,7 +90,7 @@ def test_an_expiry_that_cannot_be_spelt_is_left() -> None:
     world.role("a", valid_until=AFTER_RANGE)
     undo = way_back(world, {"roles": declared("a")})
     assert written(undo) == []
-    assert undo.left == ("the expiry of role a was a date that only the server can write",)
+    assert undo.left == ("the previous VALID UNTIL of role a was outside the years 1 to 9999",)
 
 
 def test_what_another_grantor_gave_comes_back_in_its_name_grantors_first() -> None:

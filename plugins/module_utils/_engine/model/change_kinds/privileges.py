@@ -1,0 +1,222 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Changes to privileges and default privileges.
+
+``planner/sql`` composes their statements, because many changes can share one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from ..snapshot import Object, RoleRef
+from .base import Change, ChangeSubject, Reason
+
+
+class Target(NamedTuple):
+    """The objects of a GRANT or REVOKE, which have the same kind, schema and owner.
+
+    Attributes:
+        kind: A key of ``KINDS``.
+        schema: The name of the schema, or None for kinds outside schemas.
+        objects: The objects.
+        owner: Their owner.
+        columns: The affected columns of each object. Empty for the objects themselves.
+        extension: Whether the objects belong to an extension.
+    """
+
+    kind: str
+    schema: str | None
+    objects: tuple[Object, ...]
+    owner: RoleRef
+    columns: tuple[str, ...] = ()
+    extension: bool = False
+
+
+def _explain_revoke(explicit: bool, sources: Sequence[str]) -> Reason:
+    if explicit:
+        return "", sources
+    # The last source can be a count, such as "and 3 more".
+    managed_by = ", ".join(sources).replace(", and ", " and ")
+    if not managed_by:
+        return "not declared", ()
+    return f"not declared, and managed by {managed_by}", ()
+
+
+@dataclass(frozen=True)
+class Grant(Change):
+    """Grant privileges on objects.
+
+    Attributes:
+        upgrade: Whether the grantee already has the privileges and gains only the grant option.
+        compensating: Whether it restores privileges that another statement revokes as a side effect.
+        late: Whether it runs after the revocations, one of which would otherwise remove it.
+        transient: Whether it lasts only until a REVOKE that needs it has run.
+    """
+
+    target: Target
+    grantee: RoleRef
+    privileges: frozenset[str] = field()
+    with_grant_option: bool = False
+    upgrade: bool = False
+    compensating: bool = False
+    late: bool = False
+    transient: bool = False
+    run_as: RoleRef | None = None
+    database: str | None = None
+    sources: tuple[str, ...] = field(default=(), compare=False)
+
+    result_name = "grant"
+    locks = ("grantee",)
+
+    def explain(self) -> Reason:
+        if self.transient:
+            return "only until the revoke that needs it has run", ()
+        if self.compensating:
+            return "restores privileges that another statement revokes", ()
+        return super().explain()
+
+    def list_named_roles(self) -> Sequence[RoleRef | None]:
+        return (self.grantee,)
+
+
+@dataclass(frozen=True)
+class Revoke(Change):
+    """Revoke one grantor's grant of privileges on objects.
+
+    Attributes:
+        option_only: Whether only the grant option is revoked.
+        explicit: Whether an entry requires it with ``state: absent`` or ``with_grant_option: false``. Otherwise, the
+            privileges are merely undeclared.
+        depth: The number of grantors between the owner and this grantor.
+        cascade: With ``option_only``, whether the grantee's onward grants are revoked too.
+        compensating: Whether it only removes a grant that the plan itself needed briefly.
+        covered: Whether another statement of the plan already has this effect.
+        early: Whether it runs before the plan's grants, which need the space in the ACL.
+        exclusive: Whether an entry reserves the privileges for other roles.
+        sources: The entries that require it, or those that make the objects managed.
+    """
+
+    target: Target
+    grantee: RoleRef
+    privileges: frozenset[str] = field()
+    grantor: RoleRef
+    option_only: bool = False
+    explicit: bool = False
+    run_as: RoleRef | None = None
+    depth: int = 0
+    cascade: bool = False
+    compensating: bool = False
+    covered: bool = False
+    early: bool = False
+    database: str | None = None
+    exclusive: bool = False
+    entry_expired: bool = False
+    record_expired: bool = False
+    sources: tuple[str, ...] = field(default=(), compare=False)
+
+    result_name = "revoke"
+    only_adds = False
+
+    def explain(self) -> Reason:
+        if self.compensating:
+            return "so that another statement can run", ()
+        return _explain_revoke(self.explicit, self.sources)
+
+    def list_named_roles(self) -> Sequence[RoleRef | None]:
+        if self.grantor.oid == self.target.owner.oid:
+            return self.grantee, None
+        return self.grantee, self.grantor
+
+
+@dataclass(frozen=True)
+class TransientUsage(Change):
+    """Grant USAGE on a schema only for the statements that run as ``role``.
+
+    ``run_as`` is the schema's owner if the admin login must switch to it to grant USAGE.
+    """
+
+    role: RoleRef
+    schema: str
+    run_as: RoleRef | None = None
+
+    purpose = "only for the statements that need it"
+    locks = ("role",)
+
+
+@dataclass(frozen=True)
+class _DefaultPrivilegeChange(Change):
+    """A change to default privileges.
+
+    Attributes:
+        owner: The role whose future objects are affected.
+        schema: The schema, or None for the owner's global default privileges.
+        kind: The kind of object.
+        grantee: The role that gains or loses the privileges.
+    """
+
+    owner: RoleRef
+    schema: str | None
+    kind: str
+    grantee: RoleRef
+    privileges: frozenset[str] = field()
+
+    locks = ("owner", "grantee")
+
+    def get_subject(self) -> ChangeSubject:
+        return ChangeSubject(self.grantee, self.kind, self.schema, None)
+
+    def list_named_roles(self) -> Sequence[RoleRef | None]:
+        return self.owner, self.grantee
+
+
+@dataclass(frozen=True)
+class GrantDefault(_DefaultPrivilegeChange):
+    """Grant default privileges.
+
+    Attributes:
+        upgrade: Whether the grantee already has them and gains only the grant option.
+        optional: Whether the run continues if the admin login is not allowed to make the change.
+    """
+
+    with_grant_option: bool = False
+    upgrade: bool = False
+    optional: bool = False
+    run_as: RoleRef | None = None
+    sources: tuple[str, ...] = field(default=(), compare=False)
+
+    result_name = "grant_default_privilege"
+
+
+@dataclass(frozen=True)
+class RevokeDefault(_DefaultPrivilegeChange):
+    """Revoke default privileges.
+
+    Attributes:
+        option_only: Whether only the grant option is revoked.
+        explicit: As in ``Revoke``.
+        claimed: Whether the manifest manages this owner's default privileges in this schema. If not, they are only
+            reported.
+        optional: As in ``GrantDefault``.
+        sources: The entries that require it, or those that make the default privileges managed.
+    """
+
+    option_only: bool = False
+    explicit: bool = False
+    claimed: bool = True
+    entry_expired: bool = False
+    optional: bool = False
+    run_as: RoleRef | None = None
+    sources: tuple[str, ...] = field(default=(), compare=False)
+
+    result_name = "revoke_default_privilege"
+    only_adds = False
+
+    def explain(self) -> Reason:
+        return _explain_revoke(self.explicit, self.sources)

@@ -1,0 +1,220 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The three steps that retire a role: REASSIGN OWNED, DROP OWNED and DROP ROLE.
+
+These statements do not name the objects that they affect. Comments in them do, so that the plan digest covers those
+objects too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from ...common.grouping import group_by
+from ...common.problems import join_names
+from ..quoting import compose, make_comment
+from ..snapshot import RoleRef
+from .base import BATCH, Composed, Sides
+from .roles import RoleChange
+
+#: The maximum number of objects of one kind and schema that a description names.
+FEW_OBJECTS = 5
+
+
+def describe_objects(kind: str, schema: str | None, names: Sequence[str]) -> str:
+    """Describe objects of one kind and schema by name or, if there are many, by their number."""
+    if len(names) <= FEW_OBJECTS:
+        return f"{kind} {', '.join(names)}"
+    if schema:
+        return f"{kind} {schema}.* ({len(names)})"
+    return f"{kind} * ({len(names)})"
+
+
+class ReassignedCode(NamedTuple):
+    """Objects of one kind and schema that will run code as their new owner. See also ``OwnedCode``.
+
+    Attributes:
+        kind: The kind of object, as messages name it.
+        schema: The schema, if the kind has one.
+        names: The names of the objects.
+        users: The roles that can run the code, or None if only the owner's own statements do.
+        elevates: Whether these roles can thereby do more than the new owner has agreed to.
+    """
+
+    kind: str
+    schema: str | None
+    names: tuple[str, ...]
+    users: tuple[str, ...] | None
+    elevates: bool
+
+    def __str__(self) -> str:
+        return describe_objects(self.kind, self.schema, self.names) + self._describe_users()
+
+    def describe_all(self) -> str:
+        """Return a description that names every object."""
+        return f"{self.kind} {', '.join(self.names)}{self._describe_users()}"
+
+    def _describe_users(self) -> str:
+        if not self.users:
+            return ""
+        return f" for {', '.join(self.users)}"
+
+
+class _OwnedObjectsChange(RoleChange):
+    diff_section = "retirements"
+
+    def _describe_database(self) -> str:
+        if not self.database:
+            return ""
+        return f" in database {self.database}"
+
+
+@dataclass(frozen=True)
+class ReassignOwned(_OwnedObjectsChange):
+    """Transfer a role's objects in one database, and its databases and tablespaces, to a new owner.
+
+    Attributes:
+        code: The objects that will run code as the new owner.
+        code_hash: A hash of their definitions.
+        escalation: A phrase for a capability that the new owner has and the retired role lacks, or None.
+    """
+
+    role: RoleRef
+    new_owner: RoleRef
+    source: str = field()
+    database: str | None = None
+    code: tuple[ReassignedCode, ...] = ()
+    code_hash: str = ""
+    escalation: str | None = None
+
+    result_name = "reassign_owned"
+    locks = ("new_owner",)
+
+    @classmethod
+    def compose_all(cls, changes: Sequence[ReassignOwned]) -> Composed:
+        """Yield one statement per new owner."""
+        for new_owner, owner_changes in group_by(changes, lambda change: change.new_owner).items():
+            roles = []
+            descriptions: list[str] = []
+            hashes = []
+            for change in owner_changes:
+                roles.append(change.role)
+                descriptions.extend(map(str, change.code))
+                if change.code_hash:
+                    hashes.append(change.code_hash)
+            statement = compose("REASSIGN OWNED BY {} TO {}", roles, new_owner)
+            if descriptions:
+                code = join_names(descriptions, comma="; ")
+                comment = f"can run with the rights of {new_owner.name}: {code} ({', '.join(hashes)})"
+                statement = compose("{} {}", statement, make_comment(comment))
+            yield statement, owner_changes
+
+    def describe_irreversible(self) -> str:
+        return f"the objects of role {self.role.name}{self._describe_database()} belong to {self.new_owner.name}"
+
+    def diff(self) -> Sides:
+        after: dict[str, Any] = {"reassign_owned_to": self.new_owner.name}
+        if self.code:
+            after["runs_as_new_owner"] = [item.describe_all() for item in self.code]
+        return None, after
+
+
+@dataclass(frozen=True)
+class DropOwned(_OwnedObjectsChange):
+    """Revoke a role's privileges and default privileges, and drop its user mappings and remaining objects.
+
+    Attributes:
+        policies: The row security policies that are dropped because they name no other role, as ``name on table``.
+        destroyed: Descriptions of the objects that are dropped.
+        destroyed_count: The number of these objects.
+        destroyed_hash: A hash of all of them, if the statement's comment can name only some.
+    """
+
+    role: RoleRef
+    source: str = field()
+    policies: tuple[str, ...] = ()
+    destroyed: tuple[str, ...] = ()
+    destroyed_count: int = 0
+    destroyed_hash: str = ""
+    database: str | None = None
+
+    result_name = "drop_owned"
+
+    def to_sql(self) -> Iterator[Any]:
+        effects = []
+        if self.policies:
+            effects.append(f"deletes policies: {join_names(self.policies)}")
+        if self.destroyed_count:
+            destroyed = join_names(self.destroyed, self.destroyed_count)
+            if self.destroyed_hash:
+                destroyed += f" ({self.destroyed_hash})"
+            effects.append(f"destroys: {destroyed}")
+        # DROP OWNED with a list of roles fails if one of them has granted a privilege to another.
+        statement = compose("DROP OWNED BY {}", self.role)
+        if effects:
+            statement = compose("{} {}", statement, make_comment("; ".join(effects)))
+        yield statement
+
+    def describe_irreversible(self) -> str:
+        description = f"the privileges held or granted by role {self.role.name}{self._describe_database()} are revoked"
+        dropped = [f"policy {policy}" for policy in self.policies]
+        if self.destroyed_count:
+            dropped.append(join_names(self.destroyed, self.destroyed_count))
+        if dropped:
+            description += f", and these objects are dropped: {', '.join(dropped)}"
+        return description
+
+    def diff(self) -> Sides:
+        before = {}
+        if self.policies:
+            before["policies"] = self.policies
+        if self.destroyed:
+            before["objects"] = self.destroyed
+        return before or None, None
+
+
+@dataclass(frozen=True)
+class DropRole(RoleChange):
+    """Drop a role.
+
+    Attributes:
+        terminate_sessions: Whether its sessions are terminated after the commit.
+        in_all_databases: Whether REASSIGN OWNED and DROP OWNED run in the other databases first.
+    """
+
+    role: RoleRef
+    source: str = field()
+    terminate_sessions: bool = False
+    in_all_databases: bool = False
+
+    result_name = "drop_role"
+    only_adds = False
+    locks = ("role",)
+
+    @classmethod
+    def compose_all(cls, changes: Sequence[DropRole]) -> Composed:
+        """Yield statements that each drop up to ``BATCH`` roles."""
+        for start in range(0, len(changes), BATCH):
+            batch = changes[start : start + BATCH]
+            roles = []
+            terminated = []
+            for change in batch:
+                roles.append(change.role)
+                if change.terminate_sessions:
+                    terminated.append(change.role.name)
+            statement = compose("DROP ROLE {}", roles)
+            if terminated:
+                statement = compose("{} {}", statement, make_comment(f"ends the sessions of {', '.join(terminated)}"))
+            yield statement, batch
+
+    def describe_irreversible(self) -> str:
+        return f"role {self.role.name} is dropped with its attributes, password, settings, comment and memberships"
+
+    def diff(self) -> Sides:
+        return {}, None

@@ -1,0 +1,272 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Changes to a role's attributes, comment, settings and password."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Union
+
+from ...common.driver import sql
+from ...common.grouping import group_by
+from ...common.secrets import MASK
+from ...common.timestamps import Timestamp, format_timestamp, is_representable
+from ..quoting import compose, make_comment, quote_setting
+from ..settings import format_value, parse_stored_value
+from ..snapshot import RoleRef
+from .base import Change, ChangeSubject, Composed, Sides
+
+#: The value of a role attribute.
+Value = Union[bool, int, Timestamp]
+
+#: The Boolean attributes, in the order in which statements list them.
+_FLAGS = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login", "inherit")
+
+
+def _format_valid_until(value: Value) -> str:
+    if isinstance(value, int):
+        raise TypeError("valid_until must be a timestamp")
+    return format_timestamp(value)
+
+
+def _compose_attributes(attributes: Mapping[str, Value]) -> Any:
+    """Return the options of CREATE ROLE or ALTER ROLE, each preceded by a space."""
+    options = []
+    for name in _FLAGS:
+        if name not in attributes:
+            continue
+        keyword = name.upper()
+        if not attributes[name]:
+            keyword = f"NO{keyword}"
+        options.append(sql.SQL(f" {keyword}"))
+    if "connection_limit" in attributes:
+        options.append(sql.SQL(f" CONNECTION LIMIT {attributes['connection_limit']:d}"))
+    if "valid_until" in attributes:
+        # There is no VALID UNTIL NULL, but infinity is equivalent.
+        valid_until = _format_valid_until(attributes["valid_until"])
+        options.append(compose(" VALID UNTIL {}", sql.Literal(valid_until)))
+    return sql.Composed(options)
+
+
+def _format_attributes(attributes: Mapping[str, Value]) -> Mapping[str, Any]:
+    """Return attributes as the diff shows them."""
+    formatted = dict(sorted(attributes.items()))
+    if "valid_until" in formatted:
+        formatted["valid_until"] = _format_valid_until(formatted["valid_until"])
+    return formatted
+
+
+class RoleChange(Change):
+    """A change to the role itself, as opposed to its memberships or privileges."""
+
+    role: RoleRef
+    diff_section = "roles"
+
+    def get_subject(self) -> ChangeSubject:
+        return ChangeSubject(self.role, "role", None, self.role.name)
+
+
+@dataclass(frozen=True)
+class CreateRole(RoleChange):
+    """Create a role. ``attributes`` holds only those that differ from the defaults of CREATE ROLE."""
+
+    role: RoleRef
+    attributes: Mapping[str, Value]
+    source: str = field()
+
+    result_name = "create_role"
+    locks = ("role",)
+    locks_since = 16
+
+    def to_sql(self) -> Iterator[Any]:
+        yield compose("CREATE ROLE {}{}", self.role, _compose_attributes(self.attributes))
+
+    def diff(self) -> Sides:
+        return None, _format_attributes(self.attributes)
+
+
+@dataclass(frozen=True)
+class AlterRole(RoleChange):
+    """Change a role's attributes.
+
+    Attributes:
+        attributes: The new values.
+        before: The current values of the same attributes.
+        omitted: The attributes that return to their defaults because the manifest omits them.
+        login_key: The name of the key that grants LOGIN in the format of the role's manifest.
+        removed_user: Whether only the role's LOGIN is managed, as for a user who was removed from the directory.
+        terminate_sessions: Whether the role's sessions are terminated after the commit.
+    """
+
+    role: RoleRef
+    attributes: Mapping[str, Value]
+    before: Mapping[str, Value]
+    omitted: frozenset[str]
+    source: str = field()
+    external: bool = False
+    login_key: str = "login"
+    entry_expired: bool = False
+    removed_user: bool = False
+    terminate_sessions: bool = False
+    only_adds: bool = False
+
+    result_name = "alter_role"
+
+    @property
+    def removes_login_by_omission(self) -> bool:
+        """Whether the role loses LOGIN only because it has neither ``login`` nor an entry in ``passwords``."""
+        return "login" in self.omitted and self.login_key == "login"
+
+    @classmethod
+    def compose_all(cls, changes: Sequence[AlterRole]) -> Composed:
+        """Yield one statement per role. A role can have several changes, so that each can be skipped separately."""
+        for role, role_changes in group_by(changes, lambda change: change.role).items():
+            attributes: dict[str, Value] = {}
+            for change in role_changes:
+                attributes.update(change.attributes)
+            statement = compose("ALTER ROLE {}{}", role, _compose_attributes(attributes))
+            if any(change.terminate_sessions for change in role_changes):
+                # The comment makes the termination part of the plan digest.
+                statement = compose("{} {}", statement, make_comment("terminates its sessions"))
+            yield statement, role_changes
+
+    def undo(self) -> Change | None:
+        restorable = dict(self.before)
+        if not is_representable(restorable.get("valid_until")):
+            del restorable["valid_until"]
+        if not restorable:
+            return None
+        return replace(self, attributes=restorable, before=self.attributes, terminate_sessions=False)
+
+    def describe_irreversible(self) -> str:
+        if is_representable(self.before.get("valid_until")):
+            return ""
+        return f"the previous VALID UNTIL of role {self.role.name} was outside the years 1 to 9999"
+
+    def diff(self) -> Sides:
+        return _format_attributes(self.before), _format_attributes(self.attributes)
+
+
+@dataclass(frozen=True)
+class CommentRole(RoleChange):
+    """Set a role's comment, or remove it if ``comment`` is empty."""
+
+    role: RoleRef
+    comment: str
+    before: str | None
+    source: str = field()
+    created: bool = False
+    external: bool = False
+
+    result_name = "alter_role"
+    only_adds = False
+    locks = ("role",)
+
+    def to_sql(self) -> Iterator[Any]:
+        yield compose("COMMENT ON ROLE {} IS {}", self.role, sql.Literal(self.comment or None))
+
+    def undo(self) -> Change | None:
+        return replace(self, comment=self.before or "", before=self.comment)
+
+    def diff(self) -> Sides:
+        after = {"comment": self.comment}
+        if self.created:
+            return None, after
+        if self.before is None:
+            return {}, after
+        return {"comment": self.before}, after
+
+
+@dataclass(frozen=True)
+class SetConfig(RoleChange):
+    """Set or reset one of a role's settings for all databases.
+
+    Attributes:
+        name: The name of the parameter.
+        value: The new value as described in ``settings.py``, or None to reset the setting.
+        before: The value in the catalog, or None.
+        known: Whether the server still recognizes the parameter. It refuses to reset one that it does not.
+    """
+
+    role: RoleRef
+    name: str
+    value: tuple[str, ...] | None
+    before: str | None
+    source: str = field()
+    created: bool = False
+    external: bool = False
+    known: bool = True
+
+    result_name = "alter_role"
+    only_adds = False
+    locks = ("role",)
+
+    def to_sql(self) -> Iterator[Any]:
+        name = quote_setting(self.name)
+        if self.value is None:
+            yield compose("ALTER ROLE {} RESET {}", self.role, name)
+        elif not self.value:
+            # NULL stands for an empty list.
+            yield compose("ALTER ROLE {} SET {} = {}", self.role, name, sql.Literal(None))
+        else:
+            elements = [sql.Literal(element) for element in self.value]
+            yield compose("ALTER ROLE {} SET {} = {}", self.role, name, elements)
+
+    def undo(self) -> Change | None:
+        if self.before is None:
+            return replace(self, value=None)
+        return replace(self, value=parse_stored_value(self.name, self.before), before=None)
+
+    def diff(self) -> Sides:
+        before = {}
+        if self.before is not None:
+            before[self.name] = self.before
+        after = {}
+        if self.value is not None:
+            after[self.name] = format_value(self.name, self.value)
+        if self.created:
+            return None, {"config": after}
+        return {"config": before}, {"config": after}
+
+
+@dataclass(frozen=True)
+class SetPassword(RoleChange):
+    """Set or remove a role's password. The password itself is never part of a plan.
+
+    Attributes:
+        clear: Whether the password is removed.
+        managed: Whether the manifest manages the stored password. If not, its removal is only reported.
+    """
+
+    role: RoleRef
+    source: str = field()
+    clear: bool = False
+    created: bool = False
+    external: bool = False
+    managed: bool = True
+
+    result_name = "alter_role"
+    only_adds = False
+
+    def to_sql(self, secret: str = MASK) -> Iterator[Any]:
+        """Yield the statement with the given secret or, by default, with a mask that is safe to display."""
+        if self.clear:
+            yield compose("ALTER ROLE {} PASSWORD {}", self.role, sql.Literal(None))
+        else:
+            yield compose("ALTER ROLE {} PASSWORD {}", self.role, sql.Literal(secret))
+
+    def describe_irreversible(self) -> str:
+        if self.clear:
+            return f"role {self.role.name} has no password"
+        return f"role {self.role.name} keeps its new password"
+
+    def diff(self) -> Sides:
+        after = {"password": "(removed)" if self.clear else "(changed)"}
+        if self.created:
+            return None, after
+        return {}, after

@@ -171,8 +171,8 @@ common/verifiers.py:
 common/problems.py:
   - fault: A line break in a name runs as a command of psql
     in: _shows
-    replace: return shows(char)
-    with: return char == "\n" or shows(char)
+    replace: return is_visible(char)
+    with: return char == "\n" or is_visible(char)
     tests: tests/unit/plugins/module_utils/_engine/rendering/test_psql_script.py::test_a_comment_stays_on_its_line
 
 common/read_file.py:
@@ -883,7 +883,7 @@ plugin_utils/_rendering/html/text.py:
   - fault: A role's name runs as script in the report page
     in: named
     replace: escaped(name)
-    with: visible(name)
+    with: escape_invisible(name)
     tests: tests/unit/plugins/module_utils/_engine/rendering/test_html_report.py::test_no_name_becomes_markup
 
 planner/checks/permissions/hints.py:

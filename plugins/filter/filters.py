@@ -14,12 +14,12 @@ from ansible.utils.display import Display
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.awx import find_problems
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.ldap import BadAnswer, make_manifest
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import judge_manifest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import evaluate_assertions
 
 
 def broken_guarantees(manifests: Mapping[str, str]) -> list[str]:
     try:
-        return judge_manifest(manifests)
+        return evaluate_assertions(manifests)
     except ManifestInvalid as invalid:
         raise AnsibleFilterError("; ".join(problem.text for problem in invalid.problems)) from None
 

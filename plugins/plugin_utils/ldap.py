@@ -18,8 +18,8 @@ from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import is_predefined
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import (
-    TEXTS,
-    Refused,
+    CHECKS,
+    InvalidValue,
     is_evaluated,
 )
 
@@ -100,8 +100,8 @@ def _find_name_problem(login: str, group_roles: Collection[str]) -> str | None:
     if is_evaluated(login):
         return "the name contains template syntax"
     try:
-        TEXTS["role"](login)
-    except Refused:
+        CHECKS["role"](login)
+    except InvalidValue:
         return "it is not a valid role name"
     return None
 

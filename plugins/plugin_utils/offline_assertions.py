@@ -23,12 +23,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
     ManifestInvalid,
-    add_lines,
+    add_line_numbers,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.signatures import (
+    list_argument_types,
     split_signature,
-    type_texts,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.versions import SUPPORTED_SERVERS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.expand import expand
@@ -56,12 +56,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_manifest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_declarations
 
 _DATABASE = "the database"
 
 
-def judge_manifest(files: Mapping[str, str]) -> list[str]:
+def evaluate_assertions(files: Mapping[str, str]) -> list[str]:
     """Return the violations that the manifest's own entries cause. Raises ManifestInvalid.
 
     ``files``: the texts of the files by their paths.
@@ -70,7 +70,7 @@ def judge_manifest(files: Mapping[str, str]) -> list[str]:
         {"file": path, "content": base64.b64encode(text.encode("utf-8")).decode("ascii")}
         for path, text in files.items()
     ]
-    declared = read_manifest({"manifest": parts}, Secrets())
+    declared = read_declarations({"manifest": parts}, Secrets())
     policy = expand(declared)
     if declared.report.problems:
         raise ManifestInvalid(declared.report.problems)
@@ -81,7 +81,7 @@ def judge_manifest(files: Mapping[str, str]) -> list[str]:
         raise ManifestInvalid(decision.problems)
     violations = find_violations(policy, PlannedAccess(state, decision).after, ObjectLinks())
     return [
-        f"{add_lines(violation.guarantee.source, policy.line_numbers)}: {violation.message}"
+        f"{add_line_numbers(violation.guarantee.source, policy.line_numbers)}: {violation.message}"
         for violation in violations
         # Only a server knows whether a table has row security.
         if violation.roles
@@ -157,7 +157,7 @@ def _imagine_objects(
             oid = oids[f"{schema}.{name}"] = next(numbers)
             signature = next(iter(split_signature(name)), None) if kind == "function" and name.endswith(")") else None
             if signature is not None:
-                for text in type_texts([name]):
+                for text in list_argument_types([name]):
                     types.setdefault(text, next(numbers))
                 arguments[oid] = tuple(types[text] or 0 for text in signature[1] if text in types)
                 items.append(Object(oid, signature[0], ", ".join(signature[1])))

@@ -58,7 +58,7 @@ def limit_summary_length(characters: int) -> None:
 
 
 def limit_result_size(size: int) -> None:
-    _replace(result, "LARGEST", size)
+    _replace(result, "MAX_RESULT_SIZE", size)
 
 
 def limit_termination_wait(seconds: int) -> None:

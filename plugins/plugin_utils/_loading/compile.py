@@ -15,15 +15,15 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from ...module_utils._engine.common.formatting import describe_value, join_path, show_value
 from ...module_utils._engine.common.problems import ManifestInvalid, Problem
 from ...module_utils._engine.common.secrets import Secrets
-from ...module_utils._engine.common.text_checks import describe, join, show
 from ...module_utils._engine.manifest.declarations import Declarations
 from ...module_utils._engine.manifest.expand import expand
 from ...module_utils._engine.manifest.passwords import add_passwords
 from ...module_utils._engine.manifest.policy_checks import check_memberships, check_retirements
 from ...module_utils._engine.model.policy import Policy
-from .sources import read_manifest
+from .sources import read_declarations
 
 
 def compile_policies(raw: Mapping[str, Any], secrets: Secrets) -> dict[str, Policy]:
@@ -38,14 +38,14 @@ def compile_policies(raw: Mapping[str, Any], secrets: Secrets) -> dict[str, Poli
         message = (
             "is empty"
             if databases == {}
-            else f"must be a dict with a manifest for each database, not {describe(databases)}"
+            else f"must be a dict with a manifest for each database, not {describe_value(databases)}"
         )
         raise ManifestInvalid([Problem(path="databases", message=message)])
     wrong = [name for name in databases if not isinstance(name, str) or not name]
     if wrong:
-        message = f"must be text, not {describe(wrong[0])}: quote it"
-        raise ManifestInvalid([Problem(path=join("databases", wrong[0]), message=message)])
-    declared = {name: read_manifest(raw, secrets, name) for name in databases}
+        message = f"must be text, not {describe_value(wrong[0])}: quote it"
+        raise ManifestInvalid([Problem(path=join_path("databases", wrong[0]), message=message)])
+    declared = {name: read_declarations(raw, secrets, name) for name in databases}
     policies = {name: expand(each) for name, each in declared.items()}
     _raise_problems(*declared.values())
 
@@ -67,7 +67,7 @@ def compile_policy(raw: Mapping[str, Any], secrets: Secrets | None = None) -> Po
     Secrets that are found on the way go into ``secrets``.
     """
     known = Secrets() if secrets is None else secrets
-    declared = read_manifest(raw, known)
+    declared = read_declarations(raw, known)
     policy = expand(declared, raw.get("passwords"))
     if declared.report.problems:
         raise ManifestInvalid(declared.report.problems)
@@ -89,7 +89,7 @@ def _add_roles(shared: Declarations, declared: Declarations) -> None:
         if first is not None and not role.generated and replace(role, source=first.source) == first:
             continue  # Exports of several databases have the same roles.
         if role.generated and first is not None and first != role:
-            message = f"{show(role.name)} is also generated in {first.source}, and databases share their roles"
+            message = f"{show_value(role.name)} is also generated in {first.source}, and databases share their roles"
             shared.report.add(role.source, message, role=role.name, hint="Give one of them another role_pattern.")
         elif not role.external:
             shared.add_role(role)

@@ -13,9 +13,9 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ...module_utils._engine.common.formatting import show_value
 from ...module_utils._engine.common.problems import MISSING_LIBRARY
 from ...module_utils._engine.common.secrets import Secrets
-from ...module_utils._engine.common.text_checks import show
 from ...module_utils._engine.manifest.builder import Builder
 from ...module_utils._engine.manifest.declarations import Declarations
 from ...module_utils._engine.manifest.manifest_validator import ManifestValidator
@@ -25,7 +25,7 @@ from ...module_utils._engine.tasks.specs.reconcile import MODULE_OPTIONS
 from . import yaml_documents
 from .document import Document
 from .file_set import Files
-from .foreign.formats import NATIVE, format_of
+from .foreign.formats import NATIVE, detect_format
 from .foreign.sources import add_foreign
 from .foreign.targets import check_whereabouts
 
@@ -33,7 +33,7 @@ from .foreign.targets import check_whereabouts
 _MANIFEST = {
     "options": SECTIONS,
     "refused": {
-        name: f"{show(name)} is an option of the module, not a section of a manifest" for name in MODULE_OPTIONS
+        name: f"{show_value(name)} is an option of the module, not a section of a manifest" for name in MODULE_OPTIONS
     },
 }
 
@@ -55,11 +55,15 @@ def add_files(
         path = file["file"]
         if "error" in file:
             # A manifest itself in the place of a path may hold a password.
-            shown = show(path if len(path) < 60 else os.path.basename(path)) if len(path.split()) == 1 else "this text"
+            shown = (
+                show_value(path if len(path) < 60 else os.path.basename(path))
+                if len(path.split()) == 1
+                else "this text"
+            )
             report.add("manifest", f"{shown} {file['error']}")
             declared.mark_incomplete()
         elif path in contents:
-            report.add("manifest", f"{show(path)} is listed twice")
+            report.add("manifest", f"{show_value(path)} is listed twice")
         else:
             try:
                 contents[path] = base64.b64decode(file["content"])
@@ -67,7 +71,7 @@ def add_files(
                 report.add("manifest", "must be a path or a dict with sections")
     file_set = Files(declared, raw, secrets, contents)
     for path, documents in file_set.read_all(list(contents)).items():
-        kind = format_of(documents[0].content)
+        kind = detect_format(documents[0].content)
         if kind == NATIVE:
             _add_native(file_set, documents[0])
         else:

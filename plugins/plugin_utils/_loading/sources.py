@@ -11,15 +11,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from ...module_utils._engine.common.formatting import describe_value, join_path
 from ...module_utils._engine.common.secrets import Secrets
-from ...module_utils._engine.common.text_checks import describe, join
 from ...module_utils._engine.manifest.declarations import Declarations
 from ...module_utils._engine.manifest.sections import add_sections
 from .file_sources import add_files
 from .parts import is_file, list_parts
 
 
-def read_manifest(raw: Mapping[str, Any], secrets: Secrets, database: str | None = None) -> Declarations:
+def read_declarations(raw: Mapping[str, Any], secrets: Secrets, database: str | None = None) -> Declarations:
     """Return what is declared, with a report of all that is wrong.
 
     Secrets in files go into ``secrets`` before anything is judged.
@@ -29,7 +29,7 @@ def read_manifest(raw: Mapping[str, Any], secrets: Secrets, database: str | None
     report = declared.report
     parts = _name_parts("manifest", raw.get("manifest"))
     if database is not None:
-        parts += _name_parts(join("databases", database), raw["databases"][database])
+        parts += _name_parts(join_path("databases", database), raw["databases"][database])
     files = [part for _path, part in parts if is_file(part)]
     for path, part in parts or [("manifest", None)]:
         if isinstance(part, Mapping) and not is_file(part):
@@ -37,7 +37,9 @@ def read_manifest(raw: Mapping[str, Any], secrets: Secrets, database: str | None
             add_sections(declared, part, "" if path == "manifest" else path)
             continue
         if not is_file(part):
-            message = "is required" if part is None else f"must be a path or a dict with sections, not {describe(part)}"
+            message = (
+                "is required" if part is None else f"must be a path or a dict with sections, not {describe_value(part)}"
+            )
             report.add(path, message)
         else:
             continue

@@ -18,14 +18,15 @@ except ImportError:
 else:
     HAS_YAML = True
 
+from ...module_utils._engine.common.formatting import RawNumber, join_path, show_value
 from ...module_utils._engine.common.suggestions import Suggester
-from ...module_utils._engine.common.text_checks import TEMPLATE, Unplain, join, show
+from ...module_utils._engine.common.text_checks import TEMPLATE
 from ...module_utils._engine.manifest.spec import SECTIONS
 from ...module_utils._engine.tasks.specs.reconcile import MODULE_OPTIONS
 from ...module_utils._engine.validation.fields import BROKEN
 from ...module_utils._engine.validation.report import Report
 from .document import Document
-from .foreign.formats import BESIDE, MARKS, title_of
+from .foreign.formats import FOREIGN_KEYS, IGNORED_KINDS, format_title
 
 _TAG = "tag:yaml.org,2002:"
 #: How many values aliases may add. A few lines of them can stand for more than any memory holds.
@@ -105,7 +106,7 @@ def _is_empty(node: Any) -> bool:
 def _is_something_else(node: Any) -> bool:
     """Whether a mapping has no key of a manifest. Its own keys may be secrets, so no message shows them."""
     keys = _scalars(node, any_value=True)
-    known = Suggester([*MARKS, *SECTIONS, *MODULE_OPTIONS])
+    known = Suggester([*FOREIGN_KEYS, *SECTIONS, *MODULE_OPTIONS])
     return bool(keys) and not any(known.nearest(key) for key in keys)
 
 
@@ -118,7 +119,7 @@ def _title(node: Any) -> str | None:
     for key, value in node.value:
         if isinstance(key, yaml.ScalarNode) and key.value == "metadata":
             named = _scalars(value)
-    return title_of(top["kind"], named.get("name"))
+    return format_title(top["kind"], named.get("name"))
 
 
 def _scalars(node: Any, any_value: bool = False) -> dict[str, Any]:
@@ -222,9 +223,9 @@ class _Reader:
             return node.value
         if tag == "int":
             # Python refuses to convert thousands of digits; no number of a manifest has more than ten.
-            return int(node.value) if re.fullmatch(r"0|-?[1-9][0-9]{0,29}", node.value) else Unplain(node.value)
+            return int(node.value) if re.fullmatch(r"0|-?[1-9][0-9]{0,29}", node.value) else RawNumber(node.value)
         if tag == "float":
-            return Unplain(node.value)
+            return RawNumber(node.value)
         if tag in ("bool", "null", "timestamp"):
             try:
                 return self._loader.construct_object(node)
@@ -254,8 +255,8 @@ class _Reader:
             line = key_node.start_mark.line + 1
             if key in lines:
                 self._refuse(
-                    join(path, "on" if key is True else key),
-                    f"duplicate key {show(key)} (lines {lines[key]} and {line}): YAML would silently take the last",
+                    join_path(path, "on" if key is True else key),
+                    f"duplicate key {show_value(key)} (lines {lines[key]} and {line}): YAML would silently take the last",
                 )
                 continue
             lines[key] = line
@@ -270,7 +271,7 @@ class _Reader:
             key = self._scalar(key_node, key_node.tag[len(_TAG) :], path)
             if key is not BROKEN:
                 look = self._passed_over if key in unread else self.value
-                result[key] = look(value_node, join(path, "on" if key is True else key))
+                result[key] = look(value_node, join_path(path, "on" if key is True else key))
         # Where no key was usable, it was no mapping: most likely {{ a template }} without quotes.
         return BROKEN if unusable and not result else result
 
@@ -280,7 +281,7 @@ def _unread_keys(node: Any, path: str) -> frozenset[str]:
     if path.endswith((".metadata", ": metadata")):
         return frozenset({"annotations"})
     top = _scalars(node)
-    if top.get("apiVersion") == "v1" and top.get("kind", "").replace("List", "") in BESIDE:
+    if top.get("apiVersion") == "v1" and top.get("kind", "").replace("List", "") in IGNORED_KINDS:
         return frozenset(key.value for key, _value in node.value if key.value not in (*top, "metadata"))
     return frozenset()
 

@@ -22,8 +22,9 @@ from typing import (
     Optional,
 )
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.names import is_valid_label
+
 from ...module_utils._engine.common.grouping import group_by
-from ...module_utils._engine.common.names import holds
 from ...module_utils._engine.common.problems import join_names
 from ...module_utils._engine.common.text_checks import is_evaluated
 from ...module_utils._engine.common.yaml_text import Entry
@@ -359,7 +360,7 @@ class _Answers:
             self._changes[f"{rule}: delete", end][where].add(privilege)
             if revokes and role in self._additive:
                 self._add_line(decision, item, place)
-        elif not all(part is None or holds(part) for part in (role, schema, name, *columns)):
+        elif not all(part is None or is_valid_label(part) for part in (role, schema, name, *columns)):
             self._fixed[f"{begin} has", ", and no manifest can hold this name"][where].add(privilege)
         else:
             self._add_line(decision, item, place)
@@ -380,7 +381,7 @@ class _Answers:
                 self._moves[f"{rule}: delete {group}"] = None
             else:
                 self._moves[f"memberships: list all members of {group} except {member}, with exclusive: true"] = None
-        elif all(map(holds, (group, *(item["role"] for item in self._in_group[group])))):
+        elif all(map(is_valid_label, (group, *(item["role"] for item in self._in_group[group])))):
             self._members[group][member] = decision
         else:
             self._fixed[f"no. {decision.number}: no manifest can hold a name among the members:", ""][

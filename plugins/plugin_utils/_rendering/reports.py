@@ -15,8 +15,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
+    add_line_numbers,
+    escape_invisible,
+)
+
 from ...module_utils._engine.common.failure import Failure
-from ...module_utils._engine.common.problems import add_lines, visible
 from ...module_utils._engine.common.read_file import read_whole
 from ...module_utils._engine.common.yaml_text import to_yaml
 from ...module_utils._engine.result.report.review import FORMAT, Item, write_loans, write_table
@@ -85,7 +89,9 @@ def write_review(base: str, report: Mapping[str, Any]) -> list[str]:
     if not content or (reviewed is not None and reviewed.get("table") == _hash(content)):
         ends = {rule: f"{rule}, until {day}" for rule, day in days.items()}
         lines = review["line_numbers"]
-        named = [{**item, "rule": add_lines(ends.get(item["rule"], item["rule"] or ""), lines)} for item in items]
+        named = [
+            {**item, "rule": add_line_numbers(ends.get(item["rule"], item["rule"] or ""), lines)} for item in items
+        ]
         text = write_table(named)
         about = {name: review[name] for name in ("database", "system_identifier", "time", "usage_since")}
         about.update(format=FORMAT)
@@ -137,7 +143,7 @@ def _answer(
     for title, found in notes:
         if found:
             text += f"\n# {title}\n" + "".join(
-                f"# - {visible(add_lines(note, review['line_numbers']))}\n" for note in found
+                f"# - {escape_invisible(add_line_numbers(note, review['line_numbers']))}\n" for note in found
             )
     write("output_dir", paths[1], text)
     count = f"{len(decisions)} decision{'' if len(decisions) == 1 else 's'}"

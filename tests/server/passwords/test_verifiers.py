@@ -103,7 +103,7 @@ def split_field(text: str, delimiter: str, version: int) -> tuple[str, str]:
 
 def is_stored(text: str, version: int) -> bool:
     """Return whether this version accepts the text as a verifier. Versions only differ in how they split fields."""
-    if verifiers.verifier_kind(text) == "md5":
+    if verifiers.detect_verifier_kind(text) == "md5":
         return True
     scheme, rest = split_field(text, "$", version)
     count, rest = split_field(rest, ":", version)
@@ -116,7 +116,7 @@ def is_stored(text: str, version: int) -> bool:
 
 def compare_with_server(server: Cluster, text: str) -> bool:
     """Check that module and server agree. Return whether the server stores the text unchanged."""
-    kind = verifiers.verifier_kind(text)
+    kind = verifiers.detect_verifier_kind(text)
     if server.version >= 18 and is_stored(text, 18) and len(text) > 512:
         with pytest.raises(psycopg.errors.ProgramLimitExceeded):
             store_password(server, text)
@@ -127,14 +127,14 @@ def compare_with_server(server: Cluster, text: str) -> bool:
     assert stored or kind is None, ascii(text)
     if stored and kind is None:
         # Some versions accept it. The module refuses it, even as a plain password.
-        assert verifiers.problem_of(text, ROLE)
+        assert verifiers.find_password_problem(text, ROLE)
     return stored
 
 
 def test_similar_texts_are_classified_like_on_the_server(server: Cluster) -> None:
     with create_role(server):
         stored = [text for text in NEAR if compare_with_server(server, text)]
-    agreed = {text for text in NEAR if verifiers.verifier_kind(text)}
+    agreed = {text for text in NEAR if verifiers.detect_verifier_kind(text)}
     assert len(agreed) > 20 and len(NEAR) - len(agreed) > 90
     # Each version accepts some texts that others refuse.
     assert agreed < set(stored)
@@ -199,11 +199,11 @@ def test_verifier_of_an_empty_password_is_recognized(server: Cluster) -> None:
             (format_verifier("10", server=checked), True),
             (format_verifier("10", stored=stored), False),
             (format_verifier("11", stored=stored, server=checked), False),
-            (verifiers.md5_of("", ROLE), True),
-            (verifiers.md5_of("", "somebody else"), False),
+            (verifiers.compute_md5_verifier("", ROLE), True),
+            (verifiers.compute_md5_verifier("", "somebody else"), False),
         ]:
             assert (store_password(server, text) is None) is empty
-            assert bool(verifiers.problem_of(text, ROLE)) is empty
+            assert bool(verifiers.find_password_problem(text, ROLE)) is empty
 
 
 def test_unusual_verifiers_work_for_login(server: Cluster) -> None:
@@ -216,7 +216,7 @@ def test_unusual_verifiers_work_for_login(server: Cluster) -> None:
         for count in ("1", "4096", "+4096", " 4096", "04096"):
             for salt, decoded in salts.items():
                 text = format_verifier(count, salt, *map(encode, compute_keys(PASSWORD, decoded, int(count))))
-                assert verifiers.problem_of(text, ROLE) is None
+                assert verifiers.find_password_problem(text, ROLE) is None
                 assert store_password(server, text) == text
                 psycopg.connect(**address, password=PASSWORD).close()
                 with pytest.raises(psycopg.OperationalError):
@@ -284,7 +284,7 @@ def test_module_and_server_hash_equally(server: Cluster, encryption: str) -> Non
     @given(st.text(LETTERS, min_size=1, max_size=12))
     def check(text: str) -> None:
         stored = store_password(server, text)
-        assert verifiers.verifier_kind(stored) == encryption
+        assert verifiers.detect_verifier_kind(stored) == encryption
         assert verifiers.matches(text, stored, ROLE) is True
         assert verifiers.matches(text + "x", stored, ROLE) is False
 

@@ -25,8 +25,8 @@ import psycopg
 from ansible.module_utils import basic
 from ansible.module_utils.common import warnings as ansible_warnings
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.formatting import join_path
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import MASK
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import join
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.module import run_module
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import (
@@ -253,7 +253,7 @@ def path_exists(value: Any, path: str) -> bool:
     rest = path.removeprefix(".")
     for key, item in value.items():
         # YAML reads an unquoted on as true.
-        shown = "on" if str(key).lower() == "true" and rest.startswith("on") else join("", key)
+        shown = "on" if str(key).lower() == "true" and rest.startswith("on") else join_path("", key)
         below = rest[len(shown) :]
         if rest.startswith(shown) and below[:1] in ("", ".", "[") and path_exists(item, below):
             return True

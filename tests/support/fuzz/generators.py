@@ -88,7 +88,7 @@ def valid_values(option: dict[str, Any]) -> st.SearchStrategy[Any]:
     if kind == "raw" and "of_dict" not in option:
         return st.one_of(st.just({}), st.dictionaries(st.text(max_size=3), st.just({"digest": "sha256:0"}), max_size=2))
     if kind == "raw":
-        return st.one_of(st.sampled_from(TEXTS[option["judge"]]), valid_entries(option["of_dict"]))
+        return st.one_of(st.sampled_from(TEXTS[option["check"]]), valid_entries(option["of_dict"]))
     if kind == "dict" and "values" in option:
         return st.dictionaries(st.sampled_from(TEXTS["profile_name"]), valid_entries(option["values"]), max_size=2)
     if kind == "dict" and option.get("settings"):
@@ -100,7 +100,7 @@ def valid_values(option: dict[str, Any]) -> st.SearchStrategy[Any]:
         return st.dictionaries(st.sampled_from(ROLES), st.sampled_from(TEXTS["password"]), max_size=2)
     if kind == "path":
         return st.just("/nonexistent/file")
-    return st.sampled_from(TEXTS.get(option.get("judge"), TEXTS[None]))
+    return st.sampled_from(TEXTS.get(option.get("check"), TEXTS[None]))
 
 
 def valid_entries(options: dict[str, Any]) -> st.SearchStrategy[dict[str, Any]]:

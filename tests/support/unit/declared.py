@@ -12,13 +12,13 @@ from typing import Any
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_manifest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_declarations
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import as_arguments
 
 
 def read(raw: Mapping[str, Any]) -> Declarations:
     """Return what the module's arguments declare, or raise ManifestInvalid."""
-    declared = read_manifest(as_arguments(raw), Secrets())
+    declared = read_declarations(as_arguments(raw), Secrets())
     if declared.report.problems:
         raise ManifestInvalid(declared.report.problems)
     return declared

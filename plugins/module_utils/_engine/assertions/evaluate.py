@@ -18,7 +18,7 @@ from ..access.grants import OWNS
 from ..access.role_sets import AFTER_SELF_GRANT, IMMEDIATE, PUBLIC_BIT, RoleSet, list_bits
 from ..common.patterns import matches, matches_any
 from ..common.privileges import ALL, COVERS, PUBLIC
-from ..common.problems import add_lines
+from ..common.problems import add_line_numbers
 from ..model.memberships import MembershipChain, Memberships
 from ..model.policy import Assertion, GrantEntry, Policy
 from .links import ObjectLinks
@@ -150,7 +150,7 @@ class _Evaluator:
             for predicate in _merge_privileges(list(texts)) if label else texts:
                 objects[route, predicate] += [label] if label else []
         for (route, predicate), labels in objects.items():
-            entry = f", see {add_lines(route.entry, self._policy.line_numbers)}" if route.entry else ""
+            entry = f", see {add_line_numbers(route.entry, self._policy.line_numbers)}" if route.entry else ""
             names = tuple(sorted(labels))
             for chain, members in self._group_by_chain(route.roles, route.holder).items():
                 yield Violation(guarantee, tuple(members), predicate, names, chain + route.reason + entry, route.new)

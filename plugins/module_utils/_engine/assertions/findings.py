@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from ..common.driver import Connection
-from ..common.problems import Problem, add_lines
+from ..common.problems import Problem, add_line_numbers
 from ..model.policy import Policy
 from ..planner.projection.access import PlannedAccess
 from .evaluate import NAMES_PER_MESSAGE, Violation, find_unknown, find_violations
@@ -67,7 +67,7 @@ def _list_warnings(violations: Sequence[Violation], policy: Policy) -> list[str]
     warnings: list[str] = []
     room = _WARNING_SIZE
     for part in parts:
-        warning = f"{part.message} ({add_lines(part.guarantee.source, policy.line_numbers)})"
+        warning = f"{part.message} ({add_line_numbers(part.guarantee.source, policy.line_numbers)})"
         room -= len(warning)
         if room < 0:
             warnings.append(f"assertion failed: INCOMPLETE: showing {len(warnings)} of {len(parts)} violations")

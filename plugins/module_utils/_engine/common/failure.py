@@ -14,16 +14,16 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Callable
 
-from .problems import LONGEST_TEXT, Problem, find_line, shortened, visible
-from .summary import summary
+from .problem_summary import summarize_problems
+from .problems import MAX_TEXT_LENGTH, Problem, escape_invisible, find_line, truncate_text
 
 #: The most characters of a serialized result. AWX drops the result of an event with more than 700,000.
-LARGEST = 500_000
+MAX_RESULT_SIZE = 500_000
 
 #: The most characters of the lists of a failed result, as JSON.
-LARGEST_PROBLEMS = 250_000
-LARGEST_PLAN = 150_000
-LARGEST_SQL = 50_000
+MAX_PROBLEMS_SIZE = 250_000
+MAX_PLAN_SIZE = 150_000
+MAX_SQL_SIZE = 50_000
 
 
 class Failure(Exception):
@@ -68,7 +68,7 @@ class Failure(Exception):
     def text(self) -> str:
         """The message with all its lines and the hint. Line breaks in names are escaped."""
         hint = [f"Hint: {self.hint}"] if self.hint and self.hint not in self.message else []
-        return "\n".join(map(visible, (self.message, *self.more, *hint)))
+        return "\n".join(map(escape_invisible, (self.message, *self.more, *hint)))
 
     def _with(self, **changes: Any) -> Failure:
         return Failure(**{**vars(self), **changes})
@@ -151,18 +151,18 @@ class Failure(Exception):
         A failure without problems is one itself.
         """
         problems = self.problems or (Problem(message=self.message, hint=self.hint, code=self.code),)
-        shown = _fitting([problem.as_dict() for problem in problems], LARGEST_PROBLEMS)
+        shown = _fitting([problem.as_dict() for problem in problems], MAX_PROBLEMS_SIZE)
         left = len(problems) - len(shown)
         if left:
             more = f"{left} more problem{'s are' if left > 1 else ' is'} not shown: correct these first"
             shown.append(Problem(message=more).as_dict())
-        result: dict[str, Any] = {"error_code": self.code, "problems": shown, "sql": _fitting(self.sql, LARGEST_SQL)}
+        result: dict[str, Any] = {"error_code": self.code, "problems": shown, "sql": _fitting(self.sql, MAX_SQL_SIZE)}
         if self.cause:
             result.update(committed_databases=list(self.databases), cause=self.cause)
         texts = {"sqlstate": self.sqlstate, "statement": self.statement, "detail": self.detail, "hint": self.hint}
-        result.update({name: shortened(text, LONGEST_TEXT) for name, text in texts.items() if text is not None})
+        result.update({name: truncate_text(text, MAX_TEXT_LENGTH) for name, text in texts.items() if text is not None})
         if self.plan is not None:
-            result["planned_sql"] = _fitting(self.plan, LARGEST_PLAN)
+            result["planned_sql"] = _fitting(self.plan, MAX_PLAN_SIZE)
         if left or len(result.get("planned_sql", ())) < len(self.plan or ()) or len(result["sql"]) < len(self.sql):
             result["truncated"] = True
         return result
@@ -187,7 +187,7 @@ def as_failure(
     ``database`` is the one in which hints have to be followed.
     """
     distinct = list(dict.fromkeys(problems))
-    message, *more = summary(distinct, database)
+    message, *more = summarize_problems(distinct, database)
     return Failure(code or distinct[0].code, message, problems=distinct, plan=plan, more=more)
 
 

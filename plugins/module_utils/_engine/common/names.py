@@ -13,35 +13,37 @@ from typing import Any
 
 from .patterns import is_pattern
 from .signatures import split_signature
-from .text_checks import TEXTS, Refused, is_evaluated
+from .text_checks import CHECKS, InvalidValue, is_evaluated
 
 
-def fits(text: str, judge: str) -> bool:
+def is_valid_in_manifest(text: str, judge: str) -> bool:
     """Whether a manifest can hold this text at a place that is judged so (``TEXTS``), and Ansible leaves it alone."""
     if is_evaluated(text):
         return False
     try:
-        TEXTS[judge](text)
-    except Refused:
+        CHECKS[judge](text)
+    except InvalidValue:
         return False
     return True
 
 
 def can_be_named(name: str) -> bool:
     """Return whether a line can name this object or schema, and means nothing else by it."""
-    return not is_pattern(name) and fits(name, "name")
+    return not is_pattern(name) and is_valid_in_manifest(name, "name")
 
 
-def holds(label: str) -> bool:
+def is_valid_label(label: str) -> bool:
     """Return whether a manifest can hold the name of a role, schema or object, or the signature of a routine."""
-    return can_be_named(label) or routine_fits(label, label.partition("(")[0])
+    return can_be_named(label) or is_valid_routine_label(label, label.partition("(")[0])
 
 
-def routine_fits(label: str, name: str) -> bool:
+def is_valid_routine_label(label: str, name: str) -> bool:
     """Whether a rule can name this routine: its signature is read as just that name and its arguments."""
     if is_evaluated(label) or is_pattern(label) or ")" in name or name != name.strip() or name.startswith('"'):
         return False
-    return fits(name, "name") and next((read for read, _arguments in split_signature(label)), None) == name
+    return (
+        is_valid_in_manifest(name, "name") and next((read for read, _arguments in split_signature(label)), None) == name
+    )
 
 
 def describe_object(kind: str, schema: str | None, name: str | None, columns: Iterable[str] = ()) -> dict[str, Any]:

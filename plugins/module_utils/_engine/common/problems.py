@@ -15,16 +15,16 @@ from typing import Any
 
 MANIFEST_INVALID = "manifest_invalid"
 MISSING_LIBRARY = "missing_library"
-MISSING_RIGHT = "insufficient_privilege"
+INSUFFICIENT_PRIVILEGE = "insufficient_privilege"
 
 #: The most characters of a path, or of a role's or an object's name, in a result.
-LONGEST_NAME = 500
+MAX_NAME_LENGTH = 500
 
 #: The most characters of another text in a result.
-LONGEST_TEXT = 10_000
+MAX_TEXT_LENGTH = 10_000
 
 #: Lists in messages name this many objects and count the rest.
-NAMED = 20
+MAX_LISTED_NAMES = 20
 
 
 @dataclass(frozen=True)
@@ -60,13 +60,13 @@ class Problem:
     def as_dict(self) -> dict[str, Any]:
         """Return the problem as the module's result has it in ``problems``."""
         return {
-            "path": shortened(self.path, LONGEST_NAME),
+            "path": truncate_text(self.path, MAX_NAME_LENGTH),
             "file": self.file,
             "line": self.line,
-            "role": shortened(self.role, LONGEST_NAME),
-            "object": shortened(self.object, LONGEST_NAME),
-            "message": shortened(visible(self.message), LONGEST_TEXT),
-            "hint": None if self.hint is None else shortened(visible(self.hint), LONGEST_TEXT),
+            "role": truncate_text(self.role, MAX_NAME_LENGTH),
+            "object": truncate_text(self.object, MAX_NAME_LENGTH),
+            "message": truncate_text(escape_invisible(self.message), MAX_TEXT_LENGTH),
+            "hint": None if self.hint is None else truncate_text(escape_invisible(self.hint), MAX_TEXT_LENGTH),
         }
 
 
@@ -79,7 +79,7 @@ def find_line(path: str | None, lines: Mapping[str, int]) -> int | None:
     return None
 
 
-def add_lines(text: str, lines: Mapping[str, int]) -> str:
+def add_line_numbers(text: str, lines: Mapping[str, int]) -> str:
     """Return a text with the line of each entry of a manifest that it names."""
 
     def write(match: re.Match[str]) -> str:
@@ -107,25 +107,25 @@ class ManifestInvalid(Exception):
 _BLANK = re.compile("[\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u2800\u3164\ufe00-\ufe0f\uffa0\U000e0100-\U000e01ef]")
 
 
-def shows(text: str) -> bool:
+def is_visible(text: str) -> bool:
     """Return whether a reader sees each character of a text."""
     return text.isprintable() and (text.isascii() or not _BLANK.search(text))
 
 
-def visible(text: str) -> str:
+def escape_invisible(text: str) -> str:
     """Return a text on one line with all invisible characters escaped.
 
     A name can hold characters that control a terminal, end a line or reverse the direction of the text around it. It
     can also hold bytes that are not UTF-8.
     """
-    if shows(text):
+    if is_visible(text):
         return text
     return "".join(char if _shows(char, before) else _escaped(char) for before, char in zip(f" {text}", text))
 
 
 def _shows(char: str, before: str) -> bool:
     # Joiners shape emoji and the letters of some scripts.
-    return shows(char) or (char in "\u200c\u200d" and before > "\u0590")
+    return is_visible(char) or (char in "\u200c\u200d" and before > "\u0590")
 
 
 def _escaped(char: str) -> str:
@@ -134,13 +134,15 @@ def _escaped(char: str) -> str:
     return known or (f"\\u{number:04x}" if number < 0x10000 else f"\\U{number:08x}")
 
 
-def join_names(names: Sequence[str], count: int | None = None, *, most: int = NAMED, comma: str = ", ") -> str:
+def join_names(
+    names: Sequence[str], count: int | None = None, *, most: int = MAX_LISTED_NAMES, comma: str = ", "
+) -> str:
     """Join the first names, and say how many are left out. ``count``: of how many, if ``names`` does not have all."""
     shown = names[:most]
     rest = (len(names) if count is None else count) - len(shown)
     return comma.join(shown) + (f" and {rest} more" if rest > 0 else "")
 
 
-def shortened(text: str | None, longest: int) -> str | None:
+def truncate_text(text: str | None, longest: int) -> str | None:
     """Return a text that fits into a result. Only unusual input makes one so long."""
     return text if text is None or len(text) <= longest else f"{text[:longest]}..."

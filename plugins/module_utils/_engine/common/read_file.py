@@ -13,7 +13,7 @@ import os
 import stat
 
 #: The most bytes of a file. A manifest with 100,000 rules has about half as many.
-LARGEST_FILE = 32 * 1024 * 1024
+MAX_FILE_SIZE = 32 * 1024 * 1024
 
 
 def is_inside(path: str, folder: str) -> bool:
@@ -24,7 +24,7 @@ def is_inside(path: str, folder: str) -> bool:
         return True
 
 
-def read_whole(path: str, largest: int = LARGEST_FILE) -> tuple[bytes, os.stat_result]:
+def read_whole(path: str, largest: int = MAX_FILE_SIZE) -> tuple[bytes, os.stat_result]:
     """Return the content and the attributes of an ordinary file of at most ``largest`` bytes.
 
     Raises OSError for anything else, and ValueError for a path that no file can have.

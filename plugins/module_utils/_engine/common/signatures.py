@@ -108,7 +108,7 @@ def _join(tokens: list[str]) -> str:
     return text
 
 
-def type_texts(names: Iterable[str]) -> list[str]:
+def list_argument_types(names: Iterable[str]) -> list[str]:
     """Return the text of every type in these signatures, each once."""
     texts = {argument for name in names for _routine, arguments in split_signature(name) for argument in arguments}
     return sorted(texts)

@@ -11,7 +11,7 @@ from __future__ import annotations
 import difflib
 from collections.abc import Iterable
 
-from .text_checks import show
+from .formatting import show_value
 
 #: How many comparisons the search for nearest names may cost for one set of names: a second or two.
 _SUGGESTIONS = 50000
@@ -45,4 +45,4 @@ class Suggester:
     def hint(self, name: str) -> str:
         """Return ``; did you mean 'x'?`` or nothing."""
         near = self.nearest(name)
-        return f"; did you mean {show(near)}?" if near is not None else ""
+        return f"; did you mean {show_value(near)}?" if near is not None else ""

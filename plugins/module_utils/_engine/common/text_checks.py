@@ -10,12 +10,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
-from datetime import date, datetime, timedelta, timezone
+from datetime import datetime, timedelta, timezone
 from typing import Any, Callable
 
 from . import privileges
 from .durations import parse_duration
+from .formatting import show_value
 from .patterns import is_pattern
 from .timestamps import INFINITY, LATEST_EXPIRY, Timestamp
 
@@ -31,18 +31,8 @@ TEMPLATE = re.compile(r"\{\{|\{%")
 #: What makes Ansible evaluate a text. After a first line with ``#jinja2:`` any character can begin a template.
 _EVALUATED = re.compile(r"\{[{%#]|\A#jinja2:")
 
-#: How much of a value a message shows.
-_SHOWN = 70
 
-
-@dataclass(frozen=True)
-class Unplain:
-    """A YAML number that is not written in plain decimal, as it was written."""
-
-    text: str
-
-
-class Refused(Exception):
+class InvalidValue(Exception):
     """A text that is not what it should be."""
 
 
@@ -51,49 +41,14 @@ def is_evaluated(text: str) -> bool:
     return _EVALUATED.search(text) is not None
 
 
-def show(value: Any) -> str:
-    """A value as messages print it."""
-    if isinstance(value, bool):
-        return "true" if value else "false"
-    if value is None:
-        return "null"
-    if isinstance(value, date):
-        return value.isoformat()
-    text = value if isinstance(value, str) else value.text if isinstance(value, Unplain) else str(value)
-    if len(text) > _SHOWN:
-        text = text[:_SHOWN] + "..."
-    return repr(text) if isinstance(value, str) else text
-
-
-def describe(value: Any, *, secret: bool = False) -> str:
-    """What a value is, in words, and the value itself where it is short and no secret."""
-    if value is None:
-        return "null"
-    if isinstance(value, Mapping):
-        return "a dict"
-    if isinstance(value, (list, tuple)):
-        return "a list"
-    if isinstance(value, bool):
-        kind = "boolean"
-    elif isinstance(value, (int, float, Unplain)):
-        kind = "number"
-    elif isinstance(value, date):
-        kind = "date"
-    else:
-        kind = "text"
-    if secret:
-        return "text" if kind == "text" else f"a {kind}"
-    return f"the {kind} {show(value)}"
-
-
 def check_text(text: str) -> str:
     """Return a text that PostgreSQL can hold."""
     if "\0" in text:
-        raise Refused("must not contain a NUL character")
+        raise InvalidValue("must not contain a NUL character")
     try:
         text.encode("utf-8")
     except UnicodeEncodeError:
-        raise Refused("is not valid Unicode text") from None
+        raise InvalidValue("is not valid Unicode text") from None
     return text
 
 
@@ -101,28 +56,30 @@ def check_name(text: str) -> str:
     """Return a name that PostgreSQL can hold."""
     size = len(_not_empty(text).encode("utf-8"))
     if size > NAME_BYTES:
-        raise Refused(f"{show(text)} is {size} bytes long, and PostgreSQL's names have at most {NAME_BYTES}")
+        raise InvalidValue(f"{show_value(text)} is {size} bytes long, and PostgreSQL's names have at most {NAME_BYTES}")
     return text
 
 
 def _not_empty(text: str) -> str:
     if not text:
-        raise Refused("must not be empty")
+        raise InvalidValue("must not be empty")
     return check_text(text)
 
 
 def check_declared_role(text: str) -> str:
     """Return a name that a role can have."""
     if text.lower() in ("public", "none"):
-        raise Refused(f"{show(text)} is a reserved word, no role can have this name")
+        raise InvalidValue(f"{show_value(text)} is a reserved word, no role can have this name")
     return check_name(text)
 
 
 def _role(text: str) -> str:
     if re.fullmatch(r"[\w.-]*\*[\w.*-]*", text):
-        raise Refused(f"{show(text)} is a pattern, and a new role with such a name would get this, too: write names")
+        raise InvalidValue(
+            f"{show_value(text)} is a pattern, and a new role with such a name would get this, too: write names"
+        )
     if text.lower() == "public":
-        raise Refused(f"{show(text)} is the pseudo-role PUBLIC, which can only be a grantee")
+        raise InvalidValue(f"{show_value(text)} is the pseudo-role PUBLIC, which can only be a grantee")
     return check_declared_role(text)
 
 
@@ -134,7 +91,7 @@ def _grantee(text: str) -> str:
 
 def _schema(text: str) -> str:
     if text == "*":
-        raise Refused("'*' is only for an object's name, a rule reaches one schema")
+        raise InvalidValue("'*' is only for an object's name, a rule reaches one schema")
     return check_name(text)
 
 
@@ -144,21 +101,25 @@ def _schema_pattern(text: str) -> str:
 
 def _declared_schema(text: str) -> str:
     if text == privileges.STORE_SCHEMA:
-        raise Refused(f"{show(text)} is where this collection keeps its notes, and it is not managed")
+        raise InvalidValue(f"{show_value(text)} is where this collection keeps its notes, and it is not managed")
     if privileges.is_system_schema(text) and not is_pattern(text):
-        raise Refused(f"{show(text)} is reserved for PostgreSQL's own schemas: lines may name objects in it, no more")
+        raise InvalidValue(
+            f"{show_value(text)} is reserved for PostgreSQL's own schemas: lines may name objects in it, no more"
+        )
     return _schema_pattern(text)
 
 
 def _column(text: str) -> str:
     if text == "*":
-        raise Refused("'*' is only for an object's name: write the columns, or leave them out for the whole object")
+        raise InvalidValue(
+            "'*' is only for an object's name: write the columns, or leave them out for the whole object"
+        )
     return check_name(text)
 
 
 def _pattern(text: str) -> str:
     if len(text) > PATTERN_CHARACTERS:
-        raise Refused(f"{show(text)} has {len(text)} characters, a pattern has at most {PATTERN_CHARACTERS}")
+        raise InvalidValue(f"{show_value(text)} has {len(text)} characters, a pattern has at most {PATTERN_CHARACTERS}")
     return _not_empty(text)
 
 
@@ -166,9 +127,9 @@ def _role_pattern(text: str) -> str:
     check_text(text)
     for word in re.findall(r"\{(\w*)\}", text):
         if word not in ("schema", "profile"):
-            raise Refused(f"{show(text)} contains {{{word}}}; only {{schema}} and {{profile}} are replaced")
+            raise InvalidValue(f"{show_value(text)} contains {{{word}}}; only {{schema}} and {{profile}} are replaced")
     if "{profile}" not in text:
-        raise Refused(f"{show(text)} must contain {{profile}}")
+        raise InvalidValue(f"{show_value(text)} must contain {{profile}}")
     return text
 
 
@@ -192,22 +153,22 @@ def _instant(text: str) -> Timestamp:
     match = _INSTANT.fullmatch(text)
     form = "write ISO 8601 with a time zone, such as '2027-01-31T23:59:59+01:00', or 'infinity'"
     if match is None:
-        raise Refused(f"{show(text)} is not a point in time: {form}")
+        raise InvalidValue(f"{show_value(text)} is not a point in time: {form}")
     fraction, zulu, sign, zone_hour, zone_minute = match.groups()[6:]
     if not zulu and not sign:
-        raise Refused(f"{show(text)} has no time zone: {form}")
+        raise InvalidValue(f"{show_value(text)} has no time zone: {form}")
     try:
         year, month, day, hour, minute, second = (int(part or 0) for part in match.groups()[:6])
         seconds = datetime(year, month, day, hour, minute, second, tzinfo=timezone.utc)
     except ValueError as exc:
-        raise Refused(f"{show(text)} is not a point in time ({exc})") from None
+        raise InvalidValue(f"{show_value(text)} is not a point in time ({exc})") from None
     if int(zone_hour or 0) > 15 or int(zone_minute or 0) > 59:
-        raise Refused(f"{show(text)} has an impossible time zone")
+        raise InvalidValue(f"{show_value(text)} has an impossible time zone")
     offset = timedelta(hours=int(zone_hour or 0), minutes=int(zone_minute or 0))
     try:
         moment = seconds + (offset if sign == "-" else -offset)
     except OverflowError:
-        raise Refused(f"{show(text)} lies outside the years 1 to 9999 in UTC") from None
+        raise InvalidValue(f"{show_value(text)} lies outside the years 1 to 9999 in UTC") from None
     return moment.replace(microsecond=int((fraction or "").ljust(6, "0")))
 
 
@@ -216,10 +177,12 @@ def _end(text: str) -> datetime:
     day = re.fullmatch(r"(\d{4}-\d{2}-\d{2})", text, re.ASCII)
     try:
         moment = _instant(f"{text}T00:00Z" if day else text)
-    except Refused:
+    except InvalidValue:
         moment = INFINITY
     if not isinstance(moment, datetime):
-        raise Refused(f"{show(text)} is no date or time: write one such as 2026-12-22T18:00+01:00 or 2027-03-31")
+        raise InvalidValue(
+            f"{show_value(text)} is no date or time: write one such as 2026-12-22T18:00+01:00 or 2027-03-31"
+        )
     if day:
         # The last day of the year 9999 ends outside the range of datetime.
         return min(moment, LATEST_EXPIRY - timedelta(days=1)) + timedelta(days=1)
@@ -231,12 +194,12 @@ def check_duration(text: str) -> str:
     try:
         parse_duration(text)
     except ValueError as error:
-        raise Refused(str(error)) from None
+        raise InvalidValue(str(error)) from None
     return text
 
 
 #: What a text may be, by the spec's ``judge``: returns the value to use, or raises with what is wrong.
-TEXTS: Mapping[str, Callable[[str], Any]] = {
+CHECKS: Mapping[str, Callable[[str], Any]] = {
     "duration": check_duration,
     "name": check_name,
     "role": _role,
@@ -257,16 +220,3 @@ TEXTS: Mapping[str, Callable[[str], Any]] = {
     "instant": _instant,
     "end": _end,
 }
-
-
-def join(path: str, key: object) -> str:
-    """Return the path of a key in a dict. The path of a whole file ends with a colon and a space."""
-    name = key if isinstance(key, str) and re.fullmatch(r"[\w$@+-]{1,70}", key) else show(key)
-    return f"{path}{name}" if not path or path.endswith(": ") else f"{path}.{name}"
-
-
-def no_text(raw: Any, *, secret: bool = False) -> str:
-    """Return what is wrong with a value that should be text."""
-    whole = isinstance(raw, (Mapping, list, tuple)) or raw is None
-    advice = "" if whole else ": quote it, or use | string in a template"
-    return f"must be text, not {describe(raw, secret=secret)}{advice}"

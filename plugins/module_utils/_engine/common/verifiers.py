@@ -27,10 +27,10 @@ SCRAM: Kind = "scram-sha-256"
 MD5: Kind = "md5"
 
 #: The longest verifier that PostgreSQL 18 stores (MAX_ENCRYPTED_PASSWORD_LEN in crypt.h).
-VERIFIER_BYTES = 512
+MAX_VERIFIER_BYTES = 512
 
 #: With more iterations a login would keep a server busy beyond cancelling.
-MOST_ITERATIONS = 10_000_000
+MAX_ITERATIONS = 10_000_000
 
 _FINGERPRINT_VERSION = b"1"
 
@@ -54,7 +54,7 @@ class _Scram:
     server_key: bytes = field(repr=False)
 
 
-def verifier_kind(text: str) -> Kind | None:
+def detect_verifier_kind(text: str) -> Kind | None:
     """Return the kind of a verifier that every supported server stores as it is, None for any other text.
 
     ``get_password_type`` in crypt.c decides that. Where versions differ the answer is None: up to 17 a verifier can be
@@ -63,10 +63,10 @@ def verifier_kind(text: str) -> Kind | None:
     """
     if _MD5.fullmatch(text):
         return MD5
-    return SCRAM if len(text) <= VERIFIER_BYTES and _parse(text) is not None else None
+    return SCRAM if len(text) <= MAX_VERIFIER_BYTES and _parse(text) is not None else None
 
 
-def problem_of(text: str, role: str) -> str | None:
+def find_password_problem(text: str, role: str) -> str | None:
     """Return what is wrong with a declared password, or None.
 
     An MD5 verifier contains the role's name. To recognize the verifier of an empty password it is computed, with as
@@ -80,18 +80,18 @@ def problem_of(text: str, role: str) -> str | None:
         text.encode("utf-8")
     except UnicodeEncodeError:
         return "the password is not valid Unicode text"
-    if verifier_kind(text) is None:
+    if detect_verifier_kind(text) is None:
         return _why_no_verifier(text)
     scram = _parse(text)
-    if scram is not None and not 1 <= scram.iterations <= MOST_ITERATIONS:
-        return f"the SCRAM verifier's number of iterations is not between 1 and {MOST_ITERATIONS:,}"
+    if scram is not None and not 1 <= scram.iterations <= MAX_ITERATIONS:
+        return f"the SCRAM verifier's number of iterations is not between 1 and {MAX_ITERATIONS:,}"
     return "the verifier is that of an empty password" if _is_of_empty(text, scram, role) else None
 
 
 def _why_no_verifier(text: str) -> str | None:
-    if len(text) > VERIFIER_BYTES and _parse(text) is not None:
-        return f"the SCRAM verifier is longer than {VERIFIER_BYTES} bytes, which PostgreSQL 18 does not store"
-    if verifier_kind(text.strip().strip(_INVISIBLE).strip()) is not None:
+    if len(text) > MAX_VERIFIER_BYTES and _parse(text) is not None:
+        return f"the SCRAM verifier is longer than {MAX_VERIFIER_BYTES} bytes, which PostgreSQL 18 does not store"
+    if detect_verifier_kind(text.strip().strip(_INVISIBLE).strip()) is not None:
         return "there is white space around the verifier"
     if _LOOKALIKE.match(text):
         return "the text looks like a verifier, but is none that every PostgreSQL version accepts"
@@ -100,7 +100,7 @@ def _why_no_verifier(text: str) -> str | None:
 
 def _is_of_empty(verifier: str, scram: _Scram | None, role: str) -> bool:
     if scram is None:
-        return verifier == md5_of("", role)
+        return verifier == compute_md5_verifier("", role)
     # CREATE and ALTER ROLE compare only the server key (plain_crypt_verify in crypt.c).
     keys = _keys(b"", scram)
     return keys is not None and hmac.compare_digest(keys[1], scram.server_key)
@@ -149,7 +149,7 @@ def matches(password: str, verifier: str, role: str) -> bool | None:
     the hash.
     """
     if _MD5.fullmatch(verifier):
-        computed = md5_of(password, role)
+        computed = compute_md5_verifier(password, role)
         return None if computed is None else hmac.compare_digest(computed, verifier)
     scram = _parse(verifier)
     keys = None if scram is None else _keys(saslprep(password), scram)
@@ -158,7 +158,7 @@ def matches(password: str, verifier: str, role: str) -> bool | None:
     return hmac.compare_digest(b"".join(keys), scram.stored_key + scram.server_key)
 
 
-def md5_of(password: str, role: str) -> str | None:
+def compute_md5_verifier(password: str, role: str) -> str | None:
     """Return the MD5 verifier of a password (``pg_md5_encrypt`` in md5_common.c), None if the host has no MD5."""
     salted = (password + role).encode("utf-8", "surrogatepass")
     try:
@@ -182,7 +182,7 @@ def fingerprint(key: bytes, *, system_identifier: str, oid: int, role: str, encr
 
 def _keys(password: bytes, scram: _Scram) -> tuple[bytes, bytes] | None:
     """Return StoredKey and ServerKey (RFC 5802, section 3), None if they cannot be computed."""
-    if not 1 <= scram.iterations <= MOST_ITERATIONS:
+    if not 1 <= scram.iterations <= MAX_ITERATIONS:
         return None
     try:
         salted = hashlib.pbkdf2_hmac("sha256", password, scram.salt, scram.iterations)
@@ -208,7 +208,7 @@ def _parse(text: str) -> _Scram | None:
     if not (salt and _NUMBER.fullmatch(count)):
         return None
     # Python reads no number of thousands of digits.
-    if len(count) > VERIFIER_BYTES or not -_LONG <= int(count) < _LONG:
+    if len(count) > MAX_VERIFIER_BYTES or not -_LONG <= int(count) < _LONG:
         return None
     salt_bytes, stored_key, server_key = (_decode_base64(part) for part in (salt, stored, server))
     if salt_bytes is None or stored_key is None or server_key is None:

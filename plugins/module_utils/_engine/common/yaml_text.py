@@ -16,7 +16,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from .problems import shows
+from .problems import is_visible
 
 #: What YAML reads as text without quotes, also in braces.
 _PLAIN = re.compile(r"[A-Za-z_][\w.-]*(?: [A-Z]+)?", re.ASCII)
@@ -58,10 +58,10 @@ def _write(value: Any) -> str:
     if isinstance(value, int):
         return str(value)
     text = str(value)
-    return text if _PLAIN.fullmatch(text) and text.lower() not in _WORDS else quoted(text)
+    return text if _PLAIN.fullmatch(text) and text.lower() not in _WORDS else quote_string(text)
 
 
-def quoted(text: str) -> str:
+def quote_string(text: str) -> str:
     """A text in double quotes, in which YAML takes every character for itself."""
     return '"' + "".join(_character(char) for char in text) + '"'
 
@@ -69,7 +69,7 @@ def quoted(text: str) -> str:
 def _character(char: str) -> str:
     if char in _ESCAPES:
         return _ESCAPES[char]
-    if char == " " or shows(char):
+    if char == " " or is_visible(char):
         return char
     number = ord(char)
     if number < 0x100:

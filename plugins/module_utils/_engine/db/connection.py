@@ -19,10 +19,11 @@ from typing import Any, Callable
 
 from ..common.driver import PSYCOPG_PROBLEM, Connection, psycopg
 from ..common.failure import Failure, as_failure
+from ..common.formatting import describe_non_string, join_path
 from ..common.problems import Problem
 from ..common.secrets import SECRET_PARAMETERS
 from ..common.suggestions import Suggester
-from ..common.text_checks import Refused, check_name, check_text, join, no_text
+from ..common.text_checks import InvalidValue, check_name, check_text
 from ..common.versions import OLDEST_SERVER
 from .connection_hints import find_hint, sentences
 
@@ -68,7 +69,7 @@ def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterat
         if name in extra:
             message = f"{name} does not belong in connect_params, which Ansible does not mask"
             yield Problem(path=f"connect_params.{name}", message=message, hint="Use login_password.")
-    values = {**given, **{join("connect_params", name): value for name, value in extra.items()}}
+    values = {**given, **{join_path("connect_params", name): value for name, value in extra.items()}}
     for path, value in values.items():
         refusal = _refuse(path, value)
         if refusal is not None:
@@ -79,7 +80,7 @@ def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterat
     for name in extra:
         if known and name not in known:
             message = f"libpq has no such parameter{suggester.hint(str(name))}"
-            yield Problem(path=join("connect_params", name), message=message)
+            yield Problem(path=join_path("connect_params", name), message=message)
     for path in ("login_db", "connect_params.dbname"):
         if re.search(r"^\w+://|\bpassword\s*=", str(values.get(path))):
             message = "must be a database's name, not a connection string"
@@ -89,12 +90,12 @@ def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterat
 def _refuse(path: str, value: Any) -> str | None:
     """Return why libpq cannot take a value. It would read a text only up to a NUL."""
     if isinstance(value, bool) or not isinstance(value, (str, int, float)):
-        return no_text(value, secret=True)
+        return describe_non_string(value, secret=True)
     if path in ("connect_params.dbname", "connect_params.user") and not isinstance(value, str):
-        return no_text(value)
+        return describe_non_string(value)
     try:
         (check_name if path == "session_role" else check_text)(str(value))
-    except Refused as exc:
+    except InvalidValue as exc:
         return str(exc)
     return None
 

@@ -14,7 +14,7 @@ from typing import Any, Callable, NamedTuple
 
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
-from ..common.problems import Problem, shortened
+from ..common.problems import Problem, truncate_text
 
 #: SQLSTATEs that always mean that another session was in the way: serialization failures, which include queries that a
 #: standby cancels for its replay, and deadlocks.
@@ -206,7 +206,7 @@ def failure_from_error(
     elif code == "lock_timeout":
         message = "timed out waiting for a lock that another session holds"
         if statement is not None:
-            message += f": {shortened(statement, LONGEST_STATEMENT)}"
+            message += f": {truncate_text(statement, LONGEST_STATEMENT)}"
         hint = "Run again when that session, likely one that changes tables, is done."
     elif code == "insufficient_privilege" and statement is None:
         hint = hint or READS

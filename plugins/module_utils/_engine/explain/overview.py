@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from ..access.grants import PREDEFINED_PRIVILEGES, REACHED_SINCE
 from ..common.privileges import ALL, COVERS, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
-from ..common.problems import MISSING_RIGHT, Problem
+from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ..model.acl import Entry
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState
@@ -117,7 +117,7 @@ def explain_access(
         hint = f"Did you mean {text.partition(' ')[0]} {alike[0]}.{name}?" if alike and alike[0] else None
         message = f"there is no {text}"
         problems.append(Problem(path="explain", object=text, message=message, hint=hint, code="object_missing"))
-    if problems or any(problem.code != MISSING_RIGHT for problem in outcome.problems):
+    if problems or any(problem.code != INSUFFICIENT_PRIVILEGE for problem in outcome.problems):
         return (), problems
     answers = _Explanation(policy, before, after, plan, lookups).of(asked, found) if asked else []
     access = access or PlannedAccess(before, outcome)

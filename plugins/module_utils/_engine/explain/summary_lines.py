@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..common.problems import join_names, visible
+from ..common.problems import escape_invisible, join_names
 
 #: The most lines about one question.
 MOST_LINES = 100
@@ -49,15 +49,21 @@ def format_explanations(items: Sequence[Mapping[str, Any]], questions: Sequence[
     rows: dict[str, list[tuple[str, ...]]] = defaultdict(list)
     for (title, mark, name, how, unusable), privileges in found.items():
         privileges = ["everything"] if "OWNER" in privileges else list(dict.fromkeys(privileges))
-        rows[title].append((f"{mark} {visible(name)}", visible(how), ", ".join(privileges) + visible(unusable)))
+        rows[title].append(
+            (
+                f"{mark} {escape_invisible(name)}",
+                escape_invisible(how),
+                ", ".join(privileges) + escape_invisible(unusable),
+            )
+        )
     lines: list[str] = []
     for title, table in rows.items():
         widths = [min(_WIDEST, max(len(row[number]) for row in table)) for number in range(2)]
-        lines.append(visible(title))
+        lines.append(escape_invisible(title))
         lines += [f"{row[0]:{widths[0]}}  {row[1]:{widths[1]}}  {row[2]}" for row in table[:MOST_LINES]]
         if len(table) > MOST_LINES:
             lines.append(f"  and {len(table) - MOST_LINES} more, see explain in the result")
-    return [*lines, *([f"Superusers can do everything: {visible(join_names(supers))}"] if supers else [])]
+    return [*lines, *([f"Superusers can do everything: {escape_invisible(join_names(supers))}"] if supers else [])]
 
 
 def _describe_unusable(item: Mapping[str, Any]) -> str:

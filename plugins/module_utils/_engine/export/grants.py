@@ -16,7 +16,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Callable, NamedTuple
 
-from ..common.names import can_be_named, fits, routine_fits
+from ..common.names import can_be_named, is_valid_in_manifest, is_valid_routine_label
 from ..common.privileges import COVERS, KINDS, PUBLIC, PUBLIC_OID, STORE_SCHEMA, is_system_schema
 from ..common.text_checks import is_evaluated
 from ..model.acl import Acl, default_acl
@@ -513,10 +513,10 @@ class Grants:
     def _nameable(self, group: ObjectGroup, schema: str | None, item: Object) -> bool:
         if schema is not None and not can_be_named(schema):
             return False
-        if group.column is not None and not fits(group.column, "column"):
+        if group.column is not None and not is_valid_in_manifest(group.column, "column"):
             return False
         if group.kind == "function":
-            return routine_fits(item.label, item.name)
+            return is_valid_routine_label(item.label, item.name)
         if group.kind == "parameter":
             return not is_evaluated(item.name)
         return group.kind in ("large_object", "database") or can_be_named(item.name)

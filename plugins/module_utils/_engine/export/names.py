@@ -11,7 +11,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from ..common.names import fits
+from ..common.names import is_valid_in_manifest
 from ..common.patterns import matches_any
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC, PUBLIC_OID, is_predefined, is_provider_here
 from ..model.snapshot import Role, Snapshot
@@ -44,7 +44,7 @@ class Roles:
         for role in state.roles.values():
             if matches(role.name, choice.ignore_roles):
                 self.ignored.add(role.oid)
-            elif not fits(role.name, "role"):
+            elif not is_valid_in_manifest(role.name, "role"):
                 self.unspeakable.add(role.oid)
             if role.oid == BOOTSTRAP_OID or is_predefined(role.name) or is_provider_here(role.name, present):
                 self._reserved.add(role.oid)

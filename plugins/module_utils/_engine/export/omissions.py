@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from ..common.problems import LONGEST_NAME, join_names, shortened
+from ..common.problems import MAX_NAME_LENGTH, join_names, truncate_text
 from .model import ExportedManifest, Skipped
 
 #: How many schemas or other items are named.
@@ -35,11 +35,11 @@ def _name(item: Skipped) -> str:
     """Whose it is and on what, in words where it has no name."""
     about = item.object
     if about is None:
-        return shortened(item.description if item.role is None else f"role {item.role}", LONGEST_NAME) or ""
+        return truncate_text(item.description if item.role is None else f"role {item.role}", MAX_NAME_LENGTH) or ""
     dotted = ".".join(name for name in (about["schema"], about["name"]) if name is not None)
     columns = f" ({', '.join(about['columns'])})" if about["columns"] else ""
     who = "" if item.role is None else f"{item.role} on "
-    return shortened(f"{who}{about['type'].replace('_', ' ')} {dotted}".rstrip() + columns, LONGEST_NAME) or ""
+    return truncate_text(f"{who}{about['type'].replace('_', ' ')} {dotted}".rstrip() + columns, MAX_NAME_LENGTH) or ""
 
 
 def _schemas_left_out(flat: ExportedManifest) -> Iterator[str]:

@@ -14,10 +14,10 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any, Callable
 
-from ..common.names import fits
+from ..common.names import is_valid_in_manifest
 from ..common.privileges import is_predefined
 from ..common.secrets import find_conninfo_passwords
-from ..common.text_checks import Refused
+from ..common.text_checks import InvalidValue
 from ..common.timestamps import INFINITY, Timestamp
 from ..model.policy import ATTRIBUTE_DEFAULTS
 from ..model.records import Records
@@ -117,7 +117,7 @@ class Attributes:
         if self._leaks(role.comment) or _holds_secret(role.comment):
             self._skip("comment", role, "a comment in which a secret seems to be", "secret")
             return None
-        if not fits(role.comment, "comment"):
+        if not is_valid_in_manifest(role.comment, "comment"):
             self._skip("comment", role, "a comment that a manifest cannot hold", "text")
             return None
         return role.comment
@@ -143,12 +143,12 @@ class Attributes:
             key = parse_parameter_name(name)
             text = format_value(name, parse_stored_value(name, value))
             if (
-                not fits(text, "comment")
-                or not fits(name, "comment")
+                not is_valid_in_manifest(text, "comment")
+                or not is_valid_in_manifest(name, "comment")
                 or not matches_stored_value(name, value, parse_declared_value(key, text))
             ):
                 return "text"
-        except Refused:
+        except InvalidValue:
             return "text"
         return None if can_be_set(fold_name(name), self._state) else "unknown_setting"
 

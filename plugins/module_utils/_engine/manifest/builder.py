@@ -20,9 +20,10 @@ from typing import Any, Callable, Optional
 
 from ..common import privileges
 from ..common.durations import parse_duration
+from ..common.formatting import describe_non_string, show_value
 from ..common.patterns import is_pattern
 from ..common.signatures import split_signature
-from ..common.text_checks import Refused, check_name, no_text, show
+from ..common.text_checks import InvalidValue, check_name
 from ..model.policy import (
     ATTRIBUTE_DEFAULTS,
     Assertion,
@@ -145,7 +146,7 @@ class Builder:
         external = bool(fields["external"])
         if privileges.is_predefined(name) and not external and "external" not in fields.broken:
             message = (
-                f"{show(name)} is reserved: names that begin with pg_ are PostgreSQL's own. It can be named in grants"
+                f"{show_value(name)} is reserved: names that begin with pg_ are PostgreSQL's own. It can be named in grants"
                 " and memberships without being declared, or be declared with external: true"
             )
             self._report.add(fields.path_of("name"), message, role=name)
@@ -226,9 +227,9 @@ class Builder:
             return
         if privileges.is_predefined(role) or privileges.is_provider(role):
             whose = "PostgreSQL's own" if privileges.is_predefined(role) else "one of a managed service"
-            self._report.add(fields.path_of("role"), f"{show(role)} cannot be retired: it is {whose}", role=role)
+            self._report.add(fields.path_of("role"), f"{show_value(role)} cannot be retired: it is {whose}", role=role)
         if heir == role:
-            message = f"{show(role)} cannot inherit from itself"
+            message = f"{show_value(role)} cannot inherit from itself"
             self._report.add(fields.path_of("reassign_owned_to"), message, role=role)
         else:
             self.name_role(fields, "reassign_owned_to")
@@ -353,7 +354,7 @@ class Builder:
         for item in () if "name" in wrong else fields.items("name"):
             try:
                 names.append(_read_name(kind, item.value))
-            except Refused as exc:
+            except InvalidValue as exc:
                 self._report.add(item.path, str(exc))
         for key, message in wrong.items():
             self._report.add(fields.path_of(key), message)
@@ -429,9 +430,9 @@ class Builder:
         for item in fields.items("privileges"):
             if privileges.canonical_privilege(item.value) not in every:
                 what = "columns, which have" if on_columns else f"the type {type_}, which has"
-                message = f"{show(item.value)} is not a privilege of {what} {', '.join(every)}"
+                message = f"{show_value(item.value)} is not a privilege of {what} {', '.join(every)}"
                 if "," in item.value:
-                    message = f"{show(item.value)} is one text: write a list, [{item.value}]"
+                    message = f"{show_value(item.value)} is one text: write a list, [{item.value}]"
                 self._report.add(item.path, message)
         if privileges.ALL not in names:
             return frozenset(names)
@@ -478,12 +479,12 @@ def _find_misplaced(fields: Fields, type_: str, in_profile: bool) -> Iterator[tu
 def _read_name(kind: str, raw: str | int) -> str:
     """Return an object's name as the catalog has it, or a pattern. Raises Refused."""
     if isinstance(raw, int) and kind != "large_object":
-        raise Refused(no_text(raw))
+        raise InvalidValue(describe_non_string(raw))
     if is_pattern(raw):
         if "(" in str(raw) and kind == "function":
-            raise Refused("a pattern for functions has no argument types: it matches their bare names")
+            raise InvalidValue("a pattern for functions has no argument types: it matches their bare names")
         if not privileges.KINDS[kind].in_schema and kind != "schema":
-            raise Refused(f"a pattern is only for schemas and what is in them: write the {kind}'s name")
+            raise InvalidValue(f"a pattern is only for schemas and what is in them: write the {kind}'s name")
         return str(raw)
     return _NAMES.get(kind, check_name)(str(raw))
 
@@ -492,8 +493,8 @@ def _routine(text: str) -> str:
     # Which routine a signature means is the server's to say.
     name = _routine_name(text)
     if name is None:
-        raise Refused(
-            f"{show(text)} is not a routine: write name(argument types), or a bare name where only one has it"
+        raise InvalidValue(
+            f"{show_value(text)} is not a routine: write name(argument types), or a bare name where only one has it"
         )
     check_name(name)
     return text
@@ -512,7 +513,9 @@ def _routine_name(text: str) -> str | None:
 def _oid(text: str) -> str:
     number = int(text) if re.fullmatch("[0-9]{1,20}", text) else 0
     if not 1 <= number <= _OID_MAX:
-        raise Refused(f"{show(text)} is not a large object's OID: write a whole number between 1 and {_OID_MAX}")
+        raise InvalidValue(
+            f"{show_value(text)} is not a large object's OID: write a whole number between 1 and {_OID_MAX}"
+        )
     return str(number)
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from ..common.text_checks import show
+from ..common.formatting import show_value
 from ..model.policy import (
     Assertion,
     DefaultPrivilegeEntry,
@@ -99,7 +99,7 @@ class Declarations:
         """Add a value that a manifest has once. Several sources may give it if they give the same."""
         first, first_path = self.shared.setdefault(key, (value, path))
         if first != value:
-            message = f"{show(value)} differs from {show(first)} in {first_path}: a manifest has one {key}"
+            message = f"{show_value(value)} differs from {show_value(first)} in {first_path}: a manifest has one {key}"
             self.report.add(path, message)
 
     def get_shared(self, key: str) -> str | None:
@@ -110,7 +110,7 @@ class Declarations:
         """Return whether a thing is declared for the first time, in a file if one is given, and report it if not."""
         first = self._sources.setdefault((what, file, name), source)
         if first != source:
-            message = f"the {what} {show(name)} is declared twice: in {first} and in {source}"
+            message = f"the {what} {show_value(name)} is declared twice: in {first} and in {source}"
             self.report.add(source, message, role=role)
         return first == source
 
@@ -134,7 +134,7 @@ class Declarations:
         first = self.edges.setdefault(key, edge)
         if first is edge:
             return
-        what = f"the membership of {show(edge.member)} in {show(edge.group)}"
+        what = f"the membership of {show_value(edge.member)} in {show_value(edge.group)}"
         # The operator wants each membership at the group and at the member.
         in_two_files = self.report.file_of(first.source) != self.report.file_of(edge.source)
         if in_two_files and not (first.inherit_by_attribute and edge.inherit_by_attribute):
@@ -153,4 +153,6 @@ class Declarations:
 
 def _show_options(edge: DesiredMembership) -> str:
     options = {"admin": edge.admin, "inherit": edge.inherit, "set": edge.set}
-    return ", ".join(f"{name}: {show(value)}" if value is not None else f"no {name}" for name, value in options.items())
+    return ", ".join(
+        f"{name}: {show_value(value)}" if value is not None else f"no {name}" for name, value in options.items()
+    )

@@ -14,9 +14,10 @@ from itertools import chain
 from typing import Any
 
 from ..common import privileges
+from ..common.formatting import show_value
 from ..common.patterns import is_pattern
 from ..common.suggestions import Suggester
-from ..common.text_checks import Refused, check_declared_role, fill_pattern, show
+from ..common.text_checks import InvalidValue, check_declared_role, fill_pattern
 from ..model.policy import DefaultPrivilegeEntry, DesiredSchema, GrantEntry, Policy, fill_settings
 from .declarations import Binding, Declarations
 from .passwords import add_passwords
@@ -87,7 +88,7 @@ def _bind_profiles(
         if profile is None:
             if "profiles" not in declared.unreadable:
                 hint = known.hint(binding.profile)
-                declared.report.add(binding.source, f"unknown profile {show(binding.profile)}{hint}")
+                declared.report.add(binding.source, f"unknown profile {show_value(binding.profile)}{hint}")
             continue
         name = _name_role(declared, binding)
         if name is None:
@@ -104,7 +105,7 @@ def _bind_profiles(
         owner = schemas[binding.schema].create_owner
         if profile.default_rules and owner is None and binding.owner_path is not None:
             why = (
-                f"the profile {show(binding.profile)} has default privileges, and they belong to the role that creates"
+                f"the profile {show_value(binding.profile)} has default privileges, and they belong to the role that creates"
                 " the objects"
             )
             declared.ownerless.setdefault(binding.owner_path, why)
@@ -124,9 +125,9 @@ def _name_role(declared: Declarations, binding: Binding) -> str | None:
     name = fill_pattern(_find_pattern(declared, binding), binding.schema, binding.profile)
     try:
         if privileges.is_predefined(name):
-            raise Refused(f"{show(name)} is reserved, names that begin with pg_ are PostgreSQL's own")
+            raise InvalidValue(f"{show_value(name)} is reserved, names that begin with pg_ are PostgreSQL's own")
         return check_declared_role(name)
-    except Refused as exc:
-        message = f"the role that the profile {show(binding.profile)} generates here cannot have its name: {exc}"
+    except InvalidValue as exc:
+        message = f"the role that the profile {show_value(binding.profile)} generates here cannot have its name: {exc}"
         declared.report.add(binding.source, message, role=name)
         return None

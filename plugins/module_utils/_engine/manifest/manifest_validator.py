@@ -12,7 +12,8 @@ import math
 from collections.abc import Mapping
 from typing import Any
 
-from ..common.text_checks import Refused, Unplain, describe, join, show
+from ..common.formatting import RawNumber, describe_value, join_path, show_value
+from ..common.text_checks import InvalidValue
 from ..model import settings
 from ..validation.fields import BROKEN
 from ..validation.options import Option
@@ -31,34 +32,36 @@ class ManifestValidator(Validator):
     def _read_settings(self, raw: Any, path: str) -> Any:
         """Settings of a role by their folded names."""
         if not isinstance(raw, Mapping):
-            return self._refuse(path, f"must be a dict, not {describe(raw, secret=self._secret)}")
+            return self._refuse(path, f"must be a dict, not {describe_value(raw, secret=self._secret)}")
         values: dict[str, tuple[str, ...]] = {}
         written: dict[str, str] = {}
         for key, item in raw.items():
             if not isinstance(key, str):
-                self._refuse(join(path, key), f"the name must be text, not {describe(key)}: quote it")
+                self._refuse(join_path(path, key), f"the name must be text, not {describe_value(key)}: quote it")
                 continue
             if item is None or item is BROKEN:
                 continue
             try:
                 name = settings.parse_parameter_name(key)
                 if name in written:
-                    raise Refused(f"is the setting {show(written[name])}, which is given too: leave one out")
+                    raise InvalidValue(f"is the setting {show_value(written[name])}, which is given too: leave one out")
                 written[name] = key
                 values[name] = settings.parse_declared_value(name, self._write_setting(item))
-            except Refused as exc:
-                self._refuse(join(path, key), str(exc))
+            except InvalidValue as exc:
+                self._refuse(join_path(path, key), str(exc))
         return values
 
     def _write_setting(self, raw: Any) -> str:
         """A setting's value as text: a boolean as PostgreSQL writes it, a number as it was written."""
         if isinstance(raw, bool):
             return "on" if raw else "off"
-        if isinstance(raw, Unplain):
+        if isinstance(raw, RawNumber):
             return raw.text
         if isinstance(raw, int) or (isinstance(raw, float) and math.isfinite(raw)):
             return str(raw)
         if isinstance(raw, str):
             return raw
         listed = ": write a list as one text, with commas" if isinstance(raw, (list, tuple)) else ""
-        raise Refused(f"must be text, a number or a boolean, not {describe(raw, secret=self._secret)}{listed}")
+        raise InvalidValue(
+            f"must be text, a number or a boolean, not {describe_value(raw, secret=self._secret)}{listed}"
+        )

@@ -13,10 +13,10 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from ..common.formatting import describe_non_string, describe_value, join_path, show_value
 from ..common.secrets import could_be_coincidence
 from ..common.suggestions import Suggester
-from ..common.text_checks import describe, join, no_text, show
-from ..common.verifiers import problem_of, verifier_kind
+from ..common.verifiers import detect_verifier_kind, find_password_problem
 from ..model.policy import DesiredRole, Password
 from ..validation.report import Report
 from .declarations import Declarations
@@ -39,8 +39,8 @@ def add_passwords(declared: Declarations, option: Any) -> list[str]:
         if role is not None and problem is None and role.login_disabled:
             warnings.append(f"{password.source} is ignored, because {role.source} disables the login")
         elif role is not None and problem is None:
-            problem = problem_of(password.text, name)
-            verifier = verifier_kind(password.text) is not None
+            problem = find_password_problem(password.text, name)
+            verifier = detect_verifier_kind(password.text) is not None
             password = replace(password, encryption=role.password_encryption, verifier=verifier)
             declared.roles[name] = replace(role, password=password, attributes={**role.attributes, "login": True})
         if problem is None or (role is None and declared.unreadable & {"roles", "schemas", "profiles"}):
@@ -64,20 +64,20 @@ def read_option(report: Report, raw: Any) -> dict[str, Password]:
             pass
     if not isinstance(given, Mapping):
         if given is not None:
-            report.add("passwords", f"must be a dict of passwords by role, not {describe(given, secret=True)}")
+            report.add("passwords", f"must be a dict of passwords by role, not {describe_value(given, secret=True)}")
         return {}
     passwords: dict[str, Password] = {}
     for role, secret in given.items():
-        path = join("passwords", role)
+        path = join_path("passwords", role)
         if not isinstance(role, str):
-            report.add(path, f"the role's name must be text, not {describe(role)}: quote it")
+            report.add(path, f"the role's name must be text, not {describe_value(role)}: quote it")
         elif "{{" in role or "{%" in role:
-            wrong = f"Ansible does not template keys, so the role would be called {show(role)}"
+            wrong = f"Ansible does not template keys, so the role would be called {show_value(role)}"
             report.add(path, f"{wrong}: write {_TEMPLATED_KEY}")
         elif secret is None:
             continue  # null means omitted
         elif not isinstance(secret, str):
-            report.add(path, no_text(secret, secret=True), role=role)
+            report.add(path, describe_non_string(secret, secret=True), role=role)
         else:
             passwords[role] = Password(secret, path)
     return passwords
@@ -86,7 +86,7 @@ def read_option(report: Report, raw: Any) -> dict[str, Password]:
 def _find_problem(role: DesiredRole | None, name: str, known: Suggester) -> str | None:
     """Return why a role gets no password from the option."""
     if role is None:
-        return f"the manifest declares no role {show(name)}{known.hint(name)}"
+        return f"the manifest declares no role {show_value(name)}{known.hint(name)}"
     if role.external:
-        return f"the role {show(name)} is external, so another tool sets its password"
+        return f"the role {show_value(name)} is external, so another tool sets its password"
     return None

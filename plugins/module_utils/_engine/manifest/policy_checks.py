@@ -12,8 +12,8 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from ..common import privileges
+from ..common.formatting import show_value
 from ..common.patterns import is_pattern, matches
-from ..common.text_checks import show
 from ..model.policy import GrantEntry
 from ..validation.report import Report
 from .declarations import Declarations
@@ -28,7 +28,7 @@ def check_memberships(declared: Declarations) -> None:
             message = f"pg_database_owner {verb}: PostgreSQL refuses the membership"
             declared.report.add(edge.source, message, role=member)
         elif group == member:
-            declared.report.add(edge.source, f"{show(group)} cannot be a member of itself", role=member)
+            declared.report.add(edge.source, f"{show_value(group)} cannot be a member of itself", role=member)
         else:
             groups.setdefault(member, []).append(group)
     for cycle in _find_cycles(groups):
@@ -121,8 +121,8 @@ def check_schema_patterns(report: Report, rules: Iterable[GrantEntry], schemas: 
     for rule in rules:
         about, key = (rule.name, "name") if rule.kind == "schema" else (rule.schema, "schema")
         if about is not None and is_pattern(about) and not any(matches(name, about) for name in schemas):
-            hint = f"Add {{name: {show(about)}}} there. Then the manifest is complete for these schemas."
-            message = f"{show(about)} matches no schema under schemas, and a pattern is only about these"
+            hint = f"Add {{name: {show_value(about)}}} there. Then the manifest is complete for these schemas."
+            message = f"{show_value(about)} matches no schema under schemas, and a pattern is only about these"
             report.add(f"{rule.source}.object.{key}", message, hint=hint)
 
 
@@ -166,9 +166,9 @@ def check_retirements(declared: Declarations) -> None:
             message = f"is retired here and declared in {role.source}: it can only be one"
         else:
             continue
-        declared.report.add(f"{retirement.source}.role", f"the role {show(name)} {message}", role=name)
+        declared.report.add(f"{retirement.source}.role", f"the role {show_value(name)} {message}", role=name)
     for name, path in dict.fromkeys(declared.named_roles):
         # Of a declared one the entry says enough.
         if name in declared.retirements and name not in declared.roles:
-            message = f"the role {show(name)} is named here and retired in {declared.retirements[name].source}"
+            message = f"the role {show_value(name)} is named here and retired in {declared.retirements[name].source}"
             declared.report.add(path, message, role=name)

@@ -9,7 +9,7 @@
 An option is written as AnsibleModule wants it, plus keys that only this collection reads:
 
 - ``description``: paragraphs in Ansible's markup. ``in_effect``: what an omitted option means.
-- ``judge``: what kind of text it is, by its name in ``text_checks.TEXTS`` or as a function. ``or_number``: a whole
+- ``judge``: what kind of text it is, by its name in ``text_checks.CHECKS`` or as a function. ``or_number``: a whole
   number may stand for the text. ``minimum``, ``maximum``: of a number. ``nonempty``: an empty list is an error.
   ``values``: the options of each value of a dict with free keys. ``of_dict``: an element of the type raw is a text, or
   a dict with these options. ``or_one``: one value may stand for a list.
@@ -78,7 +78,7 @@ OBJECT_TYPE: Option = {
 
 OBJECT_NAME: Option = {
     "type": "str",
-    "judge": "object_name",
+    "check": "object_name",
     "or_number": True,
     "description": [
         "The object's name. C(*) stands for any characters: V(order_*) means all objects with such a name, V(*) all"
@@ -91,7 +91,7 @@ OBJECT_NAME: Option = {
 
 _COLUMN: Option = {
     "type": "str",
-    "judge": "column",
+    "check": "column",
     "in_effect": "the whole object",
     "description": ["Columns, if the privileges are only for some columns of a table or view. Name each of them."],
 }
@@ -135,14 +135,14 @@ def _required(option: Option) -> Option:
 _ENDS: Options = {
     "until": {
         "type": "str",
-        "judge": "end",
+        "check": "end",
         "in_effect": "no end",
         "description": [
             "The expiry: a time with its offset, such as V(2026-12-22T18:00+01:00), or a date, which means the end of"
             " that day in UTC. Once an apply has recorded it, the first run after that time revokes the access.",
         ],
     },
-    "reason": {"type": "str", "judge": "comment", "in_effect": "none", "description": ["Why, for other people."]},
+    "reason": {"type": "str", "check": "comment", "in_effect": "none", "description": ["Why, for other people."]},
 }
 
 #: So that lines of a result can be pasted.
@@ -162,7 +162,7 @@ def _grant_options(*, profile: bool) -> Options:
         "schema": _or_list(
             {
                 "type": "str",
-                "judge": "schema_pattern",
+                "check": "schema_pattern",
                 "description": [
                     "The schema of the object. Required for everything that is in a schema.",
                     "A pattern such as V(tenant_*) matches schemas under O(schemas).",
@@ -174,7 +174,7 @@ def _grant_options(*, profile: bool) -> Options:
     place["except"] = _or_list(
         {
             "type": "str",
-            "judge": "pattern",
+            "check": "pattern",
             "in_effect": "none",
             "description": [
                 "Names and patterns to leave out, if C(name) has a C(*). Beside V(*) the line also needs C(future).",
@@ -269,13 +269,13 @@ _EDGE_OPTIONS: Options = {
 
 #: A member, named from the group's side.
 MEMBER_OPTIONS: Options = {
-    "name": {"type": "str", "required": True, "judge": "role", "description": ["The member."]},
+    "name": {"type": "str", "required": True, "check": "role", "description": ["The member."]},
     **_EDGE_OPTIONS,
 }
 
 #: A group, named from the member's side.
 GROUP_OPTIONS: Options = {
-    "name": {"type": "str", "required": True, "judge": "role", "description": ["The group."]},
+    "name": {"type": "str", "required": True, "check": "role", "description": ["The group."]},
     **_EDGE_OPTIONS,
 }
 
@@ -288,12 +288,12 @@ ROLE_OPTIONS: Options = {
     "name": {
         "type": "str",
         "required": True,
-        "judge": "declared_role",
+        "check": "declared_role",
         "description": ["The role's name. Upper and lower case matter."],
     },
     "comment": {
         "type": "str",
-        "judge": "comment",
+        "check": "comment",
         "in_effect": "unchanged",
         "description": ["The comment on the role. An empty text removes it."],
     },
@@ -319,7 +319,7 @@ ROLE_OPTIONS: Options = {
     },
     "password_valid_until": {
         "type": "str",
-        "judge": "instant",
+        "check": "instant",
         "no_log": False,
         "in_effect": "no expiry",
         "description": [
@@ -351,7 +351,7 @@ ROLE_OPTIONS: Options = {
         "type": "list",
         "elements": "raw",
         "or_one": True,
-        "judge": "role",
+        "check": "role",
         "of_dict": GROUP_OPTIONS,
         "in_effect": "as O(memberships) says",
         "description": [
@@ -385,12 +385,12 @@ ROLE_OPTIONS: Options = {
         ],
         "options": {
             "eligible": _required(
-                _or_list({"type": "str", "judge": "role", "description": ["Logins, and groups of logins."]})
+                _or_list({"type": "str", "check": "role", "description": ["Logins, and groups of logins."]})
             ),
             "max_duration": {
                 "type": "str",
                 "required": True,
-                "judge": "duration",
+                "check": "duration",
                 "description": [
                     "The longest membership, such as V(30m), V(8h) or V(7d). The unit is required, and the limit is"
                     " V(365d).",
@@ -407,9 +407,9 @@ GUARANTEED = ("read", "write", "execute", "connect", "own")
 
 _GUARANTEED_OBJECT: Options = {
     "type": _or_list({"type": "str", "choices": list(OBJECT_TYPES), "description": ["The type of object."]}),
-    "schema": _or_list({"type": "str", "judge": "schema_pattern", "description": ["Schemas, also as patterns."]}),
-    "name": _or_list({"type": "str", "judge": "object_name", "description": ["Names, also as patterns."]}),
-    "except": _or_list({"type": "str", "judge": "pattern", "description": ["Names and patterns that are left out."]}),
+    "schema": _or_list({"type": "str", "check": "schema_pattern", "description": ["Schemas, also as patterns."]}),
+    "name": _or_list({"type": "str", "check": "object_name", "description": ["Names, also as patterns."]}),
+    "except": _or_list({"type": "str", "check": "pattern", "description": ["Names and patterns that are left out."]}),
 }
 
 #: What the entry of an external role may have: someone else decides about the rest.
@@ -432,7 +432,7 @@ SECTIONS: Options = {
                 _or_list(
                     {
                         "type": "str",
-                        "judge": "declared_schema",
+                        "check": "declared_schema",
                         "description": [
                             "The schema's name, or a pattern such as V(tenant_*). A pattern creates no schema and"
                             " changes no owner.",
@@ -442,14 +442,14 @@ SECTIONS: Options = {
             ),
             "owner": {
                 "type": "str",
-                "judge": "role",
+                "check": "role",
                 "in_effect": "unchanged; the admin login owns a new schema",
                 "description": ["The role that owns the schema. The objects in it keep their owners."],
             },
             "creators": _or_list(
                 {
                     "type": "str",
-                    "judge": "role",
+                    "check": "role",
                     "in_effect": "who owns the schema or something in it or can create there, and their members",
                     "description": [
                         'The roles that create objects in the schema. Lines with C(name: "*") are also for their'
@@ -460,7 +460,7 @@ SECTIONS: Options = {
             "profiles": _or_list(
                 {
                     "type": "str",
-                    "judge": "profile_name",
+                    "check": "profile_name",
                     "in_effect": "none",
                     "description": ["Profiles to use here. Each makes a role for this schema."],
                 },
@@ -468,7 +468,7 @@ SECTIONS: Options = {
             ),
             "role_pattern": {
                 "type": "str",
-                "judge": "role_pattern",
+                "check": "role_pattern",
                 "in_effect": "as O(role_pattern)",
                 "description": ["What the roles of these profiles are called."],
             },
@@ -497,12 +497,12 @@ SECTIONS: Options = {
             " O(roles[].member_of) name.",
         ],
         "options": {
-            "role": _required(_or_list({"type": "str", "judge": "role", "description": ["The group."]})),
+            "role": _required(_or_list({"type": "str", "check": "role", "description": ["The group."]})),
             "members": {
                 "type": "list",
                 "elements": "raw",
                 "or_one": True,
-                "judge": "role",
+                "check": "role",
                 "of_dict": MEMBER_OPTIONS,
                 "in_effect": "none",
                 "description": ["The members: names, or dicts with options."],
@@ -518,7 +518,7 @@ SECTIONS: Options = {
             "except": _or_list(
                 {
                     "type": "str",
-                    "judge": "role",
+                    "check": "role",
                     "in_effect": "none",
                     "description": ["Members who are no such people. They only leave this group."],
                 },
@@ -541,7 +541,7 @@ SECTIONS: Options = {
                 _or_list(
                     {
                         "type": "str",
-                        "judge": "grantee",
+                        "check": "grantee",
                         "description": [
                             "The role that gets the privileges. C(PUBLIC) means all roles.",
                             "V([]) with C(exclusive: true) means that no role has them.",
@@ -565,7 +565,7 @@ SECTIONS: Options = {
                 _or_list(
                     {
                         "type": "str",
-                        "judge": "role",
+                        "check": "role",
                         "description": ["The role that creates the objects: the login itself, not one of its groups."],
                     }
                 )
@@ -573,7 +573,7 @@ SECTIONS: Options = {
             "schema": _or_list(
                 {
                     "type": "str",
-                    "judge": "schema_pattern",
+                    "check": "schema_pattern",
                     "in_effect": "all schemas",
                     "description": ["The schema of the later objects."],
                 }
@@ -590,7 +590,7 @@ SECTIONS: Options = {
                         _or_list(
                             {
                                 "type": "str",
-                                "judge": "grantee",
+                                "check": "grantee",
                                 "description": ["The role that gets the privileges. C(PUBLIC) means all roles."],
                             }
                         )
@@ -621,7 +621,7 @@ SECTIONS: Options = {
     },
     "role_pattern": {
         "type": "str",
-        "judge": "role_pattern",
+        "check": "role_pattern",
         "in_effect": "V({schema}_{profile})",
         "description": ["What the roles of profiles are called. It has to contain C({profile})."],
     },
@@ -640,12 +640,12 @@ SECTIONS: Options = {
             "role": {
                 "type": "str",
                 "required": True,
-                "judge": "role",
+                "check": "role",
                 "description": ["The role to drop. Nothing else in the manifest can name it."],
             },
             "reassign_owned_to": {
                 "type": "str",
-                "judge": "role",
+                "check": "role",
                 "in_effect": "owned objects prevent the drop, unless O(retirements[].drop_owned=true)",
                 "description": [
                     "The role that gets what the dropped role owns, in every database. If there is anything in other"
@@ -685,9 +685,9 @@ SECTIONS: Options = {
                 "type": "list",
                 "elements": "raw",
                 "or_one": True,
-                "judge": "role",
+                "check": "role",
                 "of_dict": {
-                    "name": {"type": "str", "required": True, "judge": "role", "description": ["The role."]},
+                    "name": {"type": "str", "required": True, "check": "role", "description": ["The role."]},
                     **_ENDS,
                 },
                 "description": [
@@ -710,7 +710,7 @@ SECTIONS: Options = {
             },
             "role": {
                 "type": "str",
-                "judge": "role",
+                "check": "role",
                 "description": ["The role to restrict, which need not be a login."],
             },
             "may_not": {
@@ -744,7 +744,7 @@ SECTIONS: Options = {
     "ignore_roles": _or_list(
         {
             "type": "str",
-            "judge": "pattern",
+            "check": "pattern",
             "in_effect": "none",
             "description": [
                 "Patterns of roles that keep what they have, such as V(*_monitor). They count for the whole manifest."

@@ -19,7 +19,7 @@ from itertools import zip_longest
 from typing import NamedTuple
 
 from ..common.grouping import group_by
-from ..common.problems import NAMED
+from ..common.problems import MAX_LISTED_NAMES
 from .acl import Acl
 
 #: An ACL entry's grantee, privilege and grantor.
@@ -88,7 +88,7 @@ def find_destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool)
     ]
     objects = [described for dependency in destroyed for described in dependency.describe()]
     addresses = sorted(address for address, _label in objects)
-    mark = hashlib.sha256(repr(addresses).encode()).hexdigest()[:12] if len(objects) > NAMED else ""
+    mark = hashlib.sha256(repr(addresses).encode()).hexdigest()[:12] if len(objects) > MAX_LISTED_NAMES else ""
     return tuple(label for _address, label in objects), len(objects), mark
 
 

@@ -14,7 +14,7 @@ from typing import Any
 
 from ..common.driver import sql
 from ..common.privileges import PUBLIC_OID
-from ..common.problems import shows, visible
+from ..common.problems import escape_invisible, is_visible
 from .snapshot import RoleRef
 
 
@@ -48,7 +48,7 @@ def to_text(composed: Any) -> str:
     Raises UnicodeEncodeError if a name is not valid UTF-8.
     """
     plain = str(composed.as_string(None))
-    return plain if shows(plain) else "".join(_escape(part) for part in _split(composed))
+    return plain if is_visible(plain) else "".join(_escape(part) for part in _split(composed))
 
 
 def _split(composed: Any) -> Iterator[Any]:
@@ -61,21 +61,23 @@ def _split(composed: Any) -> Iterator[Any]:
 
 def _escape(part: Any) -> str:
     plain = str(part.as_string(None))
-    if isinstance(part, sql.SQL) or shows(plain):
+    if isinstance(part, sql.SQL) or is_visible(plain):
         return plain
     if isinstance(part, sql.Identifier):
         return re.sub('"(?:[^"]|"")*"', lambda match: _escape_name(match[0]), plain)
     # psycopg writes E, and doubles backslashes, only if there is one.
     start, _quote, rest = plain.partition("'")
-    return (start or "E") + "'" + visible(rest)
+    return (start or "E") + "'" + escape_invisible(rest)
 
 
 def _escape_name(quoted: str, more: str = "") -> str:
     """Return a quoted name with escapes for invisible characters, and for ``more`` characters."""
-    if shows(quoted) and not set(more) & set(quoted):
+    if is_visible(quoted) and not set(more) & set(quoted):
         return quoted
     characters = quoted.replace("\\", "\\\\")
-    return "U&" + "".join(char if shows(char) and char not in more else _escape_character(char) for char in characters)
+    return "U&" + "".join(
+        char if is_visible(char) and char not in more else _escape_character(char) for char in characters
+    )
 
 
 def _escape_character(char: str) -> str:

@@ -15,7 +15,8 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from ..common.text_checks import Refused, check_name, check_text, show
+from ..common.formatting import show_value
+from ..common.text_checks import InvalidValue, check_name, check_text
 
 Value = tuple[str, ...]
 
@@ -51,7 +52,7 @@ def parse_parameter_name(text: str) -> str:
     """A parameter's name, folded. An extension's has parts, each as long as a name may be."""
     for word in text.split("."):
         if not _WORD.fullmatch(word):
-            raise Refused(f"{show(text)} is not a parameter's name")
+            raise InvalidValue(f"{show_value(text)} is not a parameter's name")
         check_name(word)
     return fold_name(text)
 
@@ -76,7 +77,7 @@ def parse_declared_value(name: str, text: str) -> Value:
         return (text,)
     elements = _elements(name, text, folded=False)
     if "" in elements and (len(elements) > 1 or name not in _NAME_LISTS):
-        raise Refused(f"{show(text)} has an empty element: leave it out, or the whole setting")
+        raise InvalidValue(f"{show_value(text)} has an empty element: leave it out, or the whole setting")
     return elements
 
 
@@ -89,7 +90,9 @@ def _elements(name: str, text: str, *, folded: bool) -> Value:
     while True:
         match = _ELEMENT.match(text, position)
         if match is None or (match.group(1) is None and match.group(2) is None):
-            raise Refused(f"{show(text)} is not a list: elements stand between commas, in double quotes where needed")
+            raise InvalidValue(
+                f"{show_value(text)} is not a list: elements stand between commas, in double quotes where needed"
+            )
         quoted, plain, end = match.groups()
         if quoted is not None:
             found.append(quoted.replace('""', '"'))
@@ -110,7 +113,7 @@ def matches_stored_value(name: str, stored: str, wanted: Sequence[str]) -> bool:
     try:
         # FROM CURRENT stores a list as the configuration file had it, unquoted names in any case.
         return _elements(name, stored, folded=name in _NAME_LISTS) == tuple(wanted)
-    except Refused:
+    except InvalidValue:
         return False
 
 
@@ -121,7 +124,7 @@ def parse_stored_value(name: str, stored: str) -> Value:
         return (stored,)
     try:
         return _elements(name, stored, folded=name in _NAME_LISTS)
-    except Refused:
+    except InvalidValue:
         return (stored,)
 
 

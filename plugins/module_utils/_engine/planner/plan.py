@@ -15,7 +15,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ..common.grouping import select
-from ..common.problems import MISSING_RIGHT, Problem
+from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ..model.acl import Acl
 from ..model.changes import Change, CreateRole, DropRole, Grant, Plan, RemoveMember, Revoke, RevokeDefault
 from ..model.desired_state import DesiredState
@@ -64,7 +64,11 @@ def make_plan(
         changes, problems, authority, others = check_changes(differences, policy, scope, options)
         if problems and (options.mode == EXPIRY_MODE or policy.directory_groups):
             # What this login cannot take does not hold up what it can take.
-            left = {(problem.role, problem.object): problem for problem in problems if problem.code == MISSING_RIGHT}
+            left = {
+                (problem.role, problem.object): problem
+                for problem in problems
+                if problem.code == INSUFFICIENT_PRIVILEGE
+            }
             members = tuple(
                 change
                 for change in differences.members

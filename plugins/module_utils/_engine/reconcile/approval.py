@@ -12,7 +12,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from ..common.problems import Problem, join_names, visible
+from ..common.problems import Problem, escape_invisible, join_names
 from ..model.options import RunOptions
 from ..model.state_changes import CreateStore
 from ..model.statement import Statement
@@ -75,8 +75,8 @@ def _compare(saved: Any, current: Iterable[Any]) -> list[str]:
     if not isinstance(saved, list):
         return []
     before, now = _index(saved), _index(current)
-    new = [f"new: {visible(text)}" for key, text in now.items() if key not in before]
-    gone = [f"{_GONE}{visible(text)}" for key, text in before.items() if key not in now]
+    new = [f"new: {escape_invisible(text)}" for key, text in now.items() if key not in before]
+    gone = [f"{_GONE}{escape_invisible(text)}" for key, text in before.items() if key not in now]
     return [*new, *gone]
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.grouping import select
-from ..common.problems import MISSING_RIGHT, Problem
+from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ..db.commit import commit
 from ..db.queries import fetch
 from ..db.send import COLLISION
@@ -66,7 +66,7 @@ def commit_plan(
     for session in terminate_after_commit(connection, terminations, signaled, options):
         message = f"{session.description} could not be terminated, and may still have the revoked access"
         hint = f"Run as a superuser: SELECT pg_terminate_backend({session.process})"
-        problems.append(Problem(message=message, hint=hint, code=MISSING_RIGHT))
+        problems.append(Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE))
 
     if write is not None:
         try:

@@ -17,8 +17,8 @@ from ..catalog.objects import has_user_objects
 from ..catalog.temporary_access import read_used_roles
 from ..common.driver import Connection
 from ..common.failure import as_failure
-from ..common.problems import MISSING_RIGHT, Problem
-from ..common.summary import summary
+from ..common.problem_summary import summarize_problems
+from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ..db.commit_status import read_synchronous
 from ..db.send import run_plan
 from ..model.changes import Plan, select_sent_passwords
@@ -153,7 +153,7 @@ def _find_refusals(
     """Return why the run must fail. A reviewer's missing privileges do not count, because the plan is still useful."""
     if options.needs_rights:
         return problems or check_approval(options, run, statements, sql)
-    return [problem for problem in problems if problem.code != MISSING_RIGHT]
+    return [problem for problem in problems if problem.code != INSUFFICIENT_PRIVILEGE]
 
 
 def _evaluate_guards(
@@ -197,7 +197,7 @@ def _summarize_missing_privileges(problems: Sequence[Problem], state: Snapshot) 
         return []
     login = state.roles[state.server.current_user]
     if login.superuser or login.createrole:
-        return [Problem(message=" ".join(summary(problems, state.server.database)))]
+        return [Problem(message=" ".join(summarize_problems(problems, state.server.database)))]
     message = f"{login.name} lacks the privileges for {len(problems)} changes. Apply the plan with an admin login"
     return [Problem(message=message)]
 

@@ -26,7 +26,7 @@ from ..common.driver import Connection, psycopg
 from ..common.failure import Failure, as_failure
 from ..common.privileges import ALL, KINDS, NAMED_KINDS
 from ..common.problems import Problem
-from ..common.signatures import split_signature, type_texts
+from ..common.signatures import list_argument_types, split_signature
 from ..model.desired_state import DesiredState
 from ..model.options import RunOptions
 from ..model.policy import Policy
@@ -169,9 +169,9 @@ def _look_up_routines(connection: Connection, policy: Policy, state: Snapshot) -
     # An unqualified name can mean a type in the routine's own schema.
     types: dict[str, str | None] = {}
     for signature, schema in signatures:
-        for text in type_texts([signature]):
+        for text in list_argument_types([signature]):
             types.setdefault(qualify_type(text, schema) or text, schema)
-    types.update(dict.fromkeys(type_texts(text for text, _schema in signatures)))
+    types.update(dict.fromkeys(list_argument_types(text for text, _schema in signatures)))
     try:
         schemas = _find_schemas(state, {schema for _text, schema in signatures})
         routines, type_oids = read_routine_types(connection, schemas, names, types)
@@ -186,7 +186,7 @@ def _find_unreadable_types(connection: Connection, policy: Policy, error: psycop
     """Ask for each argument type alone, and return a problem for each rule with one that the server cannot read."""
     problems: list[Problem] = []
     for rule in policy.grants:
-        for text in type_texts([str(rule.name)]) if rule.kind == "function" else ():
+        for text in list_argument_types([str(rule.name)]) if rule.kind == "function" else ():
             try:
                 read_routine_types(connection, [], [], {text: None})
             except psycopg.Error as exc:

@@ -20,7 +20,7 @@ from ..catalog.superuser_code import read_risky_users
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure, internal_failure
 from ..common.grouping import select
-from ..common.problems import MISSING_RIGHT, join_names
+from ..common.problems import INSUFFICIENT_PRIVILEGE, join_names
 from ..common.versions import SUPPORTED_SERVERS
 from ..db.blockers import name_read_blockers
 from ..db.send import COLLISION, run_plan
@@ -148,7 +148,11 @@ def _read(
     records = assume_closed(records, options.assumed.state_changes)
     problem = records.status.read_problem
     # Missing privileges are reported with the plan, which a reviewer may still want to see.
-    if problem is not None and goal.needs_store(options) and (problem.code != MISSING_RIGHT or options.records_usage):
+    if (
+        problem is not None
+        and goal.needs_store(options)
+        and (problem.code != INSUFFICIENT_PRIVILEGE or options.records_usage)
+    ):
         raise as_failure([problem])
     state = state.with_fingerprints(records.fingerprints)
     inspected = inspect_objects(connection, goal.resolve(connection, state, records), state, options)
@@ -285,7 +289,7 @@ def _project_access(
 ) -> _Projection | None:
     """Read the unmanaged objects, and project effective access. Return None if nothing in the run needs it."""
     plan = decision.plan
-    impossible = any(options.needs_rights or problem.code != MISSING_RIGHT for problem in decision.problems)
+    impossible = any(options.needs_rights or problem.code != INSUFFICIENT_PRIVILEGE for problem in decision.problems)
     requested = options.explain is not None or options.page_file is not None or bool(inspected.policy.assertions)
     changes_access = bool(plan.changes or plan.scheduled_revokes) and not impossible
     if not (requested or changes_access):

@@ -16,7 +16,7 @@ from ..catalog import temporary_access as catalog
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.grouping import select
-from ..common.problems import MISSING_RIGHT, Problem, join_names
+from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
 from ..db.transaction import read_only
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState
@@ -152,7 +152,7 @@ def _check_revocability(connection: Connection, state: Snapshot, reached: Collec
     if not can_terminate:
         message = f'role "{login}" cannot terminate sessions that outlast temporary access'
         yield Problem(
-            message=message, hint=to_text(compose("GRANT pg_signal_backend TO {}", login)), code=MISSING_RIGHT
+            message=message, hint=to_text(compose("GRANT pg_signal_backend TO {}", login)), code=INSUFFICIENT_PRIVILEGE
         )
     for name in ("pg_write_all_data", "pg_maintain"):
         if has_prepared_transactions and state.role_oid(name) in reached:

@@ -20,7 +20,7 @@ from typing import Callable
 
 from ..common.driver import sql
 from ..common.grouping import select
-from ..common.problems import Problem, visible
+from ..common.problems import Problem, escape_invisible
 from ..model.changes import ReassignOwned, select_sent_passwords
 from ..model.options import PolicyOptions, RunOptions
 from ..model.quoting import compose, quote, to_text
@@ -136,7 +136,7 @@ def write_undo_script(frame: Frame, undo: Undo) -> str:
 
 def comments(texts: Iterable[str], more: int = 0) -> list[str]:
     """Return texts as comments, with the number of texts that were left out."""
-    lines = [f"-- {visible(text)}".rstrip() for text in texts]
+    lines = [f"-- {escape_invisible(text)}".rstrip() for text in texts]
     return [*lines, f"-- and {more} more"] if more > 0 else lines
 
 

@@ -16,7 +16,7 @@ from typing import (
 )
 
 from ..common.grouping import group_by
-from ..common.names import holds
+from ..common.names import is_valid_label
 from ..common.yaml_text import Entry
 from ..model.acl import Acl
 from ..model.acl import Entry as AclEntry
@@ -113,7 +113,7 @@ def build_backlog_manifest(
         several = (place.get("name", []), place.get("schema", line.get("schema", [])), line.get("columns", []))
         named = [*roles, *(name for names in several for name in ([names] if isinstance(names, str) else names))]
         opens = not unused and "object" in line and not can_use(line["role"], place.get("schema"))
-        if opens or not all(name is None or holds(name) for name in named):
+        if opens or not all(name is None or is_valid_label(name) for name in named):
             continue
         if unused:
             rule.pop("with_grant_option", None)

@@ -18,7 +18,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Callable
 
 from ..common.privileges import KINDS, sort_privileges
-from ..common.problems import visible
+from ..common.problems import escape_invisible
 from ..common.secrets import MASK
 from ..model import changes as model
 from ..model.changes import Plan
@@ -66,8 +66,8 @@ def write_diff(
     if before == after and not plan.suppressed:
         return []
     diff = {
-        "before_header": visible(f"{database} (current)"),
-        "after_header": visible(f"{database} (planned)"),
+        "before_header": escape_invisible(f"{database} (current)"),
+        "after_header": escape_invisible(f"{database} (planned)"),
         "before": before,
         "after": after,
     }
@@ -80,7 +80,7 @@ def _write_suppressed(revokes: Sequence[model.Change], database: str, totals: To
     """Return the privileges that the revokes would remove, under a heading."""
     grants, _after = _grants(revokes, totals, "grant_option_only")
     defaults, _after = _defaults(revokes, "grant_option_only")
-    heading = visible(f"# {database}: revokes suppressed by privilege_reconciliation: additive")
+    heading = escape_invisible(f"# {database}: revokes suppressed by privilege_reconciliation: additive")
     return f"{heading}\n{_join_sections({'grants': grants, 'default_privileges': defaults})}"
 
 
@@ -98,7 +98,7 @@ def to_yaml(value: Any) -> str:
         return json.dumps(value)
     text = str(value)
     plain = _PLAIN.match(text) and text.lower() not in _WORDS
-    return text if plain else visible(json.dumps(text, ensure_ascii=False))
+    return text if plain else escape_invisible(json.dumps(text, ensure_ascii=False))
 
 
 def _entries(plan: Plan, section: str, leaks: Callable[[str], bool]) -> Sides:

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import inf
 from typing import Any, Callable
 
-from ..common.failure import LARGEST
+from ..common.failure import MAX_RESULT_SIZE
 from ..common.grouping import group_by, select
 from ..common.timestamps import format_timestamp, from_microseconds
 from ..explain.items import build_items
@@ -257,7 +257,7 @@ def result_of(
             item for each in runs for item in write_diff(each.plan, each.server.database, leaks, each.state)
         ]
     # Ansible puts the warnings into the result, each with some words of its own. The AWX artifact repeats the summary.
-    largest = LARGEST - sum(len(text) + WARNED for text in list_warnings(run, "")) - 2 * summary_size
+    largest = MAX_RESULT_SIZE - sum(len(text) + WARNED for text in list_warnings(run, "")) - 2 * summary_size
     # To make all items takes long. That is not worth while if even the shortest possible ones are too many.
     sql = [text for each in runs for text in each.sql]
     least = sum(map(len, sql)) + SHORTEST["suppressed_revokes"] * _count(plan.suppressed)

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from ..common.problems import Problem, join_names, visible
+from ..common.problems import Problem, escape_invisible, join_names
 from ..summary.events import WOULD_FAIL, list_findings
 from ..summary.impact import list_plan_lines, sort_lines
 from ..summary.lines import Action, PlanLine
@@ -40,7 +40,7 @@ def write_header(result: Mapping[str, Any], address: str, statement_count: int) 
     """Return the first line of a summary. ``address`` is the host or socket directory, followed by the port."""
     host = "localhost" if address.startswith("/") else address.removesuffix(":5432")
     server = result["server"]
-    where = visible(f"{server['database']} on {host} as {server['executor']}")
+    where = escape_invisible(f"{server['database']} on {host} as {server['executor']}")
     if not result["changed"] and any(item["privileges"] for item in result["access_changes"]):
         return f"{where}: no statements, but changes to shared roles affect this database"
     if not result["changed"]:
@@ -55,7 +55,7 @@ def list_rows(result: Mapping[str, Any], body: Body, temporary_access: Iterable[
     """Return the rows that follow the header."""
     # The notice is repeated at the end, where the reader of a long plan looks for the digest.
     notice = [] if body.notice is None else [Row("", body.notice)]
-    remaining = [Row("=", visible(text)) for text in _describe_remaining(result)]
+    remaining = [Row("=", escape_invisible(text)) for text in _describe_remaining(result)]
     rows = [*notice, *body.changes, *remaining, *temporary_access, *body.findings, *notice]
     if result["changed"]:
         rows.append(Row("", f"Plan digest: {result['plan_digest']}"))
@@ -68,7 +68,9 @@ def list_temporary_access(result: Mapping[str, Any]) -> list[Row]:
     for access in result["temporary_access"]:
         member, group = quote_role(access["member"]), quote_role(access["group"])
         reason = f" ({access['reason']})" if access["reason"] else ""
-        rows.append(Row("=", visible(f"{member} has temporary membership in {group} until {access['until']}{reason}")))
+        rows.append(
+            Row("=", escape_invisible(f"{member} has temporary membership in {group} until {access['until']}{reason}"))
+        )
     return rows
 
 

@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import STORE_SCHEMA
-from ..common.problems import MISSING_RIGHT, Problem, join_names
+from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
 from ..db.queries import fetch
 from ..model.quoting import compose, to_text
 from ..model.records import StoreStatus
@@ -280,4 +280,4 @@ def _check_privileges(status: StoreStatus, environment: _Environment, tables: di
 
 def _denied(database: str, login: str, action: str, statement: str) -> Problem:
     message = f'role "{login}" cannot {action} the state store in database "{database}"'
-    return Problem(message=message, hint=_run_hint(database, statement, login), code=MISSING_RIGHT)
+    return Problem(message=message, hint=_run_hint(database, statement, login), code=INSUFFICIENT_PRIVILEGE)

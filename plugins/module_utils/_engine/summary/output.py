@@ -15,7 +15,7 @@ from ..access.changes import ONLY_COLUMNS, WITHOUT_SET_ROLE
 from ..access.role_sets import AFTER_SET_ROLE
 from ..common.grouping import group_by
 from ..common.privileges import PUBLIC
-from ..common.problems import NAMED, shortened, visible
+from ..common.problems import MAX_LISTED_NAMES, escape_invisible, truncate_text
 from .lines import ATTRIBUTE, Action, EventLine, Form, PlanLine, PrivilegeLine
 from .tenants import FoldedLine, fold_tenants
 from .wording import describe, get_sign, join_schemas, list_phrases
@@ -70,7 +70,7 @@ def make_item(line: PlanLine, *, applied: bool) -> dict[str, Any]:
     roles = [_spell_role(name) for name in line.roles]
     schemas = [item.schema or "*" for item in privileges.objects if item.schema or form.future]
     return {
-        "text": visible(describe(line, applied=applied)),
+        "text": escape_invisible(describe(line, applied=applied)),
         "action": line.action.value,
         "lost": line.lost,
         "redundant": form.redundant,
@@ -95,8 +95,8 @@ def make_item(line: PlanLine, *, applied: bool) -> dict[str, Any]:
 
 def shorten_item(item: dict[str, Any]) -> dict[str, Any]:
     """Return an item with only the beginning of its text and of its lists. Its counts remain exact."""
-    lists = {name: value[:NAMED] for name, value in item.items() if isinstance(value, list)}
-    return {**item, **lists, "text": shortened(item["text"], 5 * _LONGEST_PHRASE)}
+    lists = {name: value[:MAX_LISTED_NAMES] for name, value in item.items() if isinstance(value, list)}
+    return {**item, **lists, "text": truncate_text(item["text"], 5 * _LONGEST_PHRASE)}
 
 
 def _spell_role(name: str) -> str:
@@ -115,7 +115,7 @@ def render(lines: Sequence[PlanLine], schemas: Collection[str], *, applied: bool
     """
     folded = fold_tenants(lines, schemas)
     phrases = [_list_phrases(item, applied) for item in folded]
-    full = [visible(" ".join(parts)) for parts in phrases]
+    full = [escape_invisible(" ".join(parts)) for parts in phrases]
     shown = dict(enumerate(full))
     if limit is not None and _measure(full) > limit:
         shown = _choose_lines([item.line for item in folded], full, phrases, limit)
@@ -182,7 +182,7 @@ def _choose_lines(lines: Sequence[PlanLine], full: list[str], phrases: list[list
     by_rank = [positions for _rank, positions in sorted(group_by(range(len(lines)), ranks.__getitem__).items())]
     for positions in by_rank:
         for position in positions:
-            short = visible(" ".join(_cut(phrase) for phrase in phrases[position]))
+            short = escape_invisible(" ".join(_cut(phrase) for phrase in phrases[position]))
             if _measure([short]) > room:
                 return shown
             shown[position] = short

@@ -13,10 +13,11 @@ from contextlib import closing
 from typing import Any, Callable
 
 from ..catalog.cluster import read_identity
-from ..common.failure import LARGEST, as_failure
+from ..common.failure import MAX_RESULT_SIZE, as_failure
+from ..common.formatting import show_value
 from ..common.privileges import is_system_schema
-from ..common.problems import ManifestInvalid, Problem, visible
-from ..common.text_checks import is_evaluated, show
+from ..common.problems import ManifestInvalid, Problem, escape_invisible
+from ..common.text_checks import is_evaluated
 from ..common.yaml_text import to_yaml
 from ..db.connection import connect, describe_server, require_psycopg, same_server
 from ..db.signals import Signals
@@ -110,7 +111,7 @@ def _write_manifest(task: Task, dest: str, result: dict[str, Any], flat: Exporte
         state_of_file = "would be written" if task.check_mode else "was written"
     result["summary"] = [f"{dest} {state_of_file}"]
     for text in summarize_omissions(flat.skipped):
-        result["summary"].append(f"Not exported: {visible(text)}")
+        result["summary"].append(f"Not exported: {escape_invisible(text)}")
     if result["changed"] and not task.check_mode:
         write("dest", dest, after)
     if task.diff:
@@ -134,7 +135,7 @@ def _look_for(state: Snapshot, choice: Selection, warn: Callable[[str], None]) -
             if not any(matches(name, (pattern,)) for name in found)
         ]
         if idle and len(idle) == len(patterns):
-            listed = ", ".join(map(show, patterns))
+            listed = ", ".join(map(show_value, patterns))
             problems.append(Problem(path=option, message=f"no {what} matches {listed}", code="object_missing"))
         elif idle:
             warn(f"no {what} matches {', '.join(idle)}")
@@ -157,7 +158,7 @@ def _result(state: Snapshot, flat: ExportedManifest) -> dict[str, Any]:
 def _visible(value: Any) -> Any:
     """A value in which every character shows."""
     if isinstance(value, str):
-        return visible(value)
+        return escape_invisible(value)
     return {name: _visible(inner) for name, inner in value.items()} if isinstance(value, dict) else value
 
 
@@ -166,7 +167,7 @@ def fitting(result: dict[str, Any], dest: Any, check_mode: bool, warn: Callable[
     fit. Without a file nothing is left out, because it would be nowhere.
     """
     size = len(json.dumps(result))
-    if size <= LARGEST:
+    if size <= MAX_RESULT_SIZE:
         return result
     if not dest:
         warn(f"the result has {size} characters, and AWX drops those over 700,000: use dest")
@@ -174,6 +175,6 @@ def fitting(result: dict[str, Any], dest: Any, check_mode: bool, warn: Callable[
     place = f"it would be in {dest} alone, without check mode" if check_mode else f"it is in {dest} alone"
     warn(f"the manifest is too large for a result (and for AWX): {place}")
     result = {**result, "manifest": {}, "yaml": "", "diff": [], "truncated": True}
-    while len(json.dumps(result)) > LARGEST and result["not_exported"]:
+    while len(json.dumps(result)) > MAX_RESULT_SIZE and result["not_exported"]:
         result["not_exported"] = result["not_exported"][: len(result["not_exported"]) // 2]
     return result

@@ -16,7 +16,7 @@ from typing import Any, Callable
 from ansible.module_utils.basic import AnsibleModule
 
 from ..db.signals import Signals
-from ..validation.options import Options, ansible_options
+from ..validation.options import Options, to_argument_spec
 from .task import Task
 
 
@@ -49,6 +49,6 @@ def run_module(options: Options, work: Callable[[Task, Signals], dict[str, Any]]
     """Do the work of a module with these options, and print its result."""
     # What is imported stays until the end, so the garbage collector need not search it again and again.
     gc.freeze()
-    module = _Module(argument_spec=ansible_options(options), supports_check_mode=True)
+    module = _Module(argument_spec=to_argument_spec(options), supports_check_mode=True)
     task = Task(module.arguments, options, check_mode=module.check_mode, diff=module._diff)
     module.exit_json(**task.run(work))

@@ -14,8 +14,8 @@ from dataclasses import replace
 from typing import Any
 
 from ..common.failure import as_failure
+from ..common.formatting import describe_value
 from ..common.problems import Problem
-from ..common.text_checks import describe
 from ..model.options import PasswordOptions, PolicyOptions, RunOptions
 from .fingerprint_key import read_key
 from .task import Task
@@ -44,7 +44,7 @@ def read_options(task: Task) -> tuple[RunOptions, list[Problem]]:
     problems += key_problems
     plan = params["plan"]
     if plan is not None and not isinstance(plan, Mapping):
-        problems.append(Problem(path="plan", message=f"must be a path or a dict, not {describe(plan)}"))
+        problems.append(Problem(path="plan", message=f"must be a path or a dict, not {describe_value(plan)}"))
     for name in ("output_dir", "expected_system_identifier"):
         if params[name] == "":
             problems.append(Problem(path=name, message="is empty", hint="Set it, or remove the option."))

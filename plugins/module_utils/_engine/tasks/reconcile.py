@@ -18,7 +18,8 @@ from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.grouping import select
 from ..common.nested import iter_leaves as leaves
-from ..common.problems import ManifestInvalid, Problem, add_lines, join_names
+from ..common.problems import ManifestInvalid, Problem, join_names
+from ..common.problems import add_line_numbers as add_lines
 from ..common.timestamps import EPOCH
 from ..db.connection import connect, describe_server, is_private, require_psycopg, same_server, split_address
 from ..db.signals import Signals

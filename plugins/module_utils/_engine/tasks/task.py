@@ -17,7 +17,10 @@ from typing import Any, Callable
 
 from ..common.failure import Failure, as_failure, internal_failure
 from ..common.nested import iter_leaves as leaves
-from ..common.problems import LONGEST_TEXT, ManifestInvalid, Problem, shortened, visible
+from ..common.problems import MAX_TEXT_LENGTH as LONGEST_TEXT
+from ..common.problems import ManifestInvalid, Problem
+from ..common.problems import escape_invisible as visible
+from ..common.problems import truncate_text as shortened
 from ..common.secrets import Secrets
 from ..common.secrets import could_be_coincidence as by_chance
 from ..db.signals import Interrupted, Signals

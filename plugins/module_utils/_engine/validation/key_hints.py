@@ -25,7 +25,7 @@ def _each(words: str, advice: str) -> Mapping[str, str]:
 
 
 #: By an option that only this place has: the word, and what to write instead of it or a whole sentence.
-HABITS: Mapping[str, Mapping[str, str]] = {
+KEY_HINTS: Mapping[str, Mapping[str, str]] = {
     # Options for the connection
     "login_db": {
         **_each("db database dbname db_name", "login_db"),
@@ -145,9 +145,9 @@ HABITS: Mapping[str, Mapping[str, str]] = {
 }
 
 
-def habit(word: str, options: Collection[str]) -> tuple[str | None, str | None]:
+def find_key_hint(word: str, options: Collection[str]) -> tuple[str | None, str | None]:
     """Return the option that the word stands for and a hint, each None if unknown. ``options``: those of the place."""
-    for mark, words in HABITS.items():
+    for mark, words in KEY_HINTS.items():
         advice = words.get(word.lower()) if mark in options else None
         if advice is not None:
             name = re.match(r"\w*", advice)

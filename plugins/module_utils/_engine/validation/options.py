@@ -20,12 +20,12 @@ IGNORED: Option = {"type": "any"}
 _ANSIBLE_KEYS = frozenset({"type", "elements", "required", "choices", "aliases", "no_log", "default"})
 
 
-def ansible_options(options: Options) -> dict[str, Any]:
+def to_argument_spec(options: Options) -> dict[str, Any]:
     """Options as AnsibleModule wants them: without the keys that only this collection reads."""
     result: dict[str, Any] = {}
     for name, option in options.items():
         plain = {key: value for key, value in option.items() if key in _ANSIBLE_KEYS}
         if "options" in option:
-            plain["options"] = ansible_options(option["options"])
+            plain["options"] = to_argument_spec(option["options"])
         result[name] = plain
     return result

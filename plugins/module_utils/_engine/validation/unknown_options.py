@@ -11,9 +11,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any
 
+from ..common.formatting import join_path, show_value
 from ..common.suggestions import Suggester
-from ..common.text_checks import join, show
-from .key_hints import habit
+from .key_hints import find_key_hint
 from .manifest_keys import SECTION_NAMES
 from .report import Report
 
@@ -24,8 +24,8 @@ def report_unknown_options(report: Report, given: Iterable[Any], known: Sequence
     if unknown:
         suggester = Suggester(known)
         for name in unknown:
-            _meant, hint = habit(name, [*known, *SECTION_NAMES])
+            _meant, hint = find_key_hint(name, [*known, *SECTION_NAMES])
             if name in SECTION_NAMES:
                 hint = f"Write it under manifest: manifest: {{{name}: ...}}."
             near = "" if hint else suggester.hint(name)
-            report.add(join("", name), f"unknown option {show(name)}{near}", hint=hint)
+            report.add(join_path("", name), f"unknown option {show_value(name)}{near}", hint=hint)

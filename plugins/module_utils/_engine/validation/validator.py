@@ -13,18 +13,19 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..common.formatting import describe_non_string, describe_value, join_path, show_value
 from ..common.nested import parse_collection
 from ..common.secrets import could_be_coincidence
 from ..common.suggestions import Suggester
-from ..common.text_checks import TEXTS, Refused, check_name, describe, join, no_text, show
+from ..common.text_checks import CHECKS, InvalidValue, check_name
 from .fields import BROKEN, Fields, Item
-from .key_hints import habit
+from .key_hints import find_key_hint
 from .options import Option, Options
 from .report import Report
 
 
 def _no_dict(raw: Any, secret: bool) -> str:
-    return f"must be a dict, not {describe(raw, secret=secret)}"
+    return f"must be a dict, not {describe_value(raw, secret=secret)}"
 
 
 class Validator:
@@ -78,12 +79,12 @@ class Validator:
             if name is None or item is None:
                 continue
             if name in written:
-                message = f"says the same as {show(written[name])}, which is given too: leave one out"
-                self._refuse(join(path, key), message)
+                message = f"says the same as {show_value(written[name])}, which is given too: leave one out"
+                self._refuse(join_path(path, key), message)
                 continue
             written[name] = key
             if name != key:
-                fields.paths[name] = join(path, "on" if key is True else key)
+                fields.paths[name] = join_path(path, "on" if key is True else key)
             value = self.read_value(item, options[name], fields.path_of(name))
             if value is BROKEN:
                 fields.broken.add(name)
@@ -111,7 +112,7 @@ class Validator:
             return key
         if key is True or key in ("true", "True"):
             key = "on"  # YAML reads it as true without quotes
-        path = join(fields.path, key)
+        path = join_path(fields.path, key)
         aliases = {alias: name for name, option in options.items() for alias in option.get("aliases", ())}
         if isinstance(key, str):
             if key in options or key in aliases:
@@ -129,14 +130,14 @@ class Validator:
         """Report an unknown key, with the option that was probably intended."""
         near = None
         if isinstance(key, str):
-            meant, hint = habit(key, options)
+            meant, hint = find_key_hint(key, options)
             if hint is not None:
-                self._refuse(path, f"unknown key {show(key)}", hint)
+                self._refuse(path, f"unknown key {show_value(key)}", hint)
                 fields.broken.update([meant] if meant else ())
                 return
             near = self.suggester([*options, *aliases]).nearest(key)
-        advice = f"known here: {', '.join(options)}" if near is None else f"did you mean {show(near)}?"
-        self._refuse(path, f"unknown key {show(key)}; {advice}")
+        advice = f"known here: {', '.join(options)}" if near is None else f"did you mean {show_value(near)}?"
+        self._refuse(path, f"unknown key {show_value(key)}; {advice}")
         if near is not None:
             fields.broken.add(aliases.get(near, near))
 
@@ -159,7 +160,7 @@ class Validator:
         if kind == "raw" and not isinstance(raw, str):
             advice = "" if isinstance(raw, (list, tuple)) else ": quote a name"
             listed = ", ".join(option["of_dict"])
-            return self._refuse(path, f"must be a name, or a dict with {listed}, not {describe(raw)}{advice}")
+            return self._refuse(path, f"must be a name, or a dict with {listed}, not {describe_value(raw)}{advice}")
         if option.get("or_number") and isinstance(raw, int) and not isinstance(raw, bool):
             # Which texts may be numbers depends on other keys: the builder judges that.
             return raw
@@ -168,7 +169,7 @@ class Validator:
 
     def _describe(self, raw: Any) -> str:
         """A value as a message shows it. Where passwords stand, a longer text may be one in the wrong place."""
-        return describe(raw, secret=self._secret and isinstance(raw, str) and not could_be_coincidence(raw))
+        return describe_value(raw, secret=self._secret and isinstance(raw, str) and not could_be_coincidence(raw))
 
     def _read_bool(self, raw: Any, _option: Option, path: str) -> Any:
         # ansible-core before native types renders a templated boolean as text.
@@ -187,28 +188,28 @@ class Validator:
         low, high = option.get("minimum"), option.get("maximum")
         if (low is not None and value < low) or (high is not None and value > high):
             allowed = f"between {low} and {high}" if high is not None else f"at least {low}"
-            return self._refuse(path, f"must be {allowed}, not {show(value)}")
+            return self._refuse(path, f"must be {allowed}, not {show_value(value)}")
         return value
 
     def _read_text(self, raw: Any, option: Option, path: str) -> Any:
-        check = option.get("judge")
+        check = option.get("check")
         dated = check in ("instant", "end") and isinstance(raw, datetime.date)
         text = raw.isoformat() if dated else raw
         if not isinstance(text, str):
-            return self._refuse(path, no_text(raw, secret=bool(option.get("no_log"))))
+            return self._refuse(path, describe_non_string(raw, secret=bool(option.get("no_log"))))
         choices = option.get("choices")
         if choices is not None and text not in choices:
             listed = ", ".join(choices)
             must = f"must be one of {listed}" if len(choices) > 1 else f"must be {listed} where it is given"
             note = option.get("choice_notes", {}).get(text)
-            shown = show(text) if not self._secret or could_be_coincidence(text) else "this text"
+            shown = show_value(text) if not self._secret or could_be_coincidence(text) else "this text"
             advice = f": {note}" if note else self.suggester(choices).hint(text)
             return self._refuse(path, f"{must}, not {shown}{advice}")
         if check is None:
             return text
         try:
-            return (TEXTS[check] if isinstance(check, str) else check)(text)
-        except Refused as exc:
+            return (CHECKS[check] if isinstance(check, str) else check)(text)
+        except InvalidValue as exc:
             dated = could_be_coincidence(text) or re.fullmatch(r"[\d:.,+TZtz /-]{1,40}", text) is not None
             hidden = check == "instant" and self._secret and not dated
             return self._refuse(path, "is not a point in time" if hidden else str(exc))
@@ -224,7 +225,7 @@ class Validator:
             secret = self._secret or bool(option.get("secret")) or manifest
             word = isinstance(raw, str) and not secret and re.fullmatch(r"\w+", raw)
             hint = f"Write [{raw}]." if word else None
-            return self._refuse(path, f"must be a list, not {describe(raw, secret=secret)}", hint)
+            return self._refuse(path, f"must be a list, not {describe_value(raw, secret=secret)}", hint)
         if not raw and option.get("nonempty"):
             return self._refuse(path, "must not be empty")
         items: list[Item] = []
@@ -248,17 +249,17 @@ class Validator:
     def _read_named(self, raw: Any, option: Option, path: str) -> Any:
         """A dict of dicts by names that people choose."""
         if not isinstance(raw, Mapping):
-            return self._refuse(path, f"must be a dict, not {describe(raw)}")
+            return self._refuse(path, f"must be a dict, not {describe_value(raw)}")
         holder: Option = {"options": option["values"]}
         entries: dict[str, Fields] = {}
         for key, item in raw.items():
-            entry_path = join(path, key)
+            entry_path = join_path(path, key)
             if not isinstance(key, str):
-                self._refuse(entry_path, f"the name must be text, not {describe(key)}: quote it")
+                self._refuse(entry_path, f"the name must be text, not {describe_value(key)}: quote it")
                 continue
             try:
                 check_name(key)
-            except Refused as exc:
+            except InvalidValue as exc:
                 self._refuse(entry_path, f"the name {exc}")
                 continue
             fields = None if item is BROKEN else self.read_fields({} if item is None else item, holder, entry_path)

@@ -23,13 +23,13 @@ BUNDLE = "a pgroles bundle"
 
 #: Kinds of Kubernetes itself (``v1``) that stand beside other resources and say nothing on a database. Nothing is read
 #: from them: a password comes from the option ``passwords``.
-BESIDE = frozenset({"Secret", "Namespace", "ConfigMap", "Service", "ServiceAccount"})
+IGNORED_KINDS = frozenset({"Secret", "Namespace", "ConfigMap", "Service", "ServiceAccount"})
 
 #: Keys at the top of other tools' files that no native manifest has.
-MARKS = ("apiVersion", "kind", "sources", "shared", "policy", "auth_providers")
+FOREIGN_KEYS = ("apiVersion", "kind", "sources", "shared", "policy", "auth_providers")
 
 
-def title_of(kind: Any, name: Any) -> str:
+def format_title(kind: Any, name: Any) -> str:
     """Return what paths call a resource: its kind and its name."""
     title = " ".join(word for word in (kind, name) if isinstance(word, str) and word)
     return title if re.fullmatch(r"[\w.@ -]{1,150}", title) else "resource"
@@ -40,7 +40,7 @@ def is_resource(content: Any) -> bool:
     return isinstance(content, Mapping) and "apiVersion" in content and "kind" in content
 
 
-def format_of(content: Any) -> str:
+def detect_format(content: Any) -> str:
     """Return the format of a file by its first document. A file with several is only read if each is a resource."""
     if not isinstance(content, Mapping):
         return NATIVE

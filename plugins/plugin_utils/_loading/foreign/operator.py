@@ -17,8 +17,9 @@ from dataclasses import replace
 from typing import Any
 
 from ....module_utils._engine.common import privileges
+from ....module_utils._engine.common.formatting import describe_value, show_value
 from ....module_utils._engine.common.suggestions import Suggester
-from ....module_utils._engine.common.text_checks import TEXTS, Refused, describe, show
+from ....module_utils._engine.common.text_checks import CHECKS, InvalidValue
 from ....module_utils._engine.manifest.builder import Builder
 from ....module_utils._engine.manifest.declarations import Cluster, Declarations
 from ....module_utils._engine.model.policy import (
@@ -72,11 +73,11 @@ class OperatorBuilder(Builder):
         version, kind = content.get("apiVersion"), content.get("kind")
         known = (*KINDS, CONNECTION)
         if version != API_VERSION:
-            self._report.add(f"{path}apiVersion", f"{show(version)} is not known; known is {API_VERSION}")
+            self._report.add(f"{path}apiVersion", f"{show_value(version)} is not known; known is {API_VERSION}")
         elif not isinstance(kind, str) or kind not in known:
             near = isinstance(kind, str) and Suggester(known).hint(kind)
             advice = near or f"; known here: {', '.join(known)}"
-            self._report.add(f"{path}kind", f"unknown kind {show(kind)}{advice}")
+            self._report.add(f"{path}kind", f"unknown kind {show_value(kind)}{advice}")
         else:
             metadata = self._read_metadata(content, path)
             fields = None if kind == CONNECTION else self._read_spec(content, kind, path)
@@ -104,7 +105,7 @@ class OperatorBuilder(Builder):
         """The metadata. A resource must not be on its way out, nor there twice: Kubernetes keeps the last of them."""
         metadata = {} if content.get("metadata") is None else content["metadata"]
         if not isinstance(metadata, Mapping):
-            self._report.add(f"{path}metadata", f"must be a dict, not {describe(metadata)}")
+            self._report.add(f"{path}metadata", f"must be a dict, not {describe_value(metadata)}")
             return {}
         if metadata.get("deletionTimestamp") is not None:
             self._report.add(
@@ -116,7 +117,7 @@ class OperatorBuilder(Builder):
         if isinstance(name, str) and first != path:
             self._report.add(
                 f"{path}metadata.name",
-                f"the {content['kind']} {show(name)} stands in {first[:-2]} as well, and Kubernetes would keep only the"
+                f"the {content['kind']} {show_value(name)} stands in {first[:-2]} as well, and Kubernetes would keep only the"
                 " one that is applied last",
             )
         return metadata
@@ -140,7 +141,7 @@ class OperatorBuilder(Builder):
             self._declared.unreadable.add("roles")
             return
         if privileges.is_predefined(name):
-            message = f"{show(name)} is reserved: names that begin with pg_ are PostgreSQL's own"
+            message = f"{show_value(name)} is reserved: names that begin with pg_ are PostgreSQL's own"
             self._report.add(fields.path_of("name"), message, role=name)
         flags: Fields = fields["flags"] or Fields(fields.path_of("flags"))
         attributes = {ours: flags[theirs] for theirs, ours in FLAGS.items() if flags[theirs] is not None}
@@ -232,8 +233,8 @@ class OperatorBuilder(Builder):
             message = f"is required for the objectType {kind}"
         else:
             try:
-                return str(TEXTS["schema"](name))
-            except Refused as exc:
+                return str(CHECKS["schema"](name))
+            except InvalidValue as exc:
                 message = str(exc)
         self._report.add(fields.path_of("schema"), message, role=fields["role"])
         return None
@@ -247,6 +248,6 @@ class OperatorBuilder(Builder):
         for item in names.values():
             if item.value.lower() not in known:
                 listed = ", ".join(known) + Suggester(known).hint(item.value)
-                message = f"{show(item.value)} is not a privilege of the objectType {kind}, which has {listed}"
+                message = f"{show_value(item.value)} is not a privilege of the objectType {kind}, which has {listed}"
                 self._report.add(item.path, message, role=fields["role"])
         return frozenset(names)

@@ -19,20 +19,20 @@ from ....module_utils._engine.validation.options import Option, Options
 GROUP = "postgresql.aboutbits.it"
 API_VERSION = f"{GROUP}/v1"
 
-_NAMES: Option = {"type": "list", "elements": "str", "judge": "role"}
+_NAMES: Option = {"type": "list", "elements": "str", "check": "role"}
 
 _REFERENCE: Option = {
     "type": "dict",
     "options": {
-        "name": {"type": "str", "required": True, "judge": "name"},
-        "namespace": {"type": "str", "judge": "name"},
+        "name": {"type": "str", "required": True, "check": "name"},
+        "namespace": {"type": "str", "check": "name"},
     },
 }
 
 _CLUSTER: Options = {"clusterRef": {**_REFERENCE, "required": True}}
-_DATABASE: Option = {"type": "str", "judge": "name"}
+_DATABASE: Option = {"type": "str", "check": "name"}
 #: The operator quotes every role's name, so that even public is none that could exist.
-_ROLE: Option = {"type": "str", "required": True, "judge": "declared_role"}
+_ROLE: Option = {"type": "str", "required": True, "check": "declared_role"}
 _PRIVILEGES: Option = {"type": "list", "elements": "str", "required": True, "nonempty": True}
 _RECLAIM: Option = {
     "type": "str",
@@ -51,7 +51,7 @@ ROLE: Option = {
     "options": {
         **_CLUSTER,
         "name": _ROLE,
-        "comment": {"type": "str", "judge": "comment"},
+        "comment": {"type": "str", "check": "comment"},
         "passwordSecretRef": _REFERENCE,
         "passwordEncryption": {"type": "str", "choices": ["scram-sha-256", "server"]},
         "flags": {
@@ -64,7 +64,7 @@ ROLE: Option = {
                 "connectionLimit": {
                     name: ROLE_OPTIONS["connection_limit"][name] for name in ("type", "minimum", "maximum")
                 },
-                "validUntil": {"type": "str", "judge": "instant"},
+                "validUntil": {"type": "str", "check": "instant"},
                 "inRole": _NAMES,
                 "role": _NAMES,
             },
@@ -97,8 +97,8 @@ SCHEMA: Option = {
     "options": {
         **_CLUSTER,
         "database": _DATABASE,
-        "name": {"type": "str", "required": True, "judge": "declared_schema"},
-        "owner": {"type": "str", "judge": "declared_role"},
+        "name": {"type": "str", "required": True, "check": "declared_schema"},
+        "owner": {"type": "str", "check": "declared_role"},
         "reclaimPolicy": _RECLAIM,
     },
 }
@@ -111,7 +111,7 @@ GRANT: Option = {
         # Older versions of the operator want an empty one where there is none.
         "schema": {"type": "str"},
         "objectType": {"type": "str", "required": True, "choices": ["database", "schema", "table", "sequence"]},
-        "objects": {"type": "list", "elements": "str", "judge": "name"},
+        "objects": {"type": "list", "elements": "str", "check": "name"},
         "privileges": _PRIVILEGES,
     },
     "refused": {"withGrantOption": "the operator gives no grant option: write the rule in a manifest of our own"},
@@ -132,8 +132,8 @@ DEFAULT_PRIVILEGE: Option = {
 DATABASE: Option = {
     "options": {
         **_CLUSTER,
-        "name": {"type": "str", "required": True, "judge": "name"},
-        "owner": {"type": "str", "judge": "declared_role"},
+        "name": {"type": "str", "required": True, "check": "name"},
+        "owner": {"type": "str", "check": "declared_role"},
         "reclaimPolicy": _RECLAIM,
     },
 }

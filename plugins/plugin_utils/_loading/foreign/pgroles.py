@@ -15,8 +15,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from ....module_utils._engine.common.formatting import show_value
 from ....module_utils._engine.common.privileges import KINDS, PUBLIC
-from ....module_utils._engine.common.text_checks import TEXTS, Refused, show
+from ....module_utils._engine.common.text_checks import CHECKS, InvalidValue
 from ....module_utils._engine.manifest.builder import Builder
 from ....module_utils._engine.manifest.declarations import Declarations
 from ....module_utils._engine.manifest.spec import CONFIG, OBJECT_NAME, ON_TYPE, ON_TYPES, ROLE_OPTIONS, STATE
@@ -32,15 +33,15 @@ _ROLE_PATTERN = "{schema}-{profile}"
 
 _FLAG: Option = {"type": "bool"}
 _FLAGS = ("login", "superuser", "createdb", "createrole", "inherit", "replication", "bypassrls")
-_ROLE: Option = {"type": "str", "judge": "role"}
-_SCHEMA: Option = {"type": "str", "judge": "schema"}
-_PATTERN: Option = {"type": "str", "judge": "role_pattern"}
+_ROLE: Option = {"type": "str", "check": "role"}
+_SCHEMA: Option = {"type": "str", "check": "schema"}
+_PATTERN: Option = {"type": "str", "check": "role_pattern"}
 
 
 def _check_grantee(text: str) -> Any:
     if text != "PUBLIC" and text.lower() == PUBLIC:
-        raise Refused(f"{show(text)} is no role's name: the pseudo-role is written PUBLIC")
-    return TEXTS["grantee"](text)
+        raise InvalidValue(f"{show_value(text)} is no role's name: the pseudo-role is written PUBLIC")
+    return CHECKS["grantee"](text)
 
 
 def _required(option: Option) -> Option:
@@ -51,7 +52,7 @@ def _list(options: Options, **more: Any) -> Option:
     return {"type": "list", "elements": "dict", "options": options, **more}
 
 
-_GRANTEE: Option = {"type": "str", "required": True, "judge": _check_grantee}
+_GRANTEE: Option = {"type": "str", "required": True, "check": _check_grantee}
 _OBJECT: Options = {"type": {"type": "str", "required": True, "choices": list(KINDS)}, "name": OBJECT_NAME}
 _ON_TYPE: Option = {**ON_TYPE, "required": True, "choices": list(ON_TYPES)}
 _RULE: Options = {
@@ -86,15 +87,15 @@ _SETTINGS: Options = {
 _LISTS: Options = {
     "schemas": _list(
         {
-            "name": {"type": "str", "required": True, "judge": "declared_schema"},
+            "name": {"type": "str", "required": True, "check": "declared_schema"},
             "owner": _ROLE,
-            "profiles": {"type": "list", "elements": "str", "judge": "profile_name"},
+            "profiles": {"type": "list", "elements": "str", "check": "profile_name"},
             "role_pattern": _PATTERN,
         }
     ),
     "roles": _list(
         {
-            "name": {"type": "str", "required": True, "judge": "declared_role"},
+            "name": {"type": "str", "required": True, "check": "declared_role"},
             "external": _FLAG,
             "preserve_undeclared_grants": _FLAG,
             "privilege_reconciliation": {
@@ -104,7 +105,7 @@ _LISTS: Options = {
             },
             **dict.fromkeys(_FLAGS, _FLAG),
             "connection_limit": ROLE_OPTIONS["connection_limit"],
-            "comment": {"type": "str", "judge": "comment"},
+            "comment": {"type": "str", "check": "comment"},
             "password": {
                 "type": "dict",
                 "options": {
@@ -114,7 +115,7 @@ _LISTS: Options = {
                     "generate": IGNORED,
                 },
             },
-            "password_valid_until": {"type": "str", "judge": "instant"},
+            "password_valid_until": {"type": "str", "check": "instant"},
             "config": CONFIG,
         },
         about="name",

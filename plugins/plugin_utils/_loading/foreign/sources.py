@@ -10,11 +10,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from ....module_utils._engine.common.text_checks import show
+from ....module_utils._engine.common.formatting import show_value
 from ....module_utils._engine.manifest.manifest_validator import ManifestValidator
 from ..document import Document
 from ..file_set import Files
-from .formats import BESIDE, BUNDLE, RESOURCES, is_resource, title_of
+from .formats import BUNDLE, IGNORED_KINDS, RESOURCES, format_title, is_resource
 from .operator import add_operator_resources
 from .operator_spec import GROUP
 from .pgroles import MANIFEST, PgrolesBuilder, find_pgroles_secrets, refuse_merged
@@ -58,7 +58,7 @@ def _add_resources(files: Files, path: str, documents: list[Document]) -> None:
             report.add(f"{document.path}kind", "PostgresPolicy resources are not supported", hint=hint)
             files.declared.mark_incomplete()
         elif group != GROUP and not _is_beside(document):
-            what = f"the kind {show(kind)} of {show(group)}" if group else f"the kind {show(kind)}"
+            what = f"the kind {show_value(kind)} of {show_value(group)}" if group else f"the kind {show_value(kind)}"
             message = f"nothing is read from {what}: leave it out; known are the resources of {GROUP}"
             report.add(f"{document.path}kind", message)
     operators = [document for document in documents if _read_kind(document)[0] == GROUP]
@@ -76,7 +76,7 @@ def _read_kind(document: Document) -> tuple[str, str]:
 def _is_beside(document: Document) -> bool:
     """Whether nothing is read from a resource, because it says nothing on a database."""
     group, kind = _read_kind(document)
-    return not group and kind in BESIDE
+    return not group and kind in IGNORED_KINDS
 
 
 def _find_secrets(document: Document) -> Iterator[str]:
@@ -90,7 +90,7 @@ def _list_items(files: Files, document: Document) -> Iterator[Document]:
     items = document.content.get("items")
     group, kind = _read_kind(document)
     one = kind[: -len("List")] if kind.endswith("List") else ""
-    known = group == GROUP or (group, one) == _POLICY or (not group and one in BESIDE)
+    known = group == GROUP or (group, one) == _POLICY or (not group and one in IGNORED_KINDS)
     if not isinstance(items, list) or not ((group, kind) == ("", "List") or (one and known)):
         yield document
         return
@@ -102,7 +102,7 @@ def _list_items(files: Files, document: Document) -> Iterator[Document]:
         if is_resource(item):
             metadata = item.get("metadata")
             name = metadata.get("name") if isinstance(metadata, Mapping) else None
-            yield Document(item, f"{path} ({title_of(item['kind'], name)}): ")
+            yield Document(item, f"{path} ({format_title(item['kind'], name)}): ")
         else:
             files.declared.report.add(path, "must be a resource, with apiVersion and kind")
             files.declared.mark_incomplete()

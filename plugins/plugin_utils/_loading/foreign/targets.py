@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from ....module_utils._engine.common.text_checks import show
+from ....module_utils._engine.common.formatting import show_value
 from ....module_utils._engine.manifest.declarations import Cluster, Declarations
 
 
@@ -22,14 +22,14 @@ def check_whereabouts(declared: Declarations) -> None:
             first = first if first.namespace is not None else cluster
         elif cluster[:2] != first[:2]:
             one, other = (f"{item.namespace}/{item.name}" if item.namespace else item.name for item in (cluster, first))
-            _report(declared, cluster.source, one, f"{show(other)} of {first.source}", "cluster")
+            _report(declared, cluster.source, one, f"{show_value(other)} of {first.source}", "cluster")
     connected = [database for database in declared.databases if database.connected]
     for database in connected:
         if database.name != connected[0].name:
-            of_first = f"{show(connected[0].name)} of {connected[0].source}"
+            of_first = f"{show_value(connected[0].name)} of {connected[0].source}"
             _report(declared, database.source, database.name, of_first, "database")
 
 
 def _report(declared: Declarations, path: str, name: str, first: str, what: str) -> None:
     advice = f"a run is for one {what}, so what belongs to another one stands in files of its own"
-    declared.report.add(path, f"{show(name)} is not {first}: {advice}")
+    declared.report.add(path, f"{show_value(name)} is not {first}: {advice}")

@@ -12,7 +12,7 @@ import html
 import unicodedata
 from collections.abc import Sequence
 
-from ....module_utils._engine.common.problems import visible
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import escape_invisible
 
 #: As wide as a plus.
 MINUS = "\u2212"
@@ -20,7 +20,7 @@ MINUS = "\u2212"
 
 def escaped(text: object) -> str:
     """A text inside an element or a quoted attribute."""
-    return html.escape(visible(str(text)), quote=True)
+    return html.escape(escape_invisible(str(text)), quote=True)
 
 
 def named(name: object) -> str:
@@ -31,7 +31,7 @@ def named(name: object) -> str:
 def code(text: object) -> str:
     """A statement, with its lines."""
     lines = str(text).split("\n")
-    return f"<code>{html.escape(chr(10).join(map(visible, lines)), quote=True)}</code>"
+    return f"<code>{html.escape(chr(10).join(map(escape_invisible, lines)), quote=True)}</code>"
 
 
 def counted(number: int, one: str, many: str = "") -> str:
@@ -49,7 +49,7 @@ def cut(text: str, room: float) -> str:
     """A text that fits a place of this width, in the size of its letters. Names that are alike often differ at the end
     only, so the middle is left out.
     """
-    shown = visible(text)
+    shown = escape_invisible(text)
     widths = [_width(character) for character in shown]
     if sum(widths) <= room:
         return shown

@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 from ...common.grouping import select
 from ...common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID
-from ...common.problems import NAMED, Problem, join_names
+from ...common.problems import MAX_LISTED_NAMES, Problem, join_names
 from ...model.acl import Acl, Entry, change_owner
 from ...model.changes import AlterSchemaOwner, Change, DropRole, RemoveMember, Revoke, RevokeDefault
 from ...model.dependencies import (
@@ -225,9 +225,9 @@ class _DropBlockers:
                 elsewhere[str(dependency.database)] += dependency.count
             elif role.oid not in self._emptied.swept:
                 names += [label for address, label in dependency.describe() if address not in self._moved_schemas]
-        rest = [f"{len(names) - NAMED} more"] if len(names) > NAMED else []
+        rest = [f"{len(names) - MAX_LISTED_NAMES} more"] if len(names) > MAX_LISTED_NAMES else []
         counts = [f"{_counted(count, 'object')} in database {name}" for name, count in sorted(elsewhere.items())]
-        return [*names[:NAMED], *rest, *counts]
+        return [*names[:MAX_LISTED_NAMES], *rest, *counts]
 
     # ---- privileges that the role granted, and its heir --------------------------------------------------------------
 

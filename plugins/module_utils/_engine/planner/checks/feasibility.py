@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from ...common.grouping import select
-from ...common.problems import Problem, visible
+from ...common.problems import Problem, escape_invisible
 from ...model.changes import AddMember, Change, DropRole, Grant, RemoveMember, Revoke, SetConfig, Target
 from ...model.desired_state import DesiredState
 from ...model.options import PolicyOptions
@@ -110,8 +110,8 @@ def _find_invalid_names(changes: Iterable[Change]) -> list[Problem]:
         names.update((target.schema or "", *(item.name for item in target.objects)))
     return [
         Problem(
-            object=visible(name),
-            message=f"the name {visible(name)} is not valid UTF-8, so no statement can spell it",
+            object=escape_invisible(name),
+            message=f"the name {escape_invisible(name)} is not valid UTF-8, so no statement can spell it",
             hint="Rename it. To leave a role alone, add it to ignore_roles.",
             code="not_supported",
         )

@@ -15,7 +15,7 @@ from collections.abc import Mapping, Sequence, Set
 from dataclasses import replace
 
 from ...common.privileges import SHARED_KINDS
-from ...common.problems import Problem, visible
+from ...common.problems import Problem, escape_invisible
 from ...model.changes import AddMember, Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
 from ...model.dependencies import RoleDependencies, find_destroyed_objects, group_by_role
 from ...model.policy import Policy
@@ -146,7 +146,7 @@ def check_other_databases(
             dependency.role for dependency in state.role_dependencies.dependencies if dependency.database == name
         }
         roles = ", ".join(c.role.name for c in changes if isinstance(c, DropRole) and c.role.oid in dependent)
-        database = f"database {visible(name)}"
+        database = f"database {escape_invisible(name)}"
         message = f"{database} has objects that depend on {roles}, and cannot be read: {reason}"
         hint = "Let this login connect to it, or run REASSIGN OWNED and DROP OWNED there yourself."
         problems.append(Problem(object=database, message=message, hint=hint, code="drop_blocked"))

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from ...common.problems import MISSING_RIGHT, Problem
+from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ...model.changes import Change, SetPassword, select_sent_passwords
 from ...model.options import PasswordOptions
 from ...model.policy import Policy
@@ -54,7 +54,7 @@ def check_passwords(
     login = state.roles[state.server.current_user]
     if problem is not None and options.update == "on_drift" and not (login.superuser or login.createrole):
         # Another login applies the plan, and may need no key.
-        problem = replace(problem, code=MISSING_RIGHT)
+        problem = replace(problem, code=INSUFFICIENT_PRIVILEGE)
     problems = [problem]
     for change in sent:
         password = passwords[change.role.name]

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Callable
 
-from ...common.problems import shortened
+from ...common.problems import truncate_text
 from ...common.secrets import MASK
 from ...explain.items import describe_privilege
 from ...explain.model import GAINED, LOST, ROLE, UNCHANGED, Explanation
@@ -154,11 +154,11 @@ def _apart(held: Iterable[Explanation]) -> Iterator[Explanation]:
 def _statements(run: RunResult) -> list[tuple[str | None, list[str]]]:
     """Return the statements with the reasons for each."""
     behind: Mapping[str, list[str]] = {item.text: list(list_reasons(item.changes)) for item in run.behind}
-    return [(shortened(text, LONGEST_STATEMENT), behind.get(text, [])) for text in run.sql]
+    return [(truncate_text(text, LONGEST_STATEMENT), behind.get(text, [])) for text in run.sql]
 
 
 def _plain(item: Mapping[str, Any]) -> Item:
-    return {**item, "sql": shortened(item["sql"], LONGEST_STATEMENT)}
+    return {**item, "sql": truncate_text(item["sql"], LONGEST_STATEMENT)}
 
 
 def without_leaks(data: Any, leaks: Callable[[str], bool]) -> Any:

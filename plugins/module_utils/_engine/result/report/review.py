@@ -24,7 +24,7 @@ from zlib import crc32
 
 from ...access.role_sets import RoleGraph, list_bits
 from ...common.privileges import COVERS, KINDS, PUBLIC_OID, is_predefined, is_system_schema
-from ...common.problems import join_names, visible
+from ...common.problems import escape_invisible, join_names
 from ...explain.model import (
     BY_PUBLIC,
     DIRECT,
@@ -315,4 +315,4 @@ def _list_cells(item: Item) -> Iterator[str]:
 
 def _write_cell(text: str) -> str:
     """Return a text that no spreadsheet takes for a formula, also if it splits the line at semicolons."""
-    return re.sub(r"(^|[;,\t])([=+\-@\t\r])", r"\1'\2", visible(text))
+    return re.sub(r"(^|[;,\t])([=+\-@\t\r])", r"\1'\2", escape_invisible(text))

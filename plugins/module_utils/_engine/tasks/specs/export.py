@@ -16,7 +16,7 @@ EXPORT_OPTIONS: Options = {
         "type": "list",
         "elements": "str",
         "nonempty": True,
-        "judge": "comment",
+        "check": "comment",
         "in_effect": "every schema that is not PostgreSQL's own",
         "description": [
             "Names and patterns of the schemas to export. C(*) stands for any characters.",
@@ -28,7 +28,7 @@ EXPORT_OPTIONS: Options = {
         "type": "list",
         "elements": "str",
         "nonempty": True,
-        "judge": "comment",
+        "check": "comment",
         "in_effect": "every role",
         "description": [
             "Names and patterns of the roles to export.",
@@ -41,7 +41,7 @@ EXPORT_OPTIONS: Options = {
     "ignore_roles": {
         "type": "list",
         "elements": "str",
-        "judge": "pattern",
+        "check": "pattern",
         "in_effect": "V([])",
         "description": [
             "Patterns of roles that the manifest leaves alone, as in its own C(ignore_roles).",

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from ...validation.options import Options
-from .shared import CONNECTION_NAMES, LONGEST_WAIT, STORE_OPTIONS
+from .shared import CONNECTION_NAMES, MAX_TIMEOUT, STORE_OPTIONS
 
 #: What a task declares.
 MANIFEST_OPTIONS: Options = {
@@ -107,8 +107,8 @@ RUN_OPTIONS: Options = {
             " has to allow it with C(temporary_access).",
         ],
         "options": {
-            "group": {"type": "str", "required": True, "judge": "role", "description": ["The group."]},
-            "to": {"type": "str", "required": True, "judge": "role", "description": ["The login."]},
+            "group": {"type": "str", "required": True, "check": "role", "description": ["The group."]},
+            "to": {"type": "str", "required": True, "check": "role", "description": ["The login."]},
             "hours": {
                 "type": "int",
                 "required": True,
@@ -116,11 +116,11 @@ RUN_OPTIONS: Options = {
                 "description": ["How long from now, also for a login that has the group already. V(0) takes it back."],
             },
             # AWX makes a number of the text 4711.
-            "reason": {"type": "str", "judge": "comment", "or_number": True, "description": ["Why. Required to lend."]},
-            "asked_by": {"type": "str", "judge": "comment", "description": ["The person who asks for it."]},
+            "reason": {"type": "str", "check": "comment", "or_number": True, "description": ["Why. Required to lend."]},
+            "asked_by": {"type": "str", "check": "comment", "description": ["The person who asks for it."]},
             "approved_by": {
                 "type": "str",
-                "judge": "comment",
+                "check": "comment",
                 "description": ["The person who has approved it, who must be another one."],
             },
         },
@@ -202,7 +202,7 @@ RUN_OPTIONS: Options = {
     "lock_timeout": {
         "type": "int",
         "minimum": 1,
-        "maximum": LONGEST_WAIT,
+        "maximum": MAX_TIMEOUT,
         "default": 30,
         "description": [
             "Seconds to wait for another run in the same database. A statement waits at most 3 seconds for a lock.",
@@ -211,7 +211,7 @@ RUN_OPTIONS: Options = {
     "statement_timeout": {
         "type": "int",
         "minimum": 0,
-        "maximum": LONGEST_WAIT,
+        "maximum": MAX_TIMEOUT,
         "default": 0,
         "description": ["Seconds that a statement can take. V(0) means no limit."],
     },

@@ -11,14 +11,14 @@ from __future__ import annotations
 from ...validation.options import Options
 
 #: The most seconds of a timeout: PostgreSQL stores milliseconds as a signed 32-bit number.
-LONGEST_WAIT = 2147483
+MAX_TIMEOUT = 2147483
 
 #: The options of every module that uses the state store.
 STORE_OPTIONS: Options = {
     "state_db": {
         "type": "str",
         "default": "postgres",
-        "judge": "name",
+        "check": "name",
         "description": [
             "The database that holds the state store, the schema C(role_reconcile) with expiries, temporary access,"
             " directory users, password fingerprints and usage snapshots.",
@@ -27,7 +27,7 @@ STORE_OPTIONS: Options = {
     },
     "state_owner": {
         "type": "str",
-        "judge": "role",
+        "check": "role",
         "in_effect": "only superusers and the admin login are trusted",
         "description": [
             "An additional role that may own the state store. Set it when a superuser or a reviewer connects to a"

@@ -15,8 +15,8 @@ from dataclasses import replace
 from typing import Any
 
 from ....common.privileges import SHARED_KINDS
-from ....common.problems import MISSING_RIGHT, Problem
-from ....common.summary import declared, statements_of
+from ....common.problem_summary import extract_statements, format_declarations
+from ....common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ....model import quoting
 from ....model.memberships import DATABASE_OWNER
 from ....model.options import PolicyOptions
@@ -43,7 +43,7 @@ def problem(ref: RoleRef | None, on: str | None, message: str, hint: str, source
         object=on,
         message=message,
         hint=hint,
-        code=MISSING_RIGHT,
+        code=INSUFFICIENT_PRIVILEGE,
     )
 
 
@@ -128,7 +128,7 @@ def add_declarations(
     result: list[Problem] = []
     for problem in problems:
         declare: dict[tuple[str, str], None] = {}
-        for statement in statements_of(problem):
+        for statement in extract_statements(problem):
             alter, grant = _ALTER_ROLE.fullmatch(statement), _GRANT_ON.fullmatch(statement)
             if alter:
                 name, attribute = _unquote(alter.group(1)), alter.group(2).lower()
@@ -153,7 +153,9 @@ def add_declarations(
                     declare["grants", rule] = None
         if declare:
             problem = replace(problem, declare=tuple(declare))
-            hint = f"{problem.hint}; and add to the manifest, or the next run revokes it: {declared([problem])}"
+            hint = (
+                f"{problem.hint}; and add to the manifest, or the next run revokes it: {format_declarations([problem])}"
+            )
             problem = replace(problem, hint=hint)
         result.append(problem)
     return result

@@ -12,7 +12,7 @@ import hmac
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from ....common.verifiers import MD5, SCRAM, fingerprint, matches, verifier_kind
+from ....common.verifiers import MD5, SCRAM, detect_verifier_kind, fingerprint, matches
 from ....model.changes import Change, DropRole, SetPassword
 from ....model.options import PasswordOptions
 from ....model.policy import DesiredRole, Password, Policy
@@ -94,7 +94,7 @@ def _is_stored(password: Password, stored: str | None, role: Role, server: str) 
     if password.verifier:
         return hmac.compare_digest(stored.encode(), password.text.encode())
     wanted = MD5 if is_hashed_by_server(password) and server == "md5" else SCRAM
-    if verifier_kind(stored) not in (wanted, None):
+    if detect_verifier_kind(stored) not in (wanted, None):
         return False
     return matches(password.text, stored, role.name)
 

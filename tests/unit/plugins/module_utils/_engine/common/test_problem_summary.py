@@ -7,8 +7,11 @@
 from __future__ import annotations
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problem_summary import (
+    merge_statements,
+    summarize_problems,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem, join_names
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.summary import merged, summary
 
 
 def lacking(what: str, hint: str) -> Problem:
@@ -22,7 +25,7 @@ def test_statements_that_solve_most_problems_come_first() -> None:
         lacking("create role b", 'ALTER ROLE "adm" CREATEDB'),
         Problem(path="grants[3].object", message="table s.x does not exist", code="object_missing"),
     ]
-    assert summary(problems, "shop") == [
+    assert summarize_problems(problems, "shop") == [
         "2 statements solve 17 of 18 problems. Run as a superuser in database shop:",
         'GRANT "o" TO "adm" WITH SET TRUE;',
         'ALTER ROLE "adm" CREATEROLE CREATEDB;',
@@ -48,19 +51,19 @@ def test_statements_that_solve_most_problems_come_first() -> None:
     ],
 )  # fmt: skip
 def test_statements_that_fit_together_become_one(statements: list[str], result: list[str]) -> None:
-    assert merged(statements) == result
+    assert merge_statements(statements) == result
 
 
 def test_a_role_name_that_looks_like_the_end_of_a_statement_stays_whole() -> None:
     name = '"a; DROP ROLE b; or ""c"'
     problems = [lacking("x", f"GRANT {name} TO \"adm\"; or ask"), lacking("y", f"GRANT {name} TO \"adm\"")]  # fmt: skip
-    assert summary(problems)[1:] == [f'GRANT {name} TO "adm";']
+    assert summarize_problems(problems)[1:] == [f'GRANT {name} TO "adm";']
 
 
 def test_any_number_of_problems_fits_on_a_screen() -> None:
     problems = [lacking(f"do {n}", f'GRANT SELECT ON t{n} TO "adm"') for n in range(50)]
     problems += [Problem(path=f"roles[{n}]", message=f"wrong\n{n}") for n in range(50)]
-    lines = summary(problems)
+    lines = summarize_problems(problems)
     assert len(lines) == 15
     assert not any("\n" in line for line in lines)
     assert lines[-1] == "and 47 more, see 'problems'"
@@ -70,7 +73,7 @@ def test_the_same_mistake_in_many_places_is_one_line() -> None:
     problems = [
         Problem(path=f"grants[{n}].{key}", message="is required") for n in range(3) for key in ("role", "object")
     ]
-    assert summary(problems) == [
+    assert summarize_problems(problems) == [
         "6 problems:",
         "grants[0].role and 2 more places: is required",
         "grants[0].object and 2 more places: is required",

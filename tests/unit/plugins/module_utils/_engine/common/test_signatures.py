@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.signatures import (
+    list_argument_types,
     parse_arguments,
     split_signature,
-    type_texts,
 )
 
 
@@ -86,4 +86,4 @@ def test_a_type_modifier_is_no_second_reading_before_the_likely_one() -> None:
 
 
 def test_every_type_is_asked_for_once() -> None:
-    assert type_texts(["f(integer, text)", "g(x text)", "plain"]) == ["integer", "text"]
+    assert list_argument_types(["f(integer, text)", "g(x text)", "plain"]) == ["integer", "text"]

@@ -14,12 +14,12 @@ from typing import Any
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import verifiers as passwords
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.verifiers import (
+    compute_md5_verifier,
+    detect_verifier_kind,
+    find_password_problem,
     fingerprint,
     matches,
-    md5_of,
-    problem_of,
     saslprep,
-    verifier_kind,
 )
 
 # RFC 7677, section 3: the password "pencil".
@@ -85,11 +85,11 @@ LONGEST = scram(count="0" * (512 - len(scram())) + "4096")
     ],
 )
 def test_scram_verifiers_are_recognized(text: str) -> None:
-    assert verifier_kind(text) == "scram-sha-256"
+    assert detect_verifier_kind(text) == "scram-sha-256"
 
 
 def test_md5_verifier_is_recognized() -> None:
-    assert verifier_kind(MD5) == "md5"
+    assert detect_verifier_kind(MD5) == "md5"
 
 
 NO_SCRAM = [
@@ -154,14 +154,14 @@ PLAIN = [
 
 @pytest.mark.parametrize("text", NO_SCRAM + NO_MD5)
 def test_text_like_a_verifier_is_refused(text: str) -> None:
-    assert verifier_kind(text) is None
-    assert "looks like a verifier" in (problem_of(text, "app") or "")
+    assert detect_verifier_kind(text) is None
+    assert "looks like a verifier" in (find_password_problem(text, "app") or "")
 
 
 @pytest.mark.parametrize("text", PLAIN)
 def test_ordinary_passwords_are_no_verifiers(text: str) -> None:
-    assert verifier_kind(text) is None
-    assert problem_of(text, "app") is None
+    assert detect_verifier_kind(text) is None
+    assert find_password_problem(text, "app") is None
 
 
 @pytest.mark.parametrize(
@@ -170,15 +170,15 @@ def test_ordinary_passwords_are_no_verifiers(text: str) -> None:
 @pytest.mark.parametrize("verifier", [scram(), MD5])
 def test_white_space_around_a_verifier_is_refused(verifier: str, around: str) -> None:
     text = around.format(verifier)
-    assert verifier_kind(text) is None
-    assert "white space" in (problem_of(text, "app") or "")
+    assert detect_verifier_kind(text) is None
+    assert "white space" in (find_password_problem(text, "app") or "")
 
 
 def test_verifiers_have_at_most_512_bytes() -> None:
     longer = LONGEST.replace("$0", "$00", 1)
-    assert len(LONGEST) == 512 and verifier_kind(longer) is None
-    assert problem_of(LONGEST, "app") is None
-    assert "longer than 512 bytes" in (problem_of(longer, "app") or "")
+    assert len(LONGEST) == 512 and detect_verifier_kind(longer) is None
+    assert find_password_problem(LONGEST, "app") is None
+    assert "longer than 512 bytes" in (find_password_problem(longer, "app") or "")
 
 
 # --- what else is wrong with a declared password ---
@@ -189,29 +189,29 @@ def test_verifiers_have_at_most_512_bytes() -> None:
     [("", "empty"), ("a\0b", "NUL"), (scram() + "\0", "NUL"), ("a\ud800", "Unicode"), ("\udcff", "Unicode")],
 )
 def test_impossible_passwords_are_refused(text: str, words: str) -> None:
-    assert words in (problem_of(text, "app") or "")
+    assert words in (find_password_problem(text, "app") or "")
 
 
 @pytest.mark.parametrize("count", ["0", "-1", "-4096", "10000001", "4294967297", "9223372036854775807"])
 def test_iterations_out_of_range_are_refused(count: str) -> None:
-    assert "iterations" in (problem_of(scram(count), "app") or "")
+    assert "iterations" in (find_password_problem(scram(count), "app") or "")
 
 
 def test_the_verifier_of_an_empty_password() -> None:
     of_app = "md5" + hashlib.md5(b"app", usedforsecurity=False).hexdigest()
-    assert "empty" in (problem_of(scram_of(b""), "app") or "")
-    assert problem_of(scram_of(b" "), "app") is None
-    assert "empty" in (problem_of(of_app, "app") or "")
-    assert problem_of(of_app, "other") is None
+    assert "empty" in (find_password_problem(scram_of(b""), "app") or "")
+    assert find_password_problem(scram_of(b" "), "app") is None
+    assert "empty" in (find_password_problem(of_app, "app") or "")
+    assert find_password_problem(of_app, "other") is None
     # The server finds it by the server key alone.
     text = scram_of(b"").replace(scram_of(b"").split("$")[2].split(":")[0], STORED)
-    assert "empty" in (problem_of(text, "app") or "")
+    assert "empty" in (find_password_problem(text, "app") or "")
 
 
 def test_no_problem_shows_the_text() -> None:
     seen = set()
     for text in [*NO_SCRAM, *NO_MD5, *PLAIN, scram("0"), " " + scram(), scram_of(b""), "sec\0ret", "sec\ud800ret"]:
-        problem = problem_of(text, "app")
+        problem = find_password_problem(text, "app")
         if problem and text.strip():
             assert text not in problem and "sec" not in problem and STORED not in problem
             seen.add(problem)
@@ -281,13 +281,13 @@ def test_both_keys_must_match() -> None:
 
 def test_md5_contains_the_role() -> None:
     stored = "md5" + hashlib.md5(b"s3cretapp", usedforsecurity=False).hexdigest()
-    assert md5_of("s3cret", "app") == stored
+    assert compute_md5_verifier("s3cret", "app") == stored
     assert matches("s3cret", stored, "app") is True
     assert matches("s3cret", stored, "ap") is False
     assert matches("S3cret", stored, "app") is False
     # MD5 knows no SASLprep.
-    assert matches("I\u00adX", md5_of("IX", "app") or "", "app") is False
-    assert matches("p\u00e4ss", md5_of("p\u00e4ss", "z\u00f6e") or "", "z\u00f6e") is True
+    assert matches("I\u00adX", compute_md5_verifier("IX", "app") or "", "app") is False
+    assert matches("p\u00e4ss", compute_md5_verifier("p\u00e4ss", "z\u00f6e") or "", "z\u00f6e") is True
 
 
 @pytest.mark.parametrize(
@@ -299,9 +299,9 @@ def test_unreadable_verifier_gives_no_answer(verifier: str) -> None:
 
 def test_host_without_md5_still_compares_scram(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(hashlib, "md5", without_md5)
-    assert md5_of("s3cret", "app") is None
+    assert compute_md5_verifier("s3cret", "app") is None
     assert matches("s3cret", MD5, "app") is None
-    assert problem_of(MD5, "app") is None
+    assert find_password_problem(MD5, "app") is None
     assert matches("pencil", scram(), "app") is True
     monkeypatch.delattr(hashlib, "md5")
     assert matches("s3cret", MD5, "app") is None
@@ -310,7 +310,7 @@ def test_host_without_md5_still_compares_scram(monkeypatch: pytest.MonkeyPatch) 
 def test_a_host_that_refuses_weak_hashes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(hashlib, "pbkdf2_hmac", without_md5)
     assert matches("pencil", scram(), "app") is None
-    assert problem_of(scram(), "app") is None
+    assert find_password_problem(scram(), "app") is None
 
 
 def test_a_repr_shows_no_key() -> None:

@@ -9,7 +9,11 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.yaml_text import Entry, quoted, to_yaml
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.yaml_text import (
+    Entry,
+    quote_string,
+    to_yaml,
+)
 
 yaml = pytest.importorskip("yaml")
 
@@ -60,6 +64,6 @@ TEXTS = ["", " ", "on", "1", "0x1", "1:2", "- a", "a: b", "#", "'", '"', "\\", "
 @pytest.mark.parametrize("text", TEXTS)
 def test_every_text_survives(text: str) -> None:
     for loader in (yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
-        assert yaml.load(quoted(text), loader) == text
+        assert yaml.load(quote_string(text), loader) == text
         value: dict[str, Any] = {"roles": [{"name": text, "config": {text: text}}], "ignore_roles": [text]}
         assert yaml.load(to_yaml(value), loader) == value

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import (
-    LARGEST,
+    MAX_RESULT_SIZE,
     Failure,
     as_failure,
 )
@@ -163,11 +163,11 @@ def test_a_failure_of_any_size_reaches_awx() -> None:
     problems = [Problem(message=f"{number} {'x' * 100}") for number in range(10_000)]
     plan = [f"GRANT {number} {'x' * 300}" for number in range(10_000)]
     result = Failure("unsafe_plan", "x", problems=problems, plan=plan).as_result()
-    assert len(json.dumps(result)) <= LARGEST
+    assert len(json.dumps(result)) <= MAX_RESULT_SIZE
     assert result["truncated"] is True
     assert result["planned_sql"] and result["planned_sql"] == plan[: len(result["planned_sql"])]
     assert 0 < len(result["problems"]) < 10_000
-    one = Failure("server_error", "x", plan=["x" * LARGEST]).as_result()
+    one = Failure("server_error", "x", plan=["x" * MAX_RESULT_SIZE]).as_result()
     assert one["planned_sql"] == [] and one["truncated"] is True
 
 

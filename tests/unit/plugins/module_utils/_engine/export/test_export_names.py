@@ -7,9 +7,12 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.names import fits, routine_fits
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.names import (
+    is_valid_in_manifest,
+    is_valid_routine_label,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import is_provider_here
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import TEXTS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import CHECKS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import (
     from_microseconds,
     parse_catalog_timestamp,
@@ -33,11 +36,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export
 def test_a_pattern_means_a_name_that_a_manifest_cannot_hold(name: str, pattern: str) -> None:
     assert find_pattern(name) == pattern
     assert matches(name, [pattern])
-    assert fits(pattern, "pattern")
+    assert is_valid_in_manifest(pattern, "pattern")
 
 
 @pytest.mark.parametrize(
-    ("name", "judge", "fit"),
+    ("name", "check", "fit"),
     [
         ("app", "declared_role", True),
         ("public", "declared_role", False),
@@ -53,7 +56,7 @@ def test_a_pattern_means_a_name_that_a_manifest_cannot_hold(name: str, pattern: 
     ],
 )
 def test_what_a_manifest_can_hold(name: str, judge: str, fit: bool) -> None:
-    assert fits(name, judge) is fit
+    assert is_valid_in_manifest(name, judge) is fit
 
 
 @pytest.mark.parametrize(
@@ -72,7 +75,7 @@ def test_what_a_manifest_can_hold(name: str, judge: str, fit: bool) -> None:
     ],
 )
 def test_which_routines_a_rule_can_name(label: str, name: str, fit: bool) -> None:
-    assert routine_fits(label, name) is fit
+    assert is_valid_routine_label(label, name) is fit
 
 
 def test_points_in_time() -> None:
@@ -81,7 +84,7 @@ def test_points_in_time() -> None:
     assert written(parse_catalog_timestamp("253402300800000000")) is None
     assert written("-infinity") is None
     for instant in map(from_microseconds, (0, -1, 1234567890123456, -62135596800000000, 253402300799999999)):
-        assert TEXTS["instant"](written(instant)) == instant
+        assert CHECKS["instant"](written(instant)) == instant
 
 
 def test_common_names_are_a_services_own_only_where_the_service_is() -> None:

@@ -20,7 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.unknown_options import (
     report_unknown_options,
 )
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_manifest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_declarations
 from ansible_collections.pg_access.reconcile.tests.support.paths import CHECKOUT
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
 
@@ -48,7 +48,7 @@ def documented() -> Iterator[tuple[str, str]]:
 def hints(raw: dict[str, Any]) -> list[str]:
     options = {name: raw[name] for name in raw if name not in spec.SECTIONS}
     sections = {"roles": [{"name": "app"}], **{name: raw[name] for name in raw if name not in options}}
-    report = read_manifest({"manifest": sections}, Secrets()).report
+    report = read_declarations({"manifest": sections}, Secrets()).report
     report_unknown_options(report, options, MODULE_OPTIONS)
     return [f"{problem.message} {problem.hint or ''}" for problem in report.problems if "unknown" in problem.message]
 

@@ -29,8 +29,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.
     RUN_OPTIONS,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation import manifest_keys
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.options import ansible_options
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_manifest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.options import to_argument_spec
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_declarations
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import as_arguments
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
 
@@ -708,7 +708,7 @@ def test_columns_that_cannot_be_used_do_not_become_the_whole_object() -> None:
     broken = {**grant(columns=[5])["grants"][0], "state": "absent"}
     assert places({"grants": [grant()["grants"][0], broken]}) == ["grants[1].columns[0]"]
     for columns in ([5], []):
-        assert read_manifest(as_arguments(grant(columns=columns)), Secrets()).rules == []
+        assert read_declarations(as_arguments(grant(columns=columns)), Secrets()).rules == []
 
 
 @pytest.mark.parametrize("text, value", [(True, True), ("True", True), (False, False), ("false", False), (None, None)])
@@ -856,7 +856,7 @@ def test_every_option_is_described_and_says_what_omitting_it_means() -> None:
 
 def test_the_argument_spec_has_only_what_ansible_knows() -> None:
     known = {"type", "elements", "required", "choices", "aliases", "default", "options", "no_log"}
-    found = ansible_options({**MANIFEST_OPTIONS, **RUN_OPTIONS})
+    found = to_argument_spec({**MANIFEST_OPTIONS, **RUN_OPTIONS})
     assert set(found) == {*MANIFEST_OPTIONS, *RUN_OPTIONS}
     for path, option in walk(found):
         assert set(option) <= known, path

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import judge_manifest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import evaluate_assertions
 
 MANIFEST = """
 schemas: [{name: "tenant_*", owner: t_owner}, {name: billing, owner: app_owner}]
@@ -22,7 +22,7 @@ grants:
 
 def judge(*lines: str) -> list[str]:
     """Return the ways around the assertions that stand in the last line, without the guarantee."""
-    found = judge_manifest({"a.yml": MANIFEST, "b.yml": "\n".join(lines)})
+    found = evaluate_assertions({"a.yml": MANIFEST, "b.yml": "\n".join(lines)})
     assert all(text.startswith(f"b.yml: assertions[0] (line {len(lines)}): assertion failed: ") for text in found)
     return [text.partition("assertion failed: ")[2].partition("; expected: ")[0] for text in found]
 

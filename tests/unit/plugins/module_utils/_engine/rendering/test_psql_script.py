@@ -12,7 +12,10 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem, visible
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
+    Problem,
+    escape_invisible,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     CommentRole,
@@ -69,8 +72,8 @@ def test_the_version_is_that_of_the_collection() -> None:
     ],
 )
 def test_a_comment_stays_on_its_line(text: str, shown: str) -> None:
-    assert visible(text) == shown
-    assert len(visible(text).splitlines()) == 1
+    assert escape_invisible(text) == shown
+    assert len(escape_invisible(text).splitlines()) == 1
 
 
 def test_a_statement_has_its_rules_in_front_of_it_once() -> None:

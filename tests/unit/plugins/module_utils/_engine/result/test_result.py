@@ -420,7 +420,7 @@ def test_a_result_that_is_too_large_is_cut_but_its_counts_and_digest_stay_exact(
     run = run_of(plan, [f"GRANT {number} {'x' * 50}" for number in range(300)])
     full = result_of(run, PolicyOptions(), facts=True, diff=True)
     assert "truncated" not in full
-    monkeypatch.setattr(reports, "LARGEST", 60_000)
+    monkeypatch.setattr(reports, "MAX_RESULT_SIZE", 60_000)
     cut = result_of(run, PolicyOptions(), facts=True, diff=True)
     assert cut["truncated"] is True
     for name in ("counts", "plan_digest", "changed", "suppressed_revoke_count"):

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import LARGEST
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import MAX_RESULT_SIZE
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.export import fitting
 
 
@@ -43,7 +43,7 @@ def test_a_large_manifest_is_in_the_file_alone() -> None:
 def test_long_lists_are_shortened_and_counted() -> None:
     given = result(10_000, 20_000)
     left = fitting(given, "/etc/access.yml", False, lambda _text: None)
-    assert len(json.dumps(left)) <= LARGEST
+    assert len(json.dumps(left)) <= MAX_RESULT_SIZE
     assert left["not_exported"]
     assert left["not_exported"] == given["not_exported"][: len(left["not_exported"])]
     assert left["counts"]["not_exported"] == 20_000

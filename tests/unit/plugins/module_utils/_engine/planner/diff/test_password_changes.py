@@ -260,7 +260,7 @@ def test_on_drift_what_cannot_be_compared_is_left_to_the_fingerprint(stored: str
 
 
 def test_on_drift_without_md5_the_fingerprint_decides(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(hashing, "md5_of", lambda _password, _role: None)
+    monkeypatch.setattr(hashing, "compute_md5_verifier", lambda _password, _role: None)
     case = Case({**APP, "password_encryption": "server"}).remembers().stores(MD5, "md5")
     assert not case.sent(options("on_drift"))
 

@@ -10,8 +10,9 @@ import datetime
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.formatting import RawNumber
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import Refused, Unplain
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import InvalidValue
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.manifest_validator import (
     ManifestValidator,
 )
@@ -69,12 +70,12 @@ def test_a_declared_list_is_taken_apart(text: str, elements: Any) -> None:
 
 @pytest.mark.parametrize("text", ["a,", ",a", "a,,b", '"a', '"a" b', 'a, "b', 'a, ""', "a\0", "\udce4"])
 def test_malformed_list_is_refused(text: str) -> None:
-    with pytest.raises(Refused):
+    with pytest.raises(InvalidValue):
         settings.parse_declared_value("search_path", text)
 
 
 def test_a_library_without_a_name_would_keep_everybody_out() -> None:
-    with pytest.raises(Refused):
+    with pytest.raises(InvalidValue):
         settings.parse_declared_value("session_preload_libraries", '""')
 
 
@@ -127,8 +128,8 @@ def test_an_exported_empty_list_can_be_declared_again(name: str) -> None:
         (64, "64"),
         (-1, "-1"),
         (1.5, "1.5"),
-        (Unplain("1.50"), "1.50"),
-        (Unplain("0x10"), "0x10"),
+        (RawNumber("1.50"), "1.50"),
+        (RawNumber("0x10"), "0x10"),
     ],
 )
 def test_numbers_and_booleans_become_text(raw: Any, text: str) -> None:

@@ -12,7 +12,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
-from .problems import MISSING_RIGHT, Problem, visible
+from .problems import INSUFFICIENT_PRIVILEGE, Problem, escape_invisible
 
 #: The most lines of a summary, and the most statements in it.
 _LINES = 15
@@ -25,45 +25,45 @@ _GRANT = re.compile(rf"(GRANT (?:[A-Z ]+ ON [A-Z ]+ )?)({_NAME})( TO {_NAME})(?:
 _ALTER = re.compile(rf"(ALTER ROLE {_NAME})((?: [A-Z]+)+)")
 
 
-def summary(problems: Sequence[Problem], database: str = "") -> list[str]:
+def summarize_problems(problems: Sequence[Problem], database: str = "") -> list[str]:
     """Return the lines of a summary: one for one problem, and about fifteen for any larger number.
 
     ``database`` is the one in which the statements have to run.
     """
     if len(problems) == 1:
-        return [visible(problems[0].text)]
-    solutions = [statements_of(problem) for problem in problems]
-    statements = merged([statement for solution in solutions for statement in solution])
+        return [escape_invisible(problems[0].text)]
+    solutions = [extract_statements(problem) for problem in problems]
+    statements = merge_statements([statement for solution in solutions for statement in solution])
     rest = [problem for problem, solution in zip(problems, solutions) if not solution]
     if not statements:
         return [f"{len(problems)} problems:", *_grouped(rest, _LINES - 2)]
     solved = len(problems) - len(rest)
     count = f"{len(statements)} statements solve" if len(statements) > 1 else "1 statement solves"
     which = f"{solved} of {len(problems)}" if rest else f"all {solved}"
-    where = f" in database {visible(database)}" if database else ""
+    where = f" in database {escape_invisible(database)}" if database else ""
     lines = [
         f"{count} {which} problems. Run as a superuser{where}:",
         *(f"{text};" for text in statements[:_STATEMENTS]),
     ]
     if len(statements) > _STATEMENTS:
         lines.append(f"and {len(statements) - _STATEMENTS} more, which are the hints in 'problems'")
-    entries = declared(problems)
+    entries = format_declarations(problems)
     if entries:
         lines += ["Add to the manifest, or the next run revokes it:", entries]
     return lines + (["Not solved by that:", *_grouped(rest, max(_LINES - len(lines) - 2, 2))] if rest else [])
 
 
-def statements_of(problem: Problem) -> list[str]:
+def extract_statements(problem: Problem) -> list[str]:
     """Return the statements at the beginning of the hint, if the problem is a missing right."""
     statements: list[str] = []
-    match = _STATEMENT.match(problem.hint or "") if problem.code == MISSING_RIGHT else None
+    match = _STATEMENT.match(problem.hint or "") if problem.code == INSUFFICIENT_PRIVILEGE else None
     while match is not None:
-        statements.append(visible(match.group(1)))
+        statements.append(escape_invisible(match.group(1)))
         match = _STATEMENT.match(problem.hint or "", match.end())
     return statements
 
 
-def declared(problems: Sequence[Problem]) -> str:
+def format_declarations(problems: Sequence[Problem]) -> str:
     """Return the entries that the manifest needs, as one line of YAML."""
     sections: dict[str, dict[str, None]] = {}
     for problem in problems:
@@ -72,7 +72,7 @@ def declared(problems: Sequence[Problem]) -> str:
     return ", ".join(f"{section}: [{', '.join(entries)}]" for section, entries in sections.items())
 
 
-def merged(statements: Sequence[str]) -> list[str]:
+def merge_statements(statements: Sequence[str]) -> list[str]:
     """Merge statements into as few as possible: one GRANT for all roles, schemas and options that fit together."""
     options: dict[tuple[str, str, str], dict[str, str]] = {}
     attributes: dict[str, dict[str, None]] = {}
@@ -107,7 +107,7 @@ def _grouped(problems: Sequence[Problem], most: int) -> list[str]:
     """
     groups: dict[tuple[str, str, str], list[Problem]] = {}
     for problem in problems:
-        about = "" if problem.code == MISSING_RIGHT and problem.hint else problem.message
+        about = "" if problem.code == INSUFFICIENT_PRIVILEGE and problem.hint else problem.message
         # Only the path says which key is missing.
         key = (problem.path or "").rpartition("]")[2] if about else ""
         groups.setdefault((about, problem.hint or "", key), []).append(problem)
@@ -117,6 +117,6 @@ def _grouped(problems: Sequence[Problem], most: int) -> list[str]:
         if others and about and first.path:
             first = replace(first, path=f"{first.path} and {others} more place{'s' if others > 1 else ''}")
             others = 0
-        lines.append(visible(first.text + (f" - and {others} more like it" if others else "")))
+        lines.append(escape_invisible(first.text + (f" - and {others} more like it" if others else "")))
     left = sum(len(same) for same in list(groups.values())[most:])
     return lines + ([f"and {left} more, see 'problems'"] if left else [])

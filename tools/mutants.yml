@@ -97,29 +97,29 @@ catalog/objects.py:
 
 access/role_sets.py:
   - fault: A member that needs SET ROLE counts as one that has the access
-    in: RoleGraph._add_ways
+    in: RoleGraph._add_memberships
     replace: IMMEDIATE if group in inherited else AFTER_SET_ROLE
     with: IMMEDIATE
     tests: tests/unit/plugins/module_utils/_engine/access/test_access.py::test_access_that_now_takes_set_role_is_said_as_such
 
 access/changes.py:
-  - fault: Access that remains by another way counts as lost
-    in: Found.add
-    replace: gone = has & ~other_able
-    with: gone = has
+  - fault: Access that remains through another path counts as lost
+    in: ChangeCollector.add
+    replace: changed = present.immediate & ~other_side.after_set_role
+    with: changed = present.immediate
     tests: tests/unit/plugins/module_utils/_engine/access/test_access.py::test_what_remains_by_another_way_is_not_lost
 
 access/compare_access.py:
   - fault: A missing prerequisite hides a gain that the role can use
-    in: _find_sides
-    replace: _prefer_changed(direct, _prefer_changed(working, _prefer_changed(indirect, direct)))
-    with: _prefer_changed(working, _prefer_changed(indirect, direct))
+    in: _find_transition
+    replace: return _prefer_changed(direct, fallback)
+    with: return fallback
     tests: tests/server/access/test_indirect_access.py::test_missing_prerequisite_does_not_hide_a_gain
 
 access/view_access.py:
   - fault: A view counts as readable although its owner has lost the table
     in: ViewAccess._check_source
-    replace: self._lookup.find_failing(able, owner)
+    replace: self._lookup.find_failing(permitted, owner)
     with: self._lookup.find_failing(-1, owner)
     tests: tests/server/checks/test_guards.py::test_view_stops_working_with_its_owner
 

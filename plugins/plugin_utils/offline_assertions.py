@@ -81,7 +81,7 @@ def evaluate_assertions(files: Mapping[str, str]) -> list[str]:
         raise ManifestInvalid(decision.problems)
     violations = find_violations(policy, PlannedAccess(state, decision).after, ObjectLinks())
     return [
-        f"{add_line_numbers(violation.guarantee.source, policy.line_numbers)}: {violation.message}"
+        f"{add_line_numbers(violation.assertion.source, policy.line_numbers)}: {violation.message}"
         for violation in violations
         # Only a server knows whether a table has row security.
         if violation.roles

@@ -19,6 +19,7 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access import role_sets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.compare_access import compare_access
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.effective import EffectiveAccess
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.grants import GroupKey
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.cluster import read_cluster
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.code_use import read_code_use
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.objects import read_objects
@@ -128,11 +129,11 @@ def check_views(connection: psycopg.Connection[Any], access: Any) -> int:
     for name in ROLES:
         connection.execute(f"SET LOCAL SESSION AUTHORIZATION {name}")
         for schema, view in (("s1", "v"), ("s2", "v"), ("s2", "w")):
-            key = ("view", schema, None)
+            key = GroupKey("view", schema)
             (alike,) = (one for one in access.objects[key] if view in [item.name for item in one.members.objects()])
             for privilege, attempt in ATTEMPTS.items():
                 error = run_under_savepoint(connection, attempt.format(f"{schema}.{view}"))
-                said = access.find_able(0, key, alike, privilege) & 1 << access.roles.names.index(name)
+                said = access.find_effective(0, key, alike, privilege) & 1 << access.roles.names.index(name)
                 assert bool(said) == (error is None), (name, schema, view, privilege, error)
                 able += error is None
         connection.execute("SET LOCAL SESSION AUTHORIZATION DEFAULT")

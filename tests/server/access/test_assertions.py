@@ -243,12 +243,12 @@ def test_every_way_to_a_superuser_is_named(db: Database, since: int, opens: str,
 def test_a_misspelt_name_is_not_taken_for_safe(db: Database) -> None:
     db.sql(BILLING)
     for place, words in (
-        ("schema: biling", "there is no schema biling"),
-        ("type: table, schema: billing, name: invoice", "there is no table billing.invoice"),
+        ("schema: biling", 'schema "biling" does not exist'),
+        ("type: table, schema: billing, name: invoice", 'table "billing.invoice" does not exist'),
     ):
         want = f"assertions: [{{only: writer, may: write, object: {{{place}}}}}]"
         (warning,) = db.changes_nothing(want).warnings
-        assert f"assertions[0] is about nothing: {words}" in warning
+        assert f"assertions[0]: {words}" in warning
 
 
 #: What the login etl may do that opens no way, although it looks like one.

@@ -4,50 +4,61 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What a plan changes about who can do what, and how to collect it."""
+"""Gains and losses of effective access, and a collector that groups them by role."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from .effective import EffectiveAccess
 from .grants import GroupKey
-from .role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet
+from .role_sets import AFTER_SET_ROLE, IMMEDIATE, NO_USERS, PUBLIC_BIT, RoleSet, Users
 
-#: The role could do it without SET ROLE, and now needs that; or the other way round.
+# The following qualifiers continue the numbering of the access levels, which are qualifiers too.
+
+#: The role keeps the access, but starts or stops needing SET ROLE for it.
 WITHOUT_SET_ROLE = 3
 
-#: The role could use whole tables, and now only some columns.
+#: The role loses the privilege on whole tables, but keeps it on some columns.
 ONLY_COLUMNS = 4
 
 #: The role keeps the privilege, but row security starts or stops hiding every row from it.
 ROW_VISIBILITY = 5
 
-#: The role keeps the privilege and USAGE on the schema, but something that its statements need indirectly changes.
+#: The role keeps the privilege and USAGE on the schema, but an indirect requirement of its statements changes.
 INDIRECT = 6
 
 #: The role keeps EXECUTE on a function that stored expressions call, and only its USAGE on the schema changes.
 BY_NAME = 7
 
-#: What a member of a role can do: use its privileges, act as it, and with ADMIN OPTION add members to it.
-MEMBER, SET_ROLE, ADMIN = "MEMBER", "SET ROLE", "ADMIN"
+#: Pseudo-privileges on a role: having its privileges, running SET ROLE to it, and having ADMIN OPTION on it.
+MEMBER = "MEMBER"
+SET_ROLE = "SET ROLE"
+ADMIN = "ADMIN"
 
-#: The key of attributes of roles, which are about no object.
-ATTRIBUTES: GroupKey = ("", None, None)
+#: The key of changes to role attributes, which involve no object.
+ATTRIBUTES = GroupKey("")
 
-#: The ability of a login to connect at all, which CONNECTION LIMIT 0 removes.
+#: The pseudo-attribute of a login that can connect at all, which CONNECTION LIMIT 0 removes.
 CONNECTION_LIMIT = "CONNECTION LIMIT"
 
 
 class AccessChange(NamedTuple):
-    """What the same roles lose or gain on objects that are alike.
+    """Privileges that a set of roles gains or loses on equivalent objects.
 
-    ``how``: HAS, AFTER_SET_ROLE, one of the constants above, or CAN_GET for SUPERUSER. ``names``: the
-    objects, without their schema. ``creator``: the change is about objects that this role will create.
-    ``no_policy``: the roles gain these privileges on tables whose row security has no permissive policy for them.
-    ``grant_option``: the change is about the grant option of the privileges.
+    Attributes:
+        lost: True for a loss, False for a gain.
+        qualifier: An access level or one of the qualifiers above. AFTER_SELF_GRANT occurs only with SUPERUSER.
+        roles: The affected roles.
+        privileges: Privileges, pseudo-privileges or role attributes.
+        key: The kind and location of the objects.
+        object_count: The number of objects.
+        names: The names of the objects, without their schema.
+        creator: For a change to future objects, the role that creates them.
+        no_policy: Whether the gain is on tables whose row security has no permissive policy for the roles.
+        grant_option: Whether the change concerns the grant option rather than the privileges.
     """
 
     lost: bool
@@ -62,83 +73,116 @@ class AccessChange(NamedTuple):
     grant_option: bool = False
 
 
-#: Who has a privilege, and who has it at least after SET ROLE.
-Able = tuple[RoleSet, RoleSet]
+class Transition(NamedTuple):
+    """The users of a privilege before and after a plan."""
 
-_NONE: Able = (0, 0)
+    before: Users = NO_USERS
+    after: Users = NO_USERS
+
+    @property
+    def changed(self) -> RoleSet:
+        """The roles that gain or lose the privilege at either level."""
+        immediate = self.before.immediate ^ self.after.immediate
+        after_set_role = self.before.after_set_role ^ self.after.after_set_role
+        return immediate | after_set_role
 
 
-class Found:
-    """Collects who loses and gains which privileges, so that each role is in one set only."""
+NO_TRANSITION = Transition()
+
+
+class ChangeCollector:
+    """Collects gains and losses on one set of objects, and groups the roles that have the same ones."""
 
     def __init__(self) -> None:
-        self._sets: dict[tuple[bool, int], dict[RoleSet, tuple[str, ...]]] = defaultdict(dict)
+        # By direction and qualifier, disjoint sets of roles with their privileges.
+        self._partitions: dict[tuple[bool, int], dict[RoleSet, tuple[str, ...]]] = defaultdict(dict)
 
     def add(
         self,
         privilege: str,
-        sides: Sequence[Able],
+        users: Transition,
         ignored: RoleSet,
-        wider: Sequence[Able] = (_NONE, _NONE),
-        columns: RoleSet = 0,
+        broader: Transition = NO_TRANSITION,
+        *,
+        column_users: RoleSet = 0,
         indirect: RoleSet = 0,
         by_name: RoleSet = 0,
     ) -> None:
-        """Add the roles that are able to do something only before or only after, which are the two ``sides``.
+        """Record the roles that can use a privilege only before or only after the plan.
 
-        ``wider``: who is able by a privilege that includes this one, and has a line of its own. ``columns``: who can
-        still use some columns. ``indirect`` and ``by_name``: the roles to which INDIRECT and BY_NAME apply.
+        Args:
+            privilege: The privilege.
+            users: Its users.
+            ignored: Roles to omit.
+            broader: The users of a privilege that includes this one and is reported separately, such as the privilege
+                on a column's table.
+            column_users: The roles that can still use some columns after the plan.
+            indirect: The roles to which INDIRECT applies.
+            by_name: The roles to which BY_NAME applies.
         """
         for lost in (True, False):
-            mine, my_wider, others, others_wider = sides[not lost], wider[not lost], sides[lost], wider[lost]
-            has, able = (one & ~other & ~ignored for one, other in zip(mine, my_wider))
-            other_has, other_able = (one | other for one, other in zip(others, others_wider))
-            gone = has & ~other_able
-            partly = gone & columns if lost else 0
-            for how, roles in (
-                (IMMEDIATE, gone & ~(partly | indirect | by_name)),
-                (ONLY_COLUMNS, partly),
-                (INDIRECT, gone & indirect & ~partly),
-                (BY_NAME, gone & by_name),
-                (AFTER_SET_ROLE, able & ~has & ~other_able),
-                (WITHOUT_SET_ROLE, has & other_able & ~other_has),
-            ):
-                _add(self._sets[lost, how], roles, privilege)
+            # A gain is a loss with the two sides swapped.
+            if lost:
+                present = _subtract(users.before, broader.before)
+                other_side = users.after.union(broader.after)
+            else:
+                present = _subtract(users.after, broader.after)
+                other_side = users.before.union(broader.before)
+            present = present.restrict(~ignored)
+
+            changed = present.immediate & ~other_side.after_set_role
+            only_columns = changed & column_users if lost else 0
+            by_qualifier = {
+                IMMEDIATE: changed & ~(only_columns | indirect | by_name),
+                ONLY_COLUMNS: only_columns,
+                INDIRECT: changed & indirect & ~only_columns,
+                BY_NAME: changed & by_name,
+                AFTER_SET_ROLE: present.after_set_role & ~present.immediate & ~other_side.after_set_role,
+                WITHOUT_SET_ROLE: present.immediate & other_side.after_set_role & ~other_side.immediate,
+            }
+            for qualifier, roles in by_qualifier.items():
+                _add_to_partition(self._partitions[lost, qualifier], roles, privilege)
 
     def list_changes(
         self, key: GroupKey, names: tuple[str, ...] = (), object_count: int = 0, creator: str | None = None
     ) -> Iterator[AccessChange]:
-        """Return what was found, as changes on the same objects."""
-        for (lost, how), sets in self._sets.items():
-            for roles, privileges in sets.items():
-                yield AccessChange(lost, how, roles, privileges, key, object_count, names, creator)
+        """Yield the collected changes. The arguments describe the objects, as in ``AccessChange``."""
+        for (lost, qualifier), partition in self._partitions.items():
+            for roles, privileges in partition.items():
+                yield AccessChange(lost, qualifier, roles, privileges, key, object_count, names, creator)
 
 
-def find_ignored(before: EffectiveAccess, after: EffectiveAccess, sides: Sequence[Able]) -> RoleSet:
-    """Return the roles that are not compared. Superusers can do everything, and have a change of their own.
+def find_ignored(before: EffectiveAccess, after: EffectiveAccess, users: Transition = NO_TRANSITION) -> RoleSet:
+    """Return the roles for which a change to a privilege with these users is not reported.
 
-    A dropped role does not lose what PUBLIC had, and a new role does not gain what PUBLIC has all along.
+    Superusers have all privileges, and becoming or ceasing to be one is a change of its own. A dropped role does not
+    lose the privileges of PUBLIC, and a new role does not gain those that PUBLIC already had.
     """
-    ignored = after.roles.unreported
-    for level in (IMMEDIATE, AFTER_SET_ROLE):
-        supers: list[RoleSet] = [access.roles.superusers[level] for access in (before, after)]
-        ignored |= supers[0] | supers[1] if level == IMMEDIATE else supers[0] ^ supers[1]
-    if sides[0][1] & PUBLIC_BIT:
-        ignored |= before.roles.all & ~after.roles.all
-        if sides[1][1] & PUBLIC_BIT:
-            ignored |= after.roles.all & ~before.roles.all
+    old = before.roles
+    new = after.roles
+    ignored = new.unreported | old.superusers[IMMEDIATE] | new.superusers[IMMEDIATE]
+    ignored |= old.superusers[AFTER_SET_ROLE] ^ new.superusers[AFTER_SET_ROLE]
+    if users.before.after_set_role & PUBLIC_BIT:
+        ignored |= old.all & ~new.all
+        if users.after.after_set_role & PUBLIC_BIT:
+            ignored |= new.all & ~old.all
     return ignored
 
 
-def _add(sets: dict[RoleSet, tuple[str, ...]], roles: RoleSet, privilege: str) -> None:
-    """Add a privilege of some roles, so that each role is in one set only, together with those that have the same."""
-    for known, privileges in list(sets.items()):
-        both = known & roles
-        if both:
-            del sets[known]
-            if known != both:
-                sets[known ^ both] = privileges
-            sets[both] = (*privileges, privilege)
-            roles ^= both
+def _subtract(users: Users, other: Users) -> Users:
+    return Users(users.immediate & ~other.immediate, users.after_set_role & ~other.after_set_role)
+
+
+def _add_to_partition(partition: dict[RoleSet, tuple[str, ...]], roles: RoleSet, privilege: str) -> None:
+    """Add a privilege for some roles, splitting the existing sets so that they stay disjoint."""
+    for existing, privileges in list(partition.items()):
+        common = existing & roles
+        if not common:
+            continue
+        del partition[existing]
+        if existing != common:
+            partition[existing & ~common] = privileges
+        partition[common] = (*privileges, privilege)
+        roles &= ~common
     if roles:
-        sets[roles] = (privilege,)
+        partition[roles] = (privilege,)

@@ -4,293 +4,346 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compare who can do what before and after a plan, whatever the way."""
+"""Compare effective access before and after a plan."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from ..common.privileges import KINDS
-from ..model.snapshot import Object
-from .changes import ROW_VISIBILITY, WITHOUT_SET_ROLE, Able, AccessChange, Found, find_ignored
+from .changes import (
+    NO_TRANSITION,
+    ROW_VISIBILITY,
+    WITHOUT_SET_ROLE,
+    AccessChange,
+    ChangeCollector,
+    Transition,
+    find_ignored,
+)
 from .compare_defaults import compare_defaults
 from .compare_roles import compare_roles
 from .effective import NO_EFFECT, EffectiveAccess
 from .grants import OWNS, AccessGroup, GroupKey
-from .role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet
+from .pairs import GroupPair, Side, pair_groups
+from .role_sets import AFTER_SET_ROLE, EVERY_ROLE, IMMEDIATE, NO_USERS, PUBLIC_BIT, RoleSet, Users
 
 
-class _Pair(NamedTuple):
-    """Objects that are alike before and after. None: they are not there then.
+class _Usability(NamedTuple):
+    """The users of a privilege on one side of the plan, by three criteria.
 
-    For columns, ``tables`` are the tables, because a privilege on a table is one on its columns, too. For tables,
-    ``columns`` are their columns with an ACL, and ``column_count`` is the number of all their columns. ``objects``
-    is empty if they are all the members of a side.
+    Attributes:
+        direct: The roles that have the privilege and USAGE on the schema.
+        working: The direct users that also have all indirectly required privileges.
+        indirect: The direct users, and the roles that can use the objects by OID without USAGE on the schema.
     """
 
-    sides: tuple[AccessGroup | None, AccessGroup | None]
-    tables: tuple[AccessGroup | None, AccessGroup | None]
-    columns: tuple[tuple[AccessGroup, ...], tuple[AccessGroup, ...]]
-    column_count: int | None
-    object_count: int
-    objects: list[Object]
+    direct: Users
+    working: Users
+    indirect: Users
 
 
 def compare_access(before: EffectiveAccess, after: EffectiveAccess) -> list[AccessChange]:
-    """Return what everybody loses and gains. ``after`` was made with the names of ``before``.
+    """Return the access that roles gain and lose.
 
-    Access that remains by another way is not lost. Who becomes a superuser, or stops being one, has a change for
-    SUPERUSER and no others.
+    Access that remains through another privilege path is not lost. A role that becomes a superuser, or ceases to be
+    one, has a change for SUPERUSER instead of changes for each privilege.
+
+    Args:
+        before: The access before the plan.
+        after: The access after the plan. It must have been created with ``before.roles.names``.
     """
-    moved = before.roles.find_moved(after.roles)
-    same_schemas = {
-        name
-        for name, old in before.schemas.items()
-        if name in after.schemas and _is_same(old, after.schemas[name], moved)
-    }
-    changes = list(compare_roles(before, after, moved))
-    for key in sorted({*before.objects, *after.objects}, key=str):
-        for pair in _pair(before, after, key):
-            same_place = key[1] is None or key[1] in same_schemas
-            if not (same_place and _is_same(*pair.sides, moved) and _is_same(*pair.tables, moved)):
-                for change in _compare_pair(before, after, key, pair):
-                    changes += _split_by_policy(after, change, pair)
-                changes += _compare_grant_options(before, after, key, pair)
-                changes += _compare_visible_rows(before, after, key, pair)
-    return [*changes, *compare_defaults(before, after)]
+    regrouped = before.roles.find_regrouped(after.roles)
+    unchanged_schemas = set()
+    for name, schema in before.schemas.items():
+        if _is_unchanged(schema, after.schemas.get(name), regrouped):
+            unchanged_schemas.add(name)
+
+    changes = list(compare_roles(before, after, regrouped))
+    for key in sorted(before.objects.keys() | after.objects.keys(), key=str):
+        same_schema_access = key.schema is None or key.schema in unchanged_schemas
+        for pair in pair_groups(before, after, key):
+            if same_schema_access and _is_pair_unchanged(pair, regrouped):
+                continue
+            for change in _compare_privileges(before, after, pair):
+                changes.extend(_split_by_policy(after, change, pair.after))
+            changes.extend(_compare_grant_options(before, after, pair))
+            changes.extend(_compare_row_visibility(before, after, pair))
+    changes.extend(compare_defaults(before, after))
+    return changes
 
 
-def _is_same(old: AccessGroup | None, new: AccessGroup | None, moved: RoleSet) -> bool:
-    """Return whether everybody can do the same with objects. ``moved``: the roles that others reach before or after."""
+def _is_pair_unchanged(pair: GroupPair, regrouped: RoleSet) -> bool:
+    if not _is_unchanged(pair.before.group, pair.after.group, regrouped):
+        return False
+    return _is_unchanged(pair.before.table, pair.after.table, regrouped)
+
+
+def _is_unchanged(old: AccessGroup | None, new: AccessGroup | None, regrouped: RoleSet) -> bool:
+    """Return whether all roles certainly have the same access to two groups."""
     if old is None or new is None:
         return old is new
-    if (old.owner, old.holders, old.conditions) != (new.owner, new.holders, new.conditions):
+    if old.owner != new.owner or old.conditions != new.conditions:
         return False
-    if old.grant_options != new.grant_options:
+    if old.holders != new.holders or old.grant_options != new.grant_options:
         return False
-    return not (old.owner & moved or any(holders & moved for holders in old.holders.values()))
+    if old.owner & regrouped:
+        return False
+    return not any(holders & regrouped for holders in old.holders.values())
 
 
-def _pair(before: EffectiveAccess, after: EffectiveAccess, key: GroupKey) -> Iterable[_Pair]:
-    """Pair the groups that share objects. Names are only decoded in schemas whose groups differ."""
-    old, new = before.objects.get(key, []), after.objects.get(key, [])
-    same = {alike.members.text: alike for alike in new}
-    kind, schema, column = key
-    columns = [{} if column else access.find_columns(kind, schema) for access in (before, after)]
-    if not (column or any(columns) or "" in same) and same.keys() == {alike.members.text for alike in old}:
-        for alike in old:
-            yield _Pair((alike, same[alike.members.text]), (None, None), ((), ()), None, alike.members.count, [])
-        return
-    sides = [{item.oid: (alike, item) for alike in side for item in alike.members.objects()} for side in (old, new)]
-    tables = [access.index((kind, schema, None)) if column else {} for access in (before, after)]
-    found: dict[tuple[int | None, ...], _Pair] = {}
-    for oid, (_alike, item) in {**sides[1], **sides[0]}.items():
-        was, will = (side[oid][0] if oid in side else None for side in sides)
-        table_was, table_will = (side.get(oid) for side in tables)
-        with_acl = columns[0].get(oid, ()), columns[1].get(oid, ())
-        count = after.state.column_counts.get(oid) if any(with_acl) else None
-        number = (
-            id(was),
-            id(will),
-            id(table_was),
-            id(table_will),
-            count,
-            *(id(one) for side in with_acl for one in side),
-        )
-        pair = found.get(number) or _Pair((was, will), (table_was, table_will), with_acl, count, 0, [])
-        pair.objects.append(item)
-        found[number] = pair._replace(object_count=pair.object_count + 1)
-    yield from found.values()
+# ---- privileges
 
 
-def _compare_pair(
-    before: EffectiveAccess, after: EffectiveAccess, key: GroupKey, pair: _Pair
-) -> Iterator[AccessChange]:
-    found, kind = Found(), KINDS[key[0]]
+def _compare_privileges(before: EffectiveAccess, after: EffectiveAccess, pair: GroupPair) -> Iterator[AccessChange]:
+    key = pair.key
     # A view whose owner lacks a privilege fails even for superusers.
-    superusers = before.roles.superusers[IMMEDIATE] & after.roles.superusers[IMMEDIATE] if key[0] == "view" else 0
-    for privilege in (*kind.privileges, *(() if key[2] else (OWNS,))):
-        if privilege in NO_EFFECT.get(key[0], ()):
+    reported_superusers = 0
+    if key.kind == "view":
+        reported_superusers = before.roles.superusers[IMMEDIATE] & after.roles.superusers[IMMEDIATE]
+
+    collector = ChangeCollector()
+    for privilege in _list_effective_privileges(key):
+        users = _find_transition(before, after, pair, privilege)
+        table_users = NO_TRANSITION
+        if key.column:
+            tables = GroupPair(GroupKey(key.kind, key.schema), Side(pair.before.table), Side(pair.after.table))
+            table_users = _find_transition(before, after, tables, privilege)
+        elif pair.before.group is None:
+            # Access to an object that does not exist yet cannot be lost.
+            users = Transition(users.before.intersection(users.after), users.after)
+        if not users.changed and not table_users.changed:
             continue
-        sides = _find_sides(before, after, key, pair.sides, privilege, pair)
-        if pair.sides[0] is None and not key[2]:
-            # What does not exist yet cannot be lost.
-            sides[0] = sides[0][0] & sides[1][0], sides[0][1] & sides[1][1]
-        tables = [(0, 0), (0, 0)]
-        if key[2]:
-            tables = _find_sides(before, after, (key[0], key[1], None), pair.tables, privilege, pair)
-        some: RoleSet = 0
-        if any(pair.columns) and privilege in kind.column_privileges:
-            some, _every = _find_column_users(after, key, pair.columns[1], privilege)
-        if sides[0] != sides[1] or tables[0] != tables[1]:
-            ignored = find_ignored(before, after, sides) & ~superusers
-            found.add(privilege, sides, ignored, tables, some, *_find_keeping(before, after, key, pair, privilege))
-    return found.list_changes(key, _list_names(pair), pair.object_count)
+
+        column_users = 0
+        if privilege in KINDS[key.kind].column_privileges:
+            column_users, _on_all_columns = _find_column_users(after, key, pair.after.columns, privilege)
+        ignored = find_ignored(before, after, users) & ~reported_superusers
+        indirect, by_name = _find_continuing_holders(before, after, pair, privilege)
+        collector.add(
+            privilege, users, ignored, table_users, column_users=column_users, indirect=indirect, by_name=by_name
+        )
+    return collector.list_changes(key, pair.list_names(), pair.object_count)
 
 
-def _find_keeping(
-    before: EffectiveAccess, after: EffectiveAccess, key: GroupKey, pair: _Pair, privilege: str
-) -> tuple[RoleSet, RoleSet]:
-    """Return the roles that hold a privilege before and after the plan: those for INDIRECT, and those for BY_NAME."""
-    old, new = pair.sides
-    kind, schema, _column = key
-    if old is None or new is None or schema is None:
-        return 0, 0
-    holding = before.find_granted(IMMEDIATE, old, privilege) & after.find_granted(IMMEDIATE, new, privilege)
-    had_usage, has_usage = before.find_schema_users(IMMEDIATE, schema), after.find_schema_users(IMMEDIATE, schema)
-    is_called = kind == "function" and privilege == "EXECUTE" and new.conditions.referenced
-    return holding & had_usage & has_usage, holding & (had_usage ^ has_usage) if is_called else 0
+def _list_effective_privileges(key: GroupKey) -> list[str]:
+    without_effect = NO_EFFECT.get(key.kind, ())
+    privileges = [name for name in KINDS[key.kind].privileges if name not in without_effect]
+    if not key.column:
+        privileges.append(OWNS)
+    return privileges
 
 
-def _list_names(pair: _Pair) -> tuple[str, ...]:
-    alike = pair.sides[0] or pair.sides[1]
-    objects = pair.objects or (alike.members.objects() if alike else [])
-    return tuple(item.label for item in objects)
-
-
-def _compare_grant_options(
-    before: EffectiveAccess, after: EffectiveAccess, key: GroupKey, pair: _Pair
-) -> Iterator[AccessChange]:
-    """Return who gains and loses grant options. Those of owners are implicit, and part of the owner's privileges."""
-    groups = [alike for alike in pair.sides if alike is not None]
-    privileges = sorted({privilege for alike in groups for privilege in alike.grant_options})
-    if not privileges:
-        return
-    found = Found()
-    for privilege in privileges:
-        sides = []
-        owners = []
-        for access, alike in zip((before, after), pair.sides):
-            sides.append(access.roles.find_able(alike.grant_options.get(privilege, 0) if alike else 0))
-            owners.append(access.roles.find_able(alike.owner if alike else 0))
-        found.add(privilege, sides, find_ignored(before, after, sides), owners)
-    for change in found.list_changes(key, _list_names(pair), pair.object_count):
-        yield change._replace(grant_option=True)
-
-
-def _compare_visible_rows(
-    before: EffectiveAccess, after: EffectiveAccess, key: GroupKey, pair: _Pair
-) -> Iterator[AccessChange]:
-    """Return who keeps a privilege on tables while row security starts or stops hiding every row from them."""
-    old, new = pair.sides
-    if old is None or new is None or not (old.conditions.no_policy or new.conditions.no_policy):
-        return
-    hidden_before, hidden_after = dict(old.conditions.no_policy), dict(new.conditions.no_policy)
-    created = after.roles.all & ~before.roles.all
-    for privilege in sorted({*hidden_before, *hidden_after}):
-        had = before.find_able(IMMEDIATE, key, old, privilege)
-        was_hidden = hidden_before.get(privilege, 0)
-        # Until it is created, a role counts as PUBLIC.
-        had |= created if had & PUBLIC_BIT else 0
-        was_hidden |= created if was_hidden & PUBLIC_BIT else 0
-        keeping = had & after.find_able(IMMEDIATE, key, new, privilege) & ~find_ignored(before, after, [(0, 0), (0, 0)])
-        is_hidden = hidden_after.get(privilege, 0)
-        for lost, roles in ((True, is_hidden & ~was_hidden), (False, was_hidden & ~is_hidden)):
-            if roles & keeping:
-                yield AccessChange(
-                    lost, ROW_VISIBILITY, roles & keeping, (privilege,), key, pair.object_count, _list_names(pair)
-                )
-
-
-def _find_sides(
-    before: EffectiveAccess,
-    after: EffectiveAccess,
-    key: GroupKey,
-    groups: Sequence[AccessGroup | None],
-    privilege: str,
-    pair: _Pair,
-) -> list[Able]:
-    """Return who can use a privilege before and after the plan, in a way that shows each kind of change.
+def _find_transition(before: EffectiveAccess, after: EffectiveAccess, pair: GroupPair, privilege: str) -> Transition:
+    """Return the users of a privilege, choosing for each role the criterion that reveals its change.
 
     A change in direct access always counts, so that a missing prerequisite never hides a gain. For all other roles, a
-    change counts in whether their statements succeed, or else in a privilege that they can use only indirectly.
+    change in whether their statements succeed counts, or else a change in a privilege that they use only indirectly.
     """
-    direct, working, indirect = [], [], []
-    for access, alike, columns in zip((before, after), groups, pair.columns):
-        has, able = _find_able(access, key, alike, privilege)
-        if len(columns) == pair.column_count and privilege in KINDS[key[0]].column_privileges:
-            _some, every = _find_column_users(access, key, columns, privilege)
-            has, able = has | every, able | every
-        direct.append((has, able))
-        working.append(_find_working(access, alike, privilege, (has, able)))
-        if alike is not None and privilege != OWNS and access.is_reachable_by_oid(key, alike):
-            has |= access.find_granted(IMMEDIATE, alike, privilege)
-            able |= access.find_granted(AFTER_SET_ROLE, alike, privilege)
-        indirect.append((has, able))
-    if key[0] == "type" and privilege != OWNS:
+    old = _find_usability(before, pair, pair.before, privilege)
+    new = _find_usability(after, pair, pair.after, privilege)
+    direct = Transition(old.direct, new.direct)
+    working = Transition(old.working, new.working)
+    indirect = Transition(old.indirect, new.indirect)
+    if pair.key.kind == "type" and privilege != OWNS:
         # PUBLIC has USAGE on nearly all types, which would repeat each change of USAGE on a schema.
         return indirect
-    return _prefer_changed(direct, _prefer_changed(working, _prefer_changed(indirect, direct)))
+    fallback = _prefer_changed(working, _prefer_changed(indirect, direct))
+    return _prefer_changed(direct, fallback)
 
 
-def _find_working(access: EffectiveAccess, alike: AccessGroup | None, privilege: str, direct: Able) -> Able:
-    """Return those of the roles with direct access that also have all privileges that are needed indirectly."""
-    failing = dict(alike.conditions.failing).get(privilege, 0) if alike else 0
-    if alike is None or not failing:
+def _prefer_changed(preferred: Transition, fallback: Transition) -> Transition:
+    """Combine ``preferred`` for the roles that change in it with ``fallback`` for all other roles."""
+    changed = preferred.changed
+    before = preferred.before.restrict(changed).union(fallback.before.restrict(~changed))
+    after = preferred.after.restrict(changed).union(fallback.after.restrict(~changed))
+    return Transition(before, after)
+
+
+def _find_usability(access: EffectiveAccess, pair: GroupPair, side: Side, privilege: str) -> _Usability:
+    key = pair.key
+    direct = _find_direct_users(access, key, side.group, privilege)
+    all_columns_have_acl = len(side.columns) == pair.column_count
+    if all_columns_have_acl and privilege in KINDS[key.kind].column_privileges:
+        _on_any_column, on_all_columns = _find_column_users(access, key, side.columns, privilege)
+        direct = direct.union(Users(on_all_columns, on_all_columns))
+    if side.group is None:
+        return _Usability(direct, direct, direct)
+
+    working = _find_working_users(access, side.group, privilege, direct)
+    indirect = direct
+    if privilege != OWNS and access.is_reachable_by_oid(key, side.group):
+        indirect = direct.union(access.find_granted_users(side.group, privilege))
+    return _Usability(direct, working, indirect)
+
+
+def _find_direct_users(access: EffectiveAccess, key: GroupKey, group: AccessGroup | None, privilege: str) -> Users:
+    # A role that cannot connect cannot run SET ROLE.
+    highest_level = IMMEDIATE if privilege == "CONNECT" else AFTER_SET_ROLE
+    if group is not None:
+        immediate = access.find_effective(IMMEDIATE, key, group, privilege)
+        return Users(immediate, access.find_effective(highest_level, key, group, privilege))
+    if key.column is not None:
+        return NO_USERS
+    # Predefined roles also cover objects that do not exist.
+    immediate = access.find_predefined_users(IMMEDIATE, key.kind, privilege)
+    return Users(immediate, access.find_predefined_users(highest_level, key.kind, privilege))
+
+
+def _find_working_users(access: EffectiveAccess, group: AccessGroup, privilege: str, direct: Users) -> Users:
+    """Return the direct users that also have all indirectly required privileges."""
+    failing = dict(group.conditions.failing).get(privilege, 0)
+    if not failing:
         return direct
-    has, able = direct
-    holding = has | access.find_granted(IMMEDIATE, alike, privilege)
-    return has & ~failing, able & access.roles.find_acting(holding & ~failing)
-
-
-def _prefer_changed(preferred: Sequence[Able], fallback: Sequence[Able]) -> list[Able]:
-    """Return the sides from ``preferred`` for the roles that change there, and from ``fallback`` for all others."""
-    (had, could), (has, can) = preferred
-    changed = (had ^ has) | (could ^ can)
-    return [
-        (first[0] & changed | second[0] & ~changed, first[1] & changed | second[1] & ~changed)
-        for first, second in zip(preferred, fallback)
-    ]
-
-
-def _split_by_policy(after: EffectiveAccess, change: AccessChange, pair: _Pair) -> Iterator[AccessChange]:
-    """Split a gain on tables by the roles and privileges for which row security has no permissive policy."""
-    alike = pair.sides[1] or pair.tables[1]
-    if change.lost or change.key[0] != "table" or alike is None or not alike.conditions.no_policy:
-        yield change
-        return
-    without_policy = dict(alike.conditions.no_policy)
-    marked: dict[str, RoleSet] = {}
-    for privilege in change.privileges:
-        holding: RoleSet = 0
-        for group in filter(None, (alike, pair.tables[1], *pair.columns[1])):
-            holding |= after.find_granted(IMMEDIATE, group, privilege)
-        with_rows = holding & ~without_policy.get(privilege, 0)
-        if change.qualifier != WITHOUT_SET_ROLE:
-            with_rows = after.roles.find_acting(with_rows)
-        roles = change.roles & ~with_rows if privilege in without_policy else 0
-        # PUBLIC stands for all roles, so the mark must not suggest that none of them sees a row.
-        marked[privilege] = roles if roles == change.roles else roles & ~PUBLIC_BIT
-    parts = [change.roles]
-    for roles in marked.values():
-        parts = [part for whole in parts for part in (whole & roles, whole & ~roles) if part]
-    for part in parts:
-        for no_policy in (False, True):
-            privileges = tuple(name for name, roles in marked.items() if bool(part & roles) == no_policy)
-            if privileges:
-                yield change._replace(roles=part, privileges=privileges, no_policy=no_policy)
+    holders = direct.immediate | access.find_granted(IMMEDIATE, group, privilege)
+    acting = access.roles.find_acting(holders & ~failing)
+    return Users(direct.immediate & ~failing, direct.after_set_role & acting)
 
 
 def _find_column_users(
     access: EffectiveAccess, key: GroupKey, columns: Iterable[AccessGroup], privilege: str
 ) -> tuple[RoleSet, RoleSet]:
-    """Return who can use some of these columns of a table, and who can use all of them."""
-    some, every = 0, -1
+    """Return the roles that can use any of these columns of a table, and those that can use all of them."""
+    on_any_column = 0
+    on_all_columns = EVERY_ROLE
     for column in columns:
-        users = access.find_able(IMMEDIATE, key, column, privilege)
-        some, every = some | users, every & users
-    return some, every if some else 0
+        users = access.find_effective(IMMEDIATE, key, column, privilege)
+        on_any_column |= users
+        on_all_columns &= users
+    # The intersection is empty if there are no columns.
+    return on_any_column, on_all_columns & on_any_column
 
 
-def _find_able(access: EffectiveAccess, key: GroupKey, alike: AccessGroup | None, privilege: str) -> Able:
-    # A role that cannot connect cannot SET ROLE.
-    levels = (IMMEDIATE, IMMEDIATE if privilege == "CONNECT" else AFTER_SET_ROLE)
-    if alike is not None:
-        has, able = (access.find_able(level, key, alike, privilege) for level in levels)
-    elif key[2] is not None:
-        has, able = 0, 0
-    else:
-        # Predefined roles have it on all objects that there can be.
-        has, able = (access.find_everywhere(level, key[0], privilege) for level in levels)
-    return has, able
+def _find_continuing_holders(
+    before: EffectiveAccess, after: EffectiveAccess, pair: GroupPair, privilege: str
+) -> tuple[RoleSet, RoleSet]:
+    """Of the roles that hold a privilege before and after the plan, return those for INDIRECT and those for BY_NAME."""
+    old = pair.before.group
+    new = pair.after.group
+    schema = pair.key.schema
+    if old is None or new is None or schema is None:
+        return 0, 0
+    holders = before.find_granted(IMMEDIATE, old, privilege) & after.find_granted(IMMEDIATE, new, privilege)
+    had_usage = before.find_schema_users(IMMEDIATE, schema)
+    has_usage = after.find_schema_users(IMMEDIATE, schema)
+    indirect = holders & had_usage & has_usage
+    by_name = 0
+    if pair.key.kind == "function" and privilege == "EXECUTE" and new.conditions.referenced:
+        by_name = holders & (had_usage ^ has_usage)
+    return indirect, by_name
+
+
+# ---- grant options
+
+
+def _compare_grant_options(before: EffectiveAccess, after: EffectiveAccess, pair: GroupPair) -> Iterator[AccessChange]:
+    """Yield the gains and losses of grant options. An owner's are implicit, and are reported with the ownership."""
+    old = pair.before.group
+    new = pair.after.group
+    old_options = old.grant_options if old else {}
+    new_options = new.grant_options if new else {}
+    privileges = sorted(old_options.keys() | new_options.keys())
+    if not privileges:
+        return
+
+    owners = Transition(_find_owners(before, old), _find_owners(after, new))
+    collector = ChangeCollector()
+    for privilege in privileges:
+        had_option = before.roles.find_users(old_options.get(privilege, 0))
+        has_option = after.roles.find_users(new_options.get(privilege, 0))
+        users = Transition(had_option, has_option)
+        collector.add(privilege, users, find_ignored(before, after, users), owners)
+    for change in collector.list_changes(pair.key, pair.list_names(), pair.object_count):
+        yield change._replace(grant_option=True)
+
+
+def _find_owners(access: EffectiveAccess, group: AccessGroup | None) -> Users:
+    if group is None:
+        return access.roles.find_users(0)
+    return access.roles.find_users(group.owner)
+
+
+# ---- row security
+
+
+def _compare_row_visibility(before: EffectiveAccess, after: EffectiveAccess, pair: GroupPair) -> Iterator[AccessChange]:
+    """Yield the roles that keep a privilege on tables while row security starts or stops hiding every row from them."""
+    old = pair.before.group
+    new = pair.after.group
+    if old is None or new is None:
+        return
+    hidden_before = dict(old.conditions.no_policy)
+    hidden_after = dict(new.conditions.no_policy)
+    created = after.roles.all & ~before.roles.all
+    for privilege in sorted(hidden_before.keys() | hidden_after.keys()):
+        had_privilege = before.find_effective(IMMEDIATE, pair.key, old, privilege)
+        has_privilege = after.find_effective(IMMEDIATE, pair.key, new, privilege)
+        was_hidden = hidden_before.get(privilege, 0)
+        is_hidden = hidden_after.get(privilege, 0)
+        # Until it is created, a role counts as PUBLIC.
+        if had_privilege & PUBLIC_BIT:
+            had_privilege |= created
+        if was_hidden & PUBLIC_BIT:
+            was_hidden |= created
+
+        keeping = had_privilege & has_privilege & ~find_ignored(before, after)
+        losing_rows = keeping & is_hidden & ~was_hidden
+        gaining_rows = keeping & was_hidden & ~is_hidden
+        for lost, roles in ((True, losing_rows), (False, gaining_rows)):
+            if roles:
+                names = pair.list_names()
+                yield AccessChange(lost, ROW_VISIBILITY, roles, (privilege,), pair.key, pair.object_count, names)
+
+
+def _split_by_policy(after: EffectiveAccess, change: AccessChange, side: Side) -> Iterator[AccessChange]:
+    """Split a gain on tables by the roles and privileges for which row security has no permissive policy."""
+    group = side.group or side.table
+    if change.lost or change.key.kind != "table" or group is None or not group.conditions.no_policy:
+        yield change
+        return
+
+    without_rows = _find_roles_without_rows(after, change, side, dict(group.conditions.no_policy))
+    for roles in _partition_roles(change.roles, without_rows.values()):
+        by_flag: dict[bool, list[str]] = {False: [], True: []}
+        for privilege, affected in without_rows.items():
+            by_flag[bool(roles & affected)].append(privilege)
+        for no_policy, privileges in by_flag.items():
+            if privileges:
+                yield change._replace(roles=roles, privileges=tuple(privileges), no_policy=no_policy)
+
+
+def _find_roles_without_rows(
+    after: EffectiveAccess, change: AccessChange, side: Side, no_policy: Mapping[str, RoleSet]
+) -> dict[str, RoleSet]:
+    """Return, for each privilege of a gain, the roles that cannot reach any row with it."""
+    without_rows = dict.fromkeys(change.privileges, 0)
+    for privilege in change.privileges:
+        if privilege not in no_policy:
+            continue
+        holders: RoleSet = 0
+        for group in (side.group, side.table, *side.columns):
+            if group is not None:
+                holders |= after.find_granted(IMMEDIATE, group, privilege)
+        with_rows = holders & ~no_policy[privilege]
+        if change.qualifier != WITHOUT_SET_ROLE:
+            with_rows = after.roles.find_acting(with_rows)
+
+        roles = change.roles & ~with_rows
+        if roles != change.roles:
+            # PUBLIC stands for all roles, so flagging it would suggest that none of them sees a row.
+            roles &= ~PUBLIC_BIT
+        without_rows[privilege] = roles
+    return without_rows
+
+
+def _partition_roles(roles: RoleSet, subsets: Iterable[RoleSet]) -> list[RoleSet]:
+    """Split roles into parts that each lie entirely inside or outside every subset."""
+    parts = [roles]
+    for subset in subsets:
+        refined = []
+        for part in parts:
+            for piece in (part & subset, part & ~subset):
+                if piece:
+                    refined.append(piece)
+        parts = refined
+    return parts

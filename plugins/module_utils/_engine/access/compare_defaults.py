@@ -4,64 +4,87 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compare what roles can do with objects that do not exist yet, before and after a plan."""
+"""Compare the privileges on future objects before and after a plan."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Optional
+from typing import NamedTuple
 
 from ..common.privileges import KINDS
 from ..model.acl import Acl, default_acl
-from .changes import Able, AccessChange, Found, find_ignored
+from .changes import NO_TRANSITION, AccessChange, ChangeCollector, Transition, find_ignored
 from .effective import EffectiveAccess
-from .role_sets import AFTER_SET_ROLE, IMMEDIATE
+from .grants import GroupKey
+from .role_sets import AFTER_SET_ROLE, IMMEDIATE, Users
 
 #: An OID that no role has.
 _NO_ROLE = 1
 
-#: Default privileges by the role that creates the objects, the schema, and the kind.
-_Layer = tuple[str, Optional[str], str]
+
+class _Scope(NamedTuple):
+    """The key of a row in pg_default_acl, by name. ``schema`` is None for global default privileges."""
+
+    creator: str
+    schema: str | None
+    kind: str
 
 
 def compare_defaults(before: EffectiveAccess, after: EffectiveAccess) -> Iterator[AccessChange]:
-    """Return what changes by default privileges. Those of dropped roles are left out."""
-    sides = (before, _read_layers(before)), (after, _read_layers(after))
-    for creator, schema, kind in sorted({*sides[0][1], *sides[1][1]}, key=str):
-        if kind not in KINDS or after.state.role_oid(creator) is None:
+    """Yield the gains and losses on future objects, except for objects that a dropped role would have created."""
+    old = _DefaultPrivileges(before)
+    new = _DefaultPrivileges(after)
+    for scope in sorted(old.acls.keys() | new.acls.keys(), key=str):
+        if scope.kind not in KINDS or after.state.role_oid(scope.creator) is None:
             continue
-        found = Found()
-        for privilege in KINDS[kind].privileges:
-            able = [_find_able(*side, (creator, schema, kind), privilege) for side in sides]
-            # The same for all schemas has a change of its own.
-            wider = [_find_able(*side, (creator, None, kind), privilege) if schema else (0, 0) for side in sides]
-            ignored = find_ignored(before, after, able)
-            found.add(privilege, able, ignored, wider)
-        yield from found.list_changes((kind, schema, None), creator=creator)
+        global_scope = scope._replace(schema=None)
+        collector = ChangeCollector()
+        for privilege in KINDS[scope.kind].privileges:
+            users = Transition(old.find_users(scope, privilege), new.find_users(scope, privilege))
+            # A change to global default privileges is reported once, not for each schema.
+            broader = NO_TRANSITION
+            if scope.schema:
+                broader = Transition(old.find_users(global_scope, privilege), new.find_users(global_scope, privilege))
+            collector.add(privilege, users, find_ignored(before, after, users), broader)
+        yield from collector.list_changes(GroupKey(scope.kind, scope.schema), creator=scope.creator)
 
 
-def _read_layers(access: EffectiveAccess) -> dict[_Layer, Acl]:
-    state = access.state
-    return {
-        (state.ref(row.owner).name, None if row.schema is None else state.schemas[row.schema].name, row.kind): row.acl
-        for row in state.default_acls
-        if row.schema is None or row.schema in state.schemas
-    }
+class _DefaultPrivileges:
+    """The default privileges on one side of a plan."""
 
+    def __init__(self, access: EffectiveAccess) -> None:
+        self._access = access
+        self.acls: dict[_Scope, Acl] = {}
+        state = access.state
+        for row in state.default_acls:
+            if row.schema is None:
+                schema = None
+            elif row.schema in state.schemas:
+                schema = state.schemas[row.schema].name
+            else:
+                continue
+            self.acls[_Scope(state.ref(row.owner).name, schema, row.kind)] = row.acl
 
-def _find_able(access: EffectiveAccess, layers: dict[_Layer, Acl], layer: _Layer, privilege: str) -> Able:
-    """Return who will have a privilege, in one schema or in all."""
-    creator, schema, kind = layer
-    owner, acl = access.state.role_oid(creator), layers.get(layer)
-    if acl is None:
-        # For a role that the plan creates, the built-in default is the baseline.
-        acl = Acl() if schema else default_acl(kind, owner or _NO_ROLE, access.state.server.version)
-    holders = access.everywhere[kind].get(privilege, 0)
-    for entry in acl.entries:
-        if entry.privilege == privilege:
-            holders |= access.roles.bits.get(entry.grantee, 0)
-    has, able = access.roles.find_able(holders)
-    if schema is not None:
-        has &= access.find_schema_users(IMMEDIATE, schema)
-        able &= access.find_schema_users(AFTER_SET_ROLE, schema)
-    return has, able
+    def find_users(self, scope: _Scope, privilege: str) -> Users:
+        """Return the roles that will be able to use a privilege on future objects."""
+        access = self._access
+        holders = access.predefined[scope.kind].get(privilege, 0)
+        for entry in self._get_acl(scope).entries:
+            if entry.privilege == privilege:
+                holders |= access.roles.bits.get(entry.grantee, 0)
+        users = access.roles.find_users(holders)
+        if scope.schema is None:
+            return users
+        immediate = access.find_schema_users(IMMEDIATE, scope.schema)
+        after_set_role = access.find_schema_users(AFTER_SET_ROLE, scope.schema)
+        return users.intersection(Users(immediate, after_set_role))
+
+    def _get_acl(self, scope: _Scope) -> Acl:
+        if scope in self.acls:
+            return self.acls[scope]
+        if scope.schema:
+            return Acl()
+        # The built-in default is also the baseline for a role that the plan creates.
+        state = self._access.state
+        owner = state.role_oid(scope.creator) or _NO_ROLE
+        return default_acl(scope.kind, owner, state.server.version)

@@ -4,88 +4,136 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compare what roles are before and after a plan: superusers, logins, members and administrators of others."""
+"""Compare role attributes and memberships before and after a plan."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from ..model.memberships import DATABASE_OWNER
-from .changes import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, MEMBER, SET_ROLE, Able, AccessChange, Found
+from ..model.snapshot import Role
+from .changes import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, MEMBER, SET_ROLE, AccessChange, ChangeCollector, Transition
 from .effective import EffectiveAccess
-from .role_sets import AFTER_SELF_GRANT, AFTER_SET_ROLE, IMMEDIATE, RoleSet
+from .grants import GroupKey
+from .role_sets import AFTER_SET_ROLE, IMMEDIATE, LEVELS, RoleGraph, RoleSet, Users
 
-#: Attributes that a session has after SET ROLE to the role that has them, and those that only count for the login.
-_BY_SET_ROLE = ("createrole", "createdb", "bypassrls")
-_BY_LOGIN = ("login", "replication")
+#: Attributes that count only for the role that logs in.
+_LOGIN_ATTRIBUTES = ("login", "replication")
+
+#: Attributes that a session acquires with SET ROLE.
+_SET_ROLE_ATTRIBUTES = ("createrole", "createdb", "bypassrls")
 
 
-def compare_roles(before: EffectiveAccess, after: EffectiveAccess, moved: RoleSet) -> Iterator[AccessChange]:
-    """Return who becomes a superuser or stops being one, who gains and loses attributes, and whose members change.
+def compare_roles(before: EffectiveAccess, after: EffectiveAccess, regrouped: RoleSet) -> Iterator[AccessChange]:
+    """Yield the gains and losses of superuser status, other role attributes and memberships.
 
-    ``moved``: the roles whose privileges other roles have afterwards.
+    Args:
+        before: The access before the plan.
+        after: The access after the plan.
+        regrouped: The roles whose effective members change. See ``RoleGraph.find_regrouped``.
     """
-    yield from _compare_superusers(before, after)
-    ignored = after.roles.unreported | before.roles.superusers[AFTER_SET_ROLE] | after.roles.superusers[AFTER_SET_ROLE]
-    was, will = _find_attributes(before), _find_attributes(after)
-    for name in (*_BY_LOGIN, *_BY_SET_ROLE):
-        yield from _compare(name.upper(), (was[name], will[name]), 0 if name == "login" else ignored)
-    logins = was["login"][0] & will["login"][0]
-    connecting = [access.roles.logins & logins for access in (before, after)]
-    yield from _compare(CONNECTION_LIMIT, [(roles, roles) for roles in connecting], 0)
+    yield from _compare_superusers(before.roles, after.roles, lost=True)
+    yield from _compare_superusers(after.roles, before.roles, lost=False)
+    superusers = before.roles.superusers[AFTER_SET_ROLE] | after.roles.superusers[AFTER_SET_ROLE]
+    ignored = after.roles.unreported | superusers
+    yield from _compare_attributes(before, after, ignored)
+    yield from _compare_memberships(before, after, regrouped, ignored)
 
-    admins = _find_admins(before), _find_admins(after)
+
+def _compare_superusers(present: RoleGraph, other_side: RoleGraph, *, lost: bool) -> Iterator[AccessChange]:
+    """Yield the roles that have superuser access only in ``present``, each at the lowest level that differs."""
+    reported: RoleSet = 0
+    for level in LEVELS:
+        roles = present.superusers[level] & ~other_side.superusers[level] & ~reported
+        reported |= roles
+        if roles:
+            yield AccessChange(lost, level, roles, ("SUPERUSER",), ATTRIBUTES, 0, ())
+
+
+def _compare_attributes(before: EffectiveAccess, after: EffectiveAccess, ignored: RoleSet) -> Iterator[AccessChange]:
+    transitions = {}
+    for attribute in (*_LOGIN_ATTRIBUTES, *_SET_ROLE_ATTRIBUTES):
+        users = Transition(_find_attribute_users(before, attribute), _find_attribute_users(after, attribute))
+        transitions[attribute] = users
+        # Even a superuser needs LOGIN.
+        omitted = 0 if attribute == "login" else ignored
+        yield from _list_attribute_changes(attribute.upper(), users, omitted)
+
+    keeping_login = transitions["login"].before.immediate & transitions["login"].after.immediate
+    could_connect = before.roles.logins & keeping_login
+    can_connect = after.roles.logins & keeping_login
+    users = Transition(Users(could_connect, could_connect), Users(can_connect, can_connect))
+    yield from _list_attribute_changes(CONNECTION_LIMIT, users, 0)
+
+
+def _find_attribute_users(access: EffectiveAccess, attribute: str) -> Users:
+    holders = after_set_role = 0
+    for role in access.state.roles.values():
+        if not getattr(role, attribute):
+            continue
+        holders |= access.roles.bits[role.oid]
+        if attribute in _SET_ROLE_ATTRIBUTES:
+            after_set_role |= access.roles.find_becoming(AFTER_SET_ROLE, role.oid)
+    return Users(holders, holders | after_set_role)
+
+
+def _list_attribute_changes(attribute: str, users: Transition, ignored: RoleSet) -> Iterator[AccessChange]:
+    collector = ChangeCollector()
+    collector.add(attribute, users, ignored)
+    return collector.list_changes(ATTRIBUTES)
+
+
+def _compare_memberships(
+    before: EffectiveAccess, after: EffectiveAccess, regrouped: RoleSet, ignored: RoleSet
+) -> Iterator[AccessChange]:
+    old_admins = _find_admins(before)
+    new_admins = _find_admins(after)
     bits = {**before.roles.bits, **after.roles.bits}
-    for role in {**before.state.roles, **after.state.roles}.values():
+    roles = {**before.state.roles, **after.state.roles}
+    for role in roles.values():
         if role.name == DATABASE_OWNER:
             continue
         bit = bits[role.oid]
-        for privilege, holders in ((MEMBER, (bit, bit)), (ADMIN, (admins[0].get(bit, 0), admins[1].get(bit, 0)))):
-            if holders[0] != holders[1] or holders[0] & moved:
-                sides = [access.roles.find_able(held) for access, held in zip((before, after), holders)]
-                yield from _compare(privilege, sides, ignored | bit, role.name)
-        if role.oid not in before.state.roles or role.oid not in after.state.roles:
-            continue
-        became, becomes = (access.roles.find_becoming(AFTER_SET_ROLE, role.oid) for access in (before, after))
-        if became != becomes:
-            # All others have another change.
-            remaining = before.roles.reach(IMMEDIATE, bit) & after.roles.reach(IMMEDIATE, bit)
-            yield from _compare(SET_ROLE, ((became, became), (becomes, becomes)), ignored | ~remaining, role.name)
+        if bit & regrouped:
+            members = Transition(before.roles.find_users(bit), after.roles.find_users(bit))
+            yield from _list_membership_changes(MEMBER, role, members, ignored | bit)
+
+        had_admin = old_admins.get(bit, 0)
+        has_admin = new_admins.get(bit, 0)
+        if had_admin != has_admin or had_admin & regrouped:
+            admins = Transition(before.roles.find_users(had_admin), after.roles.find_users(has_admin))
+            yield from _list_membership_changes(ADMIN, role, admins, ignored | bit)
+
+        if role.oid in before.state.roles and role.oid in after.state.roles:
+            yield from _compare_set_role(before.roles, after.roles, role, ignored)
 
 
-def _compare(what: str, sides: Sequence[Able], ignored: RoleSet, group: str | None = None) -> Iterator[AccessChange]:
-    """Compare who has an attribute, or who can do something with a group."""
-    found = Found()
-    found.add(what, sides, ignored)
-    return found.list_changes(("role", None, None), (group,), 1) if group else found.list_changes(ATTRIBUTES)
-
-
-def _compare_superusers(before: EffectiveAccess, after: EffectiveAccess) -> Iterator[AccessChange]:
-    for lost, one, other in ((True, before, after), (False, after, before)):
-        told: RoleSet = 0
-        for how in (IMMEDIATE, AFTER_SET_ROLE, AFTER_SELF_GRANT):
-            roles = one.roles.superusers[how] & ~other.roles.superusers[how] & ~told
-            told |= roles
-            if roles:
-                yield AccessChange(lost, how, roles, ("SUPERUSER",), ATTRIBUTES, 0, ())
-
-
-def _find_attributes(access: EffectiveAccess) -> dict[str, Able]:
-    """Return who has each attribute."""
-    roles, found = access.roles, dict.fromkeys((*_BY_LOGIN, *_BY_SET_ROLE), (0, 0))
-    for role in access.state.roles.values():
-        for name, (has, able) in found.items():
-            if getattr(role, name):
-                becoming = roles.find_becoming(AFTER_SET_ROLE, role.oid) if name in _BY_SET_ROLE else 0
-                found[name] = has | roles.bits[role.oid], able | roles.bits[role.oid] | becoming
-    return found
+def _compare_set_role(before: RoleGraph, after: RoleGraph, role: Role, ignored: RoleSet) -> Iterator[AccessChange]:
+    could_set = before.find_becoming(AFTER_SET_ROLE, role.oid)
+    can_set = after.find_becoming(AFTER_SET_ROLE, role.oid)
+    if could_set == can_set:
+        return
+    # For members that do not inherit throughout, this is already reported as a MEMBER change.
+    bit = after.bits[role.oid]
+    inheriting = before.reach(IMMEDIATE, bit) & after.reach(IMMEDIATE, bit)
+    users = Transition(Users(could_set, could_set), Users(can_set, can_set))
+    yield from _list_membership_changes(SET_ROLE, role, users, ignored | ~inheriting)
 
 
 def _find_admins(access: EffectiveAccess) -> dict[RoleSet, RoleSet]:
-    """Return who has ADMIN OPTION on each role, by the roles' bits."""
-    found: dict[RoleSet, RoleSet] = defaultdict(int)
-    for row in access.state.memberships:
-        if row.admin:
-            found[access.roles.bits[row.group]] |= access.roles.bits[row.member]
-    return found
+    """Return, by role, its direct members that have ADMIN OPTION."""
+    bits = access.roles.bits
+    admins: dict[RoleSet, RoleSet] = defaultdict(int)
+    for membership in access.state.memberships:
+        if membership.admin:
+            admins[bits[membership.group]] |= bits[membership.member]
+    return admins
+
+
+def _list_membership_changes(
+    privilege: str, group: Role, users: Transition, ignored: RoleSet
+) -> Iterator[AccessChange]:
+    collector = ChangeCollector()
+    collector.add(privilege, users, ignored)
+    return collector.list_changes(GroupKey("role"), names=(group.name,), object_count=1)

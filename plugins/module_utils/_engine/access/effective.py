@@ -4,26 +4,26 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find out which roles can use the privileges that they hold, given views, policies and other dependencies."""
+"""Compute which roles can use the privileges that they hold, given views, policies and other dependencies."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 
-from ..common.grouping import group_by
-from ..model.snapshot import ObjectList, Snapshot
+from ..model.snapshot import Object, ObjectList, Snapshot
 from .grants import TABLE_KINDS, UNCONDITIONAL, AccessGroup, Conditions, Grants, GroupKey
-from .obstacles import NO_POLICY, Obstacle, unite
+from .obstacles import NO_POLICY, Obstacle, measure_impact
 from .prerequisites import Prerequisites
 from .role_sets import IMMEDIATE, LEVELS, RoleSet
 
-#: Privileges that can be granted on these kinds, but do nothing.
+#: By kind, the privileges that can be granted but have no effect.
 NO_EFFECT = {
     "view": frozenset({"TRUNCATE", "REFERENCES", "MAINTAIN"}),
     "materialized_view": frozenset({"INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"}),
 }
 
-#: The privileges that can have prerequisites, by kind.
+#: By kind, the privileges that can have prerequisites.
 _WITH_PREREQUISITES = {
     "table": ("SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE"),
     "view": ("SELECT", "INSERT", "UPDATE", "DELETE"),
@@ -32,7 +32,7 @@ _WITH_PREREQUISITES = {
 
 
 class EffectiveAccess(Grants):
-    """Effective access in a state: the privileges that roles hold, and the conditions under which they can use them."""
+    """The privileges that roles hold, and the conditions under which they can use them."""
 
     def __init__(self, state: Snapshot, names: list[str] | None = None) -> None:
         super().__init__(state, names)
@@ -40,82 +40,116 @@ class EffectiveAccess(Grants):
         if any(state.code_use):
             self._split_by_conditions()
 
+    def find_effective(self, level: int, key: GroupKey, group: AccessGroup, privilege: str) -> RoleSet:
+        """Return the roles that can use a privilege, which also requires USAGE on the objects' schema.
+
+        USAGE through one role and SELECT through another are enough, even if each requires SET ROLE: a session can
+        PREPARE as the first and EXECUTE as the second. ``Conditions.failing`` is not considered, because some statement
+        may still work.
+        """
+        roles = self.find_granted(level, group, privilege)
+        if key.kind == "sequence" and privilege == "USAGE":
+            # UPDATE is enough for nextval().
+            roles |= self.find_granted(level, group, "UPDATE")
+        for limited_privilege, by_level in group.conditions.limits:
+            if limited_privilege == privilege:
+                roles &= by_level[level]
+        if key.schema is not None:
+            roles &= self.find_schema_users(level, key.schema)
+        return roles
+
+    def list_obstacles(self, kind: str, oid: int, privilege: str, level: int = IMMEDIATE) -> Sequence[Obstacle]:
+        """Return the reasons why roles with a privilege and with USAGE on the schema still cannot use an object."""
+        if privilege not in _WITH_PREREQUISITES.get(kind, ()):
+            return ()
+        if kind == "function":
+            return self._list_function_obstacles(oid)
+        relation = self._prerequisites.lookup.find_relation(oid)
+        if relation is None:
+            return ()
+        return self._prerequisites.check_relation(relation, privilege, level)
+
+    @staticmethod
+    def is_reachable_by_oid(key: GroupKey, group: AccessGroup) -> bool:
+        """Return whether a privilege on the objects matters even without USAGE on their schema.
+
+        This is true of all sequences, because nextval() accepts an OID, and of all types, because CREATE TABLE AS takes
+        them from a query.
+        """
+        return key.kind in ("sequence", "type") or group.conditions.referenced
+
+    def _list_function_obstacles(self, oid: int) -> Sequence[Obstacle]:
+        if oid in self.state.code_use.trigger_functions:
+            return (Obstacle("no_effect", "only a trigger can call it", self.roles.all, absolute=True),)
+        function = self._prerequisites.lookup.find_function(oid)
+        if function is None:
+            return ()
+        return self._prerequisites.check_function(function)
+
     def _split_by_conditions(self) -> None:
-        """Split groups with the same ACL whose objects have different conditions."""
-        code = self.state.code_use
-        candidates = {use.view for use in code.views}
-        candidates.update(code.trigger_functions, code.referenced, code.function_calls, code.row_security)
-        candidates.update(relation for relation, _privilege in (*code.relation_calls, *code.foreign_keys))
-        split: dict[GroupKey, list[AccessGroup]] = {}
+        """Split the groups whose objects have the same ACL but different conditions."""
+        candidates = self._find_candidates()
+        # Conditions are computed from the unsplit groups, so those are replaced only at the end.
+        split: dict[GroupKey, list[AccessGroup]] = defaultdict(list)
         for key, groups in self.objects.items():
-            if key[0] in (*TABLE_KINDS, "function"):
-                split[key] = [part for alike in groups for part in self._split(key[0], alike, candidates)]
+            if key.kind in TABLE_KINDS or key.kind == "function":
+                for group in groups:
+                    split[key].extend(self._split_group(key.kind, group, candidates))
         self.objects.update(split)
         self._indexes.clear()
 
-    def _split(self, kind: str, alike: AccessGroup, candidates: set[int]) -> list[AccessGroup]:
-        by_conditions = group_by(
-            alike.members.objects(),
-            lambda item: self._find_conditions(kind, item.oid) if item.oid in candidates else UNCONDITIONAL,
-        )
+    def _find_candidates(self) -> set[int]:
+        """Return the OIDs of the objects that can have conditions."""
+        code = self.state.code_use
+        candidates = {definition.view for definition in code.views}
+        candidates.update(code.trigger_functions, code.referenced, code.function_calls, code.row_security)
+        for relation, _privilege in (*code.relation_calls, *code.foreign_keys):
+            candidates.add(relation)
+        return candidates
+
+    def _split_group(self, kind: str, group: AccessGroup, candidates: set[int]) -> list[AccessGroup]:
+        by_conditions: dict[Conditions, list[Object]] = defaultdict(list)
+        for item in group.members.objects():
+            conditions = UNCONDITIONAL
+            if item.oid in candidates:
+                conditions = self._find_conditions(kind, item.oid)
+            by_conditions[conditions].append(item)
+
         if len(by_conditions) == 1:
-            return [alike._replace(conditions=next(iter(by_conditions)))]
-        return [
-            alike._replace(members=ObjectList.of(items), conditions=conditions)
-            for conditions, items in by_conditions.items()
-        ]
+            (conditions,) = by_conditions
+            return [group._replace(conditions=conditions)]
+        parts = []
+        for conditions, items in by_conditions.items():
+            parts.append(group._replace(members=ObjectList.of(items), conditions=conditions))
+        return parts
 
     def _find_conditions(self, kind: str, oid: int) -> Conditions:
-        limits, failing, no_policy = [], [], []
+        limits = []
+        failing = []
+        no_policy = []
         for privilege in _WITH_PREREQUISITES.get(kind, ()):
             obstacles = self.list_obstacles(kind, oid, privilege)
-            if not obstacles:
-                continue
-            # A higher level reaches more privileges, so it has no obstacles that the first one lacks.
+            # A higher level has more privileges, so it has no obstacles that the first level lacks.
             if any(obstacle.absolute for obstacle in obstacles):
-                by_level = [self.list_obstacles(kind, oid, privilege, level) for level in LEVELS]
-                excluded = [unite(obstacle for obstacle in found if obstacle.absolute) for found in by_level]
-                limits.append((privilege, tuple(self.roles.all & ~roles for roles in excluded)))
-            refused = unite(obstacle for obstacle in obstacles if obstacle.raises and not obstacle.absolute)
-            if refused:
-                failing.append((privilege, refused))
-            without_rows = unite(obstacle for obstacle in obstacles if obstacle.code == NO_POLICY)
-            if without_rows:
-                no_policy.append((privilege, without_rows))
-        return Conditions(tuple(limits), tuple(failing), tuple(no_policy), oid in self.state.code_use.referenced)
+                limits.append((privilege, self._find_limits(kind, oid, privilege)))
 
-    def list_obstacles(self, kind: str, oid: int, privilege: str, level: int = IMMEDIATE) -> Sequence[Obstacle]:
-        """Return why roles that hold a privilege, and USAGE on the schema, still cannot use an object."""
-        if privilege not in _WITH_PREREQUISITES.get(kind, ()):
-            return ()
-        prerequisites = self._prerequisites
-        if kind != "function":
-            relation = prerequisites.lookup.find_relation(oid)
-            return prerequisites.for_relation(relation, privilege, level) if relation else ()
-        if oid in self.state.code_use.trigger_functions:
-            return (Obstacle("no_effect", "only a trigger can call it", self.roles.all, absolute=True),)
-        function = prerequisites.lookup.find_function(oid)
-        return prerequisites.for_function(function) if function else ()
+            failing_roles = roles_without_policy = 0
+            for obstacle in obstacles:
+                if obstacle.raises and not obstacle.absolute:
+                    failing_roles |= obstacle.roles
+                if obstacle.code == NO_POLICY:
+                    roles_without_policy |= obstacle.roles
+            if failing_roles:
+                failing.append((privilege, failing_roles))
+            if roles_without_policy:
+                no_policy.append((privilege, roles_without_policy))
+        referenced = oid in self.state.code_use.referenced
+        return Conditions(tuple(limits), tuple(failing), tuple(no_policy), referenced)
 
-    @staticmethod
-    def is_reachable_by_oid(key: GroupKey, alike: AccessGroup) -> bool:
-        """Return whether a privilege on the objects matters even without USAGE on their schema.
-
-        That holds for all sequences, because nextval() takes an OID, and for all types, because CREATE TABLE AS takes
-        them from a query.
-        """
-        return key[0] in ("sequence", "type") or alike.conditions.referenced
-
-    def find_able(self, level: int, key: GroupKey, alike: AccessGroup, privilege: str) -> RoleSet:
-        """Return who can use a privilege: what lies in a schema also takes USAGE there.
-
-        USAGE of one role and SELECT of another are enough, even if each takes SET ROLE: PREPARE as the first one, and
-        EXECUTE as the second. ``Conditions.failing`` does not count here, because some statement may still work.
-        """
-        able = self.find_granted(level, alike, privilege)
-        if key[0] == "sequence" and privilege == "USAGE":
-            # UPDATE is enough for nextval().
-            able |= self.find_granted(level, alike, "UPDATE")
-        for name, sets in alike.conditions.limits:
-            able &= sets[level] if name == privilege else able
-        return able if key[1] is None else able & self.find_schema_users(level, key[1])
+    def _find_limits(self, kind: str, oid: int, privilege: str) -> tuple[RoleSet, ...]:
+        """Return, for each level, the roles that no absolute obstacle affects."""
+        limits = []
+        for level in LEVELS:
+            impact = measure_impact(self.list_obstacles(kind, oid, privilege, level))
+            limits.append(self.roles.all & ~impact.blocked)
+        return tuple(limits)

@@ -4,58 +4,70 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find out which roles hold a privilege: by a grant, a membership, PUBLIC, a predefined role, or as a superuser."""
+"""Compute which roles hold a privilege through a grant, a membership, PUBLIC, a predefined role or SUPERUSER."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from ..common.privileges import KINDS
 from ..model.acl import Acl
 from ..model.acl_lookup import list_shared_groups
-from ..model.snapshot import ObjectList, Snapshot
-from .role_sets import AFTER_SELF_GRANT, IMMEDIATE, RoleGraph, RoleSet
+from ..model.snapshot import ObjectGroup, ObjectList, Snapshot
+from .role_sets import AFTER_SELF_GRANT, AFTER_SET_ROLE, IMMEDIATE, RoleGraph, RoleSet, Users
 
-#: What an owner can do beside its privileges: alter and drop the object, and grant privileges on it.
+#: The pseudo-privilege of ownership, which allows altering and dropping an object and granting privileges on it.
 OWNS = "OWNER"
 
 TABLE_KINDS = ("table", "view", "materialized_view")
-_RELATIONS = (*TABLE_KINDS, "sequence")
+RELATION_KINDS = (*TABLE_KINDS, "sequence")
 
-#: What predefined roles can do everywhere, whatever ACLs say: privilege and kinds (pg_class_aclmask_ext and its like in
-#: aclchk.c). On a sequence, UPDATE is what UPDATE on a table is.
+#: By predefined role, each privilege that it has regardless of ACLs, with the kinds of objects that it applies to
+#: (pg_class_aclmask_ext and related functions in aclchk.c, which treat sequences like tables).
 PREDEFINED_PRIVILEGES: Mapping[str, Sequence[tuple[str, Sequence[str]]]] = {
-    "pg_read_all_data": (("SELECT", (*_RELATIONS, "large_object")), ("USAGE", ("schema",))),
+    "pg_read_all_data": (("SELECT", (*RELATION_KINDS, "large_object")), ("USAGE", ("schema",))),
     "pg_write_all_data": (
         ("INSERT", TABLE_KINDS),
-        ("UPDATE", (*_RELATIONS, "large_object")),
+        ("UPDATE", (*RELATION_KINDS, "large_object")),
         ("DELETE", TABLE_KINDS),
         ("USAGE", ("schema",)),
     ),
     "pg_maintain": (("MAINTAIN", TABLE_KINDS),),
 }
 
-#: The first version in which predefined roles reach a kind, if the kind is older.
-REACHED_SINCE = {"large_object": 19}
+#: The first major version in which predefined roles cover a kind, for kinds that they did not always cover.
+PREDEFINED_SINCE = {"large_object": 19}
 
-#: What a group of objects is: kind, name of the schema, and column.
-GroupKey = tuple[str, Optional[str], Optional[str]]
+_SYSTEM_COLUMNS = frozenset({"tableoid", "cmax", "xmax", "cmin", "xmin", "ctid"})
 
-
-#: Sets of roles by privilege. Privileges with an empty set are omitted.
+#: Pairs of a privilege and a nonempty set of roles. Unlike a dictionary, this is hashable.
 RolesByPrivilege = tuple[tuple[str, RoleSet], ...]
 
 
-class Conditions(NamedTuple):
-    """What determines, beside the ACL, who can use an object.
+class GroupKey(NamedTuple):
+    """The kind and location of a group of objects.
 
     Attributes:
-        limits: By privilege and level, the only roles for which any statement can work.
-        failing: The roles whose ordinary statements fail for lack of a privilege that is needed indirectly.
-        no_policy: The roles to which row security applies without a permissive policy.
-        referenced: Stored expressions use the object, which takes no USAGE on its schema.
+        kind: A key of ``KINDS``, or "role" for memberships.
+        schema: The schema's name, or None for objects outside schemas.
+        column: The column's name, or None for the objects themselves.
+    """
+
+    kind: str
+    schema: str | None = None
+    column: str | None = None
+
+
+class Conditions(NamedTuple):
+    """The conditions other than the ACL that determine which roles can use an object.
+
+    Attributes:
+        limits: By privilege and level, the only roles for which any statement can succeed.
+        failing: The roles whose ordinary statements fail because an indirectly required privilege is missing.
+        no_policy: The roles that are subject to row security and have no permissive policy.
+        referenced: Whether stored expressions use the object, which requires no USAGE on its schema.
     """
 
     limits: tuple[tuple[str, tuple[RoleSet, ...]], ...] = ()
@@ -66,16 +78,16 @@ class Conditions(NamedTuple):
 
 UNCONDITIONAL = Conditions()
 
-#: By privilege, the roles that hold it, and those that hold its grant option.
-_Holders = tuple[Mapping[str, RoleSet], Mapping[str, RoleSet]]
-
-_SYSTEM_COLUMNS = frozenset({"tableoid", "cmax", "xmax", "cmin", "xmin", "ctid"})
-
 
 class AccessGroup(NamedTuple):
     """Objects with the same owner, ACL and conditions.
 
-    ``holders`` has the roles that hold each privilege themselves, and ``grant_options`` those with its grant option.
+    Attributes:
+        owner: The owner.
+        holders: By privilege, its grantees and the predefined roles that have it. Their members are not included.
+        members: The objects.
+        conditions: The other conditions for using the objects.
+        grant_options: By privilege, the grantees that have the grant option.
     """
 
     owner: RoleSet
@@ -85,91 +97,140 @@ class AccessGroup(NamedTuple):
     grant_options: Mapping[str, RoleSet] = {}
 
 
+class _DecodedAcl(NamedTuple):
+    """An ACL as role sets. It is cached by ``id(acl)``, and keeps the ACL alive so that the ID is not reused."""
+
+    acl: Acl
+    holders: Mapping[str, RoleSet]
+    grant_options: Mapping[str, RoleSet]
+
+
 class Grants:
-    """The privileges that roles hold in a state, according to ACLs and memberships.
+    """The privileges that roles hold according to ACLs and memberships.
 
     Args:
-        state: The state, with all objects of interest.
-        names: See ``Roles``.
+        state: The catalog, including all objects of interest.
+        names: See ``RoleGraph``.
+
+    Attributes:
+        state: The catalog.
+        roles: The closure of the memberships.
+        predefined: By kind and privilege, the predefined roles that have the privilege on all objects.
+        objects: All groups of objects, including schemas and databases.
+        schemas: The group of each schema, by name.
     """
 
     def __init__(self, state: Snapshot, names: list[str] | None = None) -> None:
         self.state = state
         self.roles = RoleGraph(state, names)
-        self._version = state.server.version
-        #: By kind and privilege, the predefined roles that have it on all objects.
-        self.everywhere = {kind: self._find_everywhere(state, kind) for kind in KINDS}
-        self._holders: dict[tuple[str, str | None, int], tuple[Acl, _Holders]] = {}
+        self.predefined = {kind: self._find_predefined_holders(kind) for kind in KINDS}
         self.objects: dict[GroupKey, list[AccessGroup]] = defaultdict(list)
-        #: By name.
         self.schemas: dict[str, AccessGroup] = {}
+        self._decoded_acls: dict[tuple[str, str | None, int], _DecodedAcl] = {}
         self._indexes: dict[GroupKey, Mapping[int, AccessGroup]] = {}
-        self._columns: dict[tuple[str, str | None], dict[int, tuple[AccessGroup, ...]]] | None = None
+        self._columns: dict[GroupKey, dict[int, tuple[AccessGroup, ...]]] | None = None
         for group in (*list_shared_groups(state), *state.groups):
-            schema = None if group.schema is None else state.schemas[group.schema].name
-            holders, options = self._find_holders(group.kind, group.column, group.acl)
-            alike = AccessGroup(self.roles.bits.get(group.owner, 0), holders, group.members, grant_options=options)
-            self.objects[group.kind, schema, group.column].append(alike)
-            if group.kind == "schema":
-                self.schemas[group.members.objects()[0].name] = alike
-
-    def _find_everywhere(self, state: Snapshot, kind: str) -> dict[str, RoleSet]:
-        found: dict[str, RoleSet] = defaultdict(int)
-        if self._version >= REACHED_SINCE.get(kind, 0):
-            for name, rights in PREDEFINED_PRIVILEGES.items():
-                role = state.role_oid(name)
-                for privilege, kinds in rights:
-                    if role is not None and kind in kinds:
-                        found[privilege] |= self.roles.bits[role]
-        return found
-
-    def _find_holders(self, kind: str, column: str | None, acl: Acl) -> _Holders:
-        """Return who holds each privilege, once for each ACL: groups of several schemas often share it."""
-        key = kind, column, id(acl)
-        if key not in self._holders:
-            found: dict[str, RoleSet] = {} if column else dict(self.everywhere[kind])
-            options: dict[str, RoleSet] = {}
-            for (grantee, privilege, _grantor), has_option in acl.entries.items():
-                role = self.roles.bits.get(grantee, 0)
-                found[privilege] = found.get(privilege, 0) | role
-                if has_option:
-                    options[privilege] = options.get(privilege, 0) | role
-            # The ACL is kept, so that no other one gets its id.
-            self._holders[key] = acl, (found, options)
-        return self._holders[key][1]
+            self._add_group(group)
 
     def index(self, key: GroupKey) -> Mapping[int, AccessGroup]:
-        """Return the objects of a key by their OIDs."""
+        """Return the group of each object under a key, by the object's OID."""
         if key not in self._indexes:
-            found = self.objects.get(key, [])
-            self._indexes[key] = {item.oid: alike for alike in found for item in alike.members.objects()}
+            by_oid = {}
+            for group in self.objects.get(key, ()):
+                for item in group.members.objects():
+                    by_oid[item.oid] = group
+            self._indexes[key] = by_oid
         return self._indexes[key]
 
+    def get_database(self) -> AccessGroup:
+        """Return the group of the connected database."""
+        return self.index(GroupKey("database"))[self.state.server.database_oid]
+
     def find_columns(self, kind: str, schema: str | None) -> Mapping[int, tuple[AccessGroup, ...]]:
-        """Return the user columns with an ACL, by the OIDs of their tables."""
+        """Return the user columns that have an ACL, by the OID of their table."""
         if self._columns is None:
-            self._columns = defaultdict(lambda: defaultdict(tuple))
-            for key, found in self.objects.items():
-                for alike in found if key[2] and key[2] not in _SYSTEM_COLUMNS else ():
-                    for item in alike.members.objects():
-                        self._columns[key[:2]][item.oid] += (alike,)
-        return self._columns.get((kind, schema), {})
+            self._columns = self._index_columns()
+        return self._columns.get(GroupKey(kind, schema), {})
 
-    def find_everywhere(self, level: int, kind: str, privilege: str) -> RoleSet:
-        """Return who has a privilege on every object of a kind."""
-        return self.roles.reach(level, self.everywhere[kind].get(privilege, 0))
+    def find_predefined_users(self, level: int, kind: str, privilege: str) -> RoleSet:
+        """Return the roles that have a privilege on all objects of a kind, regardless of ACLs."""
+        return self.roles.reach(level, self.predefined[kind].get(privilege, 0))
 
-    def find_granted(self, level: int, alike: AccessGroup, privilege: str) -> RoleSet:
-        """Return who has a privilege on the objects alone, as has_table_privilege() and its like say it."""
-        holders = alike.owner if privilege == OWNS else alike.holders.get(privilege, 0)
-        # An owner can grant itself everything.
-        return self.roles.reach(level, holders | alike.owner if level == AFTER_SELF_GRANT else holders)
+    def find_granted(self, level: int, group: AccessGroup, privilege: str) -> RoleSet:
+        """Return the roles that have a privilege on a group's objects, as has_table_privilege() would report it.
+
+        USAGE on the schema is not considered. ``privilege`` can be OWNS.
+        """
+        if privilege == OWNS:
+            return self.roles.reach(level, group.owner)
+        holders = group.holders.get(privilege, 0)
+        if level == AFTER_SELF_GRANT:
+            # An owner can grant itself any privilege.
+            holders |= group.owner
+        return self.roles.reach(level, holders)
+
+    def find_granted_users(self, group: AccessGroup, privilege: str) -> Users:
+        """Return the result of ``find_granted`` without and with SET ROLE."""
+        immediate = self.find_granted(IMMEDIATE, group, privilege)
+        after_set_role = self.find_granted(AFTER_SET_ROLE, group, privilege)
+        return Users(immediate, after_set_role)
 
     def find_schema_users(self, level: int, name: str) -> RoleSet:
-        """Return who can use what lies in a schema."""
-        return self.find_granted(level, self.schemas[name], "USAGE") if name in self.schemas else 0
+        """Return the roles that have USAGE on a schema, or no roles if it does not exist."""
+        if name not in self.schemas:
+            return 0
+        return self.find_granted(level, self.schemas[name], "USAGE")
 
     def find_connecting(self) -> RoleSet:
-        """Return who can connect to this database."""
-        database = self.state.server.database_oid
-        return self.find_granted(IMMEDIATE, self.index(("database", None, None))[database], "CONNECT")
+        """Return the roles that have CONNECT on the connected database."""
+        return self.find_granted(IMMEDIATE, self.get_database(), "CONNECT")
+
+    def _find_predefined_holders(self, kind: str) -> dict[str, RoleSet]:
+        holders: dict[str, RoleSet] = defaultdict(int)
+        if self.state.server.version < PREDEFINED_SINCE.get(kind, 0):
+            return holders
+        for name, privileges in PREDEFINED_PRIVILEGES.items():
+            oid = self.state.role_oid(name)
+            if oid is None:
+                continue
+            for privilege, kinds in privileges:
+                if kind in kinds:
+                    holders[privilege] |= self.roles.bits[oid]
+        return holders
+
+    def _add_group(self, group: ObjectGroup) -> None:
+        # Groups in different schemas often share one ACL.
+        cache_key = (group.kind, group.column, id(group.acl))
+        if cache_key not in self._decoded_acls:
+            self._decoded_acls[cache_key] = self._decode_acl(group)
+        decoded = self._decoded_acls[cache_key]
+
+        owner = self.roles.bits.get(group.owner, 0)
+        access_group = AccessGroup(owner, decoded.holders, group.members, grant_options=decoded.grant_options)
+        schema = None if group.schema is None else self.state.schemas[group.schema].name
+        self.objects[GroupKey(group.kind, schema, group.column)].append(access_group)
+        if group.kind == "schema":
+            self.schemas[group.members.objects()[0].name] = access_group
+
+    def _decode_acl(self, group: ObjectGroup) -> _DecodedAcl:
+        holders: dict[str, RoleSet] = {}
+        grant_options: dict[str, RoleSet] = {}
+        if not group.column:
+            holders.update(self.predefined[group.kind])
+        for (grantee, privilege, _grantor), has_option in group.acl.entries.items():
+            role = self.roles.bits.get(grantee, 0)
+            holders[privilege] = holders.get(privilege, 0) | role
+            if has_option:
+                grant_options[privilege] = grant_options.get(privilege, 0) | role
+        return _DecodedAcl(group.acl, holders, grant_options)
+
+    def _index_columns(self) -> dict[GroupKey, dict[int, tuple[AccessGroup, ...]]]:
+        columns: dict[GroupKey, dict[int, tuple[AccessGroup, ...]]] = {}
+        for key, groups in self.objects.items():
+            if not key.column or key.column in _SYSTEM_COLUMNS:
+                continue
+            by_table = columns.setdefault(GroupKey(key.kind, key.schema), defaultdict(tuple))
+            for group in groups:
+                for table in group.members.objects():
+                    by_table[table.oid] += (group,)
+        return columns

@@ -4,128 +4,152 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find out which roles have the privileges of which others, directly or after SET ROLE.
+"""Compute which roles have the privileges of other roles, immediately or after SET ROLE.
 
-A set of roles is an int with one bit for each role, so that no result grows with roles times objects.
+A set of roles is an integer with one bit per role, so that no result grows with the product of roles and objects.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 from ..common.privileges import PUBLIC_OID, is_predefined
 from ..model.memberships import Memberships
-from ..model.snapshot import Snapshot
+from ..model.snapshot import Role, Snapshot
 
-#: A set of roles: the bit with the role's number in ``Roles.names`` is set.
+#: A set of roles. Bit n stands for ``RoleGraph.names[n]``, so a single role is a power of two.
 RoleSet = int
 
-#: How a role comes to a privilege: it has it, it has it after SET ROLE, or it can get it (by a GRANT to itself, or as
-#: owner). Each level includes those before it.
-IMMEDIATE, AFTER_SET_ROLE, AFTER_SELF_GRANT = LEVELS = range(3)
+#: Access levels, each of which includes the previous ones. A role has a privilege immediately, after SET ROLE, or after
+#: granting itself a membership or, as an owner, the privilege.
+IMMEDIATE = 0
+AFTER_SET_ROLE = 1
+AFTER_SELF_GRANT = 2
+LEVELS = (IMMEDIATE, AFTER_SET_ROLE, AFTER_SELF_GRANT)
 
-#: PUBLIC's bit.
 PUBLIC_BIT: RoleSet = 1
 
-#: Members of these can run programs or write files as the server's own user, and so become superusers (PostgreSQL
-#: documentation, "Predefined Roles").
+#: The set with all bits set. It can be used in bitwise operations, but not passed to ``list_bits``.
+EVERY_ROLE: RoleSet = -1
+
+#: Members of these roles can run programs or write files as the server's operating system user, which can lead to
+#: superuser access (PostgreSQL documentation, "Predefined Roles").
 AS_GOOD_AS_SUPERUSERS = frozenset({"pg_execute_server_program", "pg_write_server_files"})
 
 
+class Users(NamedTuple):
+    """The roles that can use a privilege.
+
+    Attributes:
+        immediate: The roles that need no SET ROLE.
+        after_set_role: The roles that can use it with or without SET ROLE.
+    """
+
+    immediate: RoleSet = 0
+    after_set_role: RoleSet = 0
+
+    def union(self, other: Users) -> Users:
+        """Return the roles that are in either operand, level by level."""
+        return Users(self.immediate | other.immediate, self.after_set_role | other.after_set_role)
+
+    def intersection(self, other: Users) -> Users:
+        """Return the roles that are in both operands, level by level."""
+        return Users(self.immediate & other.immediate, self.after_set_role & other.after_set_role)
+
+    def restrict(self, roles: RoleSet) -> Users:
+        """Return the users that are among ``roles``."""
+        return Users(self.immediate & roles, self.after_set_role & roles)
+
+
+NO_USERS = Users()
+
+
 def list_bits(roles: RoleSet) -> Iterator[int]:
-    """Return the numbers of the roles in a set."""
+    """Yield the bit position of each role in a set, in ascending order."""
     while roles:
-        yield (roles & -roles).bit_length() - 1
-        roles &= roles - 1
+        lowest = roles & -roles
+        yield lowest.bit_length() - 1
+        roles ^= lowest
+
+
+def split_roles(roles: RoleSet) -> Iterator[RoleSet]:
+    """Yield each role in a set as a set of its own, in ascending order."""
+    for position in list_bits(roles):
+        yield 1 << position
 
 
 class RoleGraph:
-    """Who can act as whom in a state.
+    """The transitive closure of a cluster's memberships.
 
-    ``names``: the roles by their numbers. Pass the list of another state to compare the two; new roles are added to it.
-    Roles with the same memberships are followed once: 500 logins take 10 ms, and 10,500 in ten groups each 0.4 s.
+    Roles with identical memberships are traversed once. This takes 10 ms for 500 logins, and 0.4 s for 10,500 logins in
+    ten groups each.
+
+    Args:
+        state: The roles and their memberships.
+        names: The ``names`` of another graph, to make the role sets of both comparable. New roles are appended to it.
+
+    Attributes:
+        names: Role names by bit position.
+        bits: Each role's bit by OID, including PUBLIC.
+        all: All roles and PUBLIC.
+        logins: The roles that can log in.
+        unreported: The roles whose access is not reported: predefined roles and the pgaudit role.
+        superusers: By level, the roles that are superusers or can become one.
+        settable: The roles to which at least one member can SET ROLE.
     """
 
     def __init__(self, state: Snapshot, names: list[str] | None = None) -> None:
-        self.names = [] if names is None else names
         self._state = state
         self._memberships = Memberships(state)
-        known = set(self.names)
-        if not known:
-            self.names.append("PUBLIC")
-        self.names += sorted(role.name for role in state.roles.values() if role.name not in known)
-        numbers = {name: number for number, name in enumerate(self.names)}
-        self.bits: dict[int, RoleSet] = {role.oid: 1 << numbers[role.name] for role in state.roles.values()}
-        self.bits[PUBLIC_OID] = PUBLIC_BIT
-        #: All roles and PUBLIC, those that can log in, and those whose access is not reported: PostgreSQL's own and the
-        #: one for pgaudit.
+        self.names: list[str] = [] if names is None else names
+        self.bits = self._assign_bits()
         self.all: RoleSet = PUBLIC_BIT
         self.logins: RoleSet = 0
         self.unreported: RoleSet = 0
-        #: By level, the superusers, and who can become one.
-        self.superusers: list[RoleSet] = [0 for _level in LEVELS]
-        #: By level and role, who has its privileges, and who can become it.
+        self.superusers: list[RoleSet] = [0] * len(LEVELS)
+
+        # By level and role: the roles that have its privileges, and the roles that can SET ROLE to it.
         self._reaching: list[dict[RoleSet, RoleSet]] = [defaultdict(int) for _level in LEVELS]
         self._becoming: list[dict[RoleSet, RoleSet]] = [defaultdict(int) for _level in LEVELS]
-        self._known: dict[tuple[int, RoleSet], RoleSet] = {}
-        self._find_reach()
-        #: The roles that a member can SET ROLE to.
-        self.settable: RoleSet = sum(self._becoming[AFTER_SET_ROLE])
-        self._acting: dict[RoleSet, RoleSet] = {}
-
-    def _find_reach(self) -> None:
-        memberships, alike = self._memberships, defaultdict(list)
-        for role in self._state.roles.values():
-            bit = self.bits[role.oid]
-            self.all |= bit
-            # A connection limit of 0 keeps everybody out but superusers.
-            self.logins |= bit if role.login and (role.superuser or role.connection_limit) else 0
-            unseen = is_predefined(role.name) or role.name == self._state.server.audit_role
-            self.unreported |= bit if unseen else 0
-            self.superusers[IMMEDIATE] |= bit if role.superuser else 0
-            self._reaching[IMMEDIATE][bit] |= bit
-            direct = [tuple(memberships.find_direct_groups(role.oid, by)) for by in ("inherit", "set")]
-            # Until PostgreSQL 15, a role with CREATEROLE can take all roles but itself.
-            key = *direct, frozenset(memberships.find_administered(role.oid)), role.oid if role.createrole else None
-            alike[key].append(role.oid)
-        for members in alike.values():
-            self._add_ways(members[0], sum(self.bits[role] for role in members))
+        for role in state.roles.values():
+            self._add_role(role)
+        for members in self._group_by_memberships():
+            self._add_memberships(members[0], self.collect(members))
         self._reaching[IMMEDIATE][PUBLIC_BIT] = self.all
-        for level in (AFTER_SET_ROLE, AFTER_SELF_GRANT):
-            self.superusers[level] |= self.superusers[level - 1]
-            for sets in (self._reaching, self._becoming):
-                for holder, held in sets[level - 1].items():
-                    sets[level][holder] |= held
+        self._include_lower_levels()
+        self.settable: RoleSet = sum(self._becoming[AFTER_SET_ROLE].keys())
 
-    def _add_ways(self, role: int, members: RoleSet) -> None:
-        """Note what the members reach, who are in the same groups as a role."""
-        memberships = self._memberships
-        inherited, after = memberships.find_reached(role)
-        reached = [(IMMEDIATE if group in inherited else AFTER_SET_ROLE, group) for group in after if group != role]
-        become = [(AFTER_SET_ROLE, group) for group in memberships.find_settable(role) if group != role]
-        for taken in memberships.find_self_grantable(role):
-            reached += [(AFTER_SELF_GRANT, group) for group in memberships.find_reached(taken)[1]]
-            become += [(AFTER_SELF_GRANT, group) for group in memberships.find_settable(taken)]
-        for level, group in reached:
-            self._reaching[level][self.bits[group]] |= members
-            if self._state.roles[group].name in AS_GOOD_AS_SUPERUSERS:
-                self.superusers[AFTER_SELF_GRANT] |= members
-        for level, group in become:
-            self._becoming[level][self.bits[group]] |= members
-            self.superusers[level] |= members if self._state.roles[group].superuser else 0
+        self._reach_cache: dict[tuple[int, RoleSet], RoleSet] = {}
+        self._acting_cache: dict[RoleSet, RoleSet] = {}
+
+    def collect(self, oids: Iterable[int]) -> RoleSet:
+        """Return the set of the roles with these OIDs. OIDs of dropped roles are ignored."""
+        roles = 0
+        for oid in oids:
+            roles |= self.bits.get(oid, 0)
+        return roles
+
+    def get_name(self, role: RoleSet) -> str:
+        """Return the name of the only role in a set."""
+        return self.names[role.bit_length() - 1]
 
     def reach(self, level: int, holders: RoleSet) -> RoleSet:
-        """Return everybody who comes to what any of these roles holds."""
-        if (level, holders) not in self._known:
-            found, reaching = self.superusers[level], self._reaching[level]
-            for number in list_bits(holders):
-                found |= reaching[1 << number]
-            self._known[level, holders] = found
-        return self._known[level, holders]
+        """Return the roles that have the privileges of any of ``holders`` at a level, including superusers."""
+        if (level, holders) not in self._reach_cache:
+            roles = self.superusers[level]
+            for holder in split_roles(holders):
+                roles |= self._reaching[level][holder]
+            self._reach_cache[level, holders] = roles
+        return self._reach_cache[level, holders]
+
+    def find_users(self, holders: RoleSet) -> Users:
+        """Return the roles that have the privileges of any of ``holders``, immediately and after SET ROLE."""
+        return Users(self.reach(IMMEDIATE, holders), self.reach(AFTER_SET_ROLE, holders))
 
     def find_members(self, role: RoleSet) -> RoleSet:
-        """Return who has a role's privileges, at least after SET ROLE."""
+        """Return a role and the members that have its privileges, with or without SET ROLE."""
         return self._reaching[AFTER_SET_ROLE][role]
 
     def find_reaching(self, level: int, role: RoleSet) -> RoleSet:
@@ -136,29 +160,104 @@ class RoleGraph:
         """Return a role and the roles that can SET ROLE to it through memberships, rather than as superusers."""
         return role | self._becoming[level].get(role, 0)
 
-    def find_able(self, holders: RoleSet) -> tuple[RoleSet, RoleSet]:
-        """Return who has what these roles hold, and who has it at least after SET ROLE."""
-        return self.reach(IMMEDIATE, holders), self.reach(AFTER_SET_ROLE, holders)
-
-    def find_moved(self, other: RoleGraph) -> RoleSet:
-        """Return the roles whose privileges other roles have in another state with the same names."""
-        moved: RoleSet = 0
-        for level in (IMMEDIATE, AFTER_SET_ROLE):
-            if self.superusers[level] != other.superusers[level]:
-                return -1
-            for bit in {*self._reaching[level], *other._reaching[level]}:
-                moved |= bit if self._reaching[level].get(bit) != other._reaching[level].get(bit) else 0
-        return moved
+    def find_becoming(self, level: int, oid: int) -> RoleSet:
+        """Return the role with this OID and the roles that can SET ROLE to it at a level, including superusers."""
+        role = self.bits[oid]
+        return role | self._becoming[level][role] | self.superusers[level]
 
     def find_acting(self, roles: RoleSet) -> RoleSet:
-        """Return these roles, and the members that can SET ROLE to one of them."""
-        if roles not in self._acting:
-            found = roles
-            for number in list_bits(roles & self.settable):
-                found |= self._becoming[AFTER_SET_ROLE][1 << number]
-            self._acting[roles] = found
-        return self._acting[roles]
+        """Return ``roles`` and the members that can SET ROLE to one of them."""
+        if roles not in self._acting_cache:
+            acting = roles
+            for role in split_roles(roles & self.settable):
+                acting |= self._becoming[AFTER_SET_ROLE][role]
+            self._acting_cache[roles] = acting
+        return self._acting_cache[roles]
 
-    def find_becoming(self, level: int, role: int) -> RoleSet:
-        """Return who can SET ROLE to a role, given by its OID, or at the level CAN_GET can make that possible."""
-        return self.bits[role] | self._becoming[level][self.bits[role]] | self.superusers[level]
+    def find_regrouped(self, other: RoleGraph) -> RoleSet:
+        """Return the roles whose effective members differ in another graph with the same ``names``.
+
+        Superusers have the privileges of all roles, so the result is EVERY_ROLE if the superusers differ.
+        """
+        regrouped: RoleSet = 0
+        for level in (IMMEDIATE, AFTER_SET_ROLE):
+            if self.superusers[level] != other.superusers[level]:
+                return EVERY_ROLE
+            members = self._reaching[level]
+            other_members = other._reaching[level]
+            for role in members.keys() | other_members.keys():
+                if members.get(role) != other_members.get(role):
+                    regrouped |= role
+        return regrouped
+
+    def _assign_bits(self) -> dict[int, RoleSet]:
+        """Append the new roles to ``names``, and return each role's bit by OID."""
+        roles = self._state.roles.values()
+        new_names = {role.name for role in roles}.difference(self.names)
+        if not self.names:
+            self.names.append("PUBLIC")
+        self.names.extend(sorted(new_names))
+
+        positions = {name: position for position, name in enumerate(self.names)}
+        bits = {role.oid: 1 << positions[role.name] for role in roles}
+        bits[PUBLIC_OID] = PUBLIC_BIT
+        return bits
+
+    def _add_role(self, role: Role) -> None:
+        bit = self.bits[role.oid]
+        self.all |= bit
+        self._reaching[IMMEDIATE][bit] |= bit
+        if role.superuser:
+            self.superusers[IMMEDIATE] |= bit
+        # CONNECTION LIMIT is not enforced for superusers.
+        if role.login and (role.superuser or role.connection_limit != 0):
+            self.logins |= bit
+        if is_predefined(role.name) or role.name == self._state.server.audit_role:
+            self.unreported |= bit
+
+    def _group_by_memberships(self) -> Iterable[list[int]]:
+        """Group the OIDs of the roles that have identical memberships."""
+        groups: dict[object, list[int]] = defaultdict(list)
+        for role in self._state.roles.values():
+            inherited = tuple(self._memberships.find_direct_groups(role.oid, "inherit"))
+            settable = tuple(self._memberships.find_direct_groups(role.oid, "set"))
+            administered = frozenset(self._memberships.find_administered(role.oid))
+            # Before PostgreSQL 16, CREATEROLE reaches every role but the role itself, so no two such roles are equal.
+            identity = role.oid if role.createrole else None
+            groups[inherited, settable, administered, identity].append(role.oid)
+        return groups.values()
+
+    def _add_memberships(self, representative: int, members: RoleSet) -> None:
+        """Record the groups of ``members``, which all have the same memberships as ``representative``."""
+        inherited, reached = self._memberships.find_reached(representative)
+        for group in reached:
+            if group != representative:
+                level = IMMEDIATE if group in inherited else AFTER_SET_ROLE
+                self._add_reaching(level, group, members)
+        for group in self._memberships.find_settable(representative):
+            if group != representative:
+                self._add_becoming(AFTER_SET_ROLE, group, members)
+
+        for grantable in self._memberships.find_self_grantable(representative):
+            _inherited, reached = self._memberships.find_reached(grantable)
+            for group in reached:
+                self._add_reaching(AFTER_SELF_GRANT, group, members)
+            for group in self._memberships.find_settable(grantable):
+                self._add_becoming(AFTER_SELF_GRANT, group, members)
+
+    def _add_reaching(self, level: int, group: int, members: RoleSet) -> None:
+        self._reaching[level][self.bits[group]] |= members
+        if self._state.roles[group].name in AS_GOOD_AS_SUPERUSERS:
+            self.superusers[AFTER_SELF_GRANT] |= members
+
+    def _add_becoming(self, level: int, group: int, members: RoleSet) -> None:
+        self._becoming[level][self.bits[group]] |= members
+        if self._state.roles[group].superuser:
+            self.superusers[level] |= members
+
+    def _include_lower_levels(self) -> None:
+        for level in (AFTER_SET_ROLE, AFTER_SELF_GRANT):
+            self.superusers[level] |= self.superusers[level - 1]
+            for closure in (self._reaching, self._becoming):
+                for role, members in closure[level - 1].items():
+                    closure[level][role] |= members

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find out for whom a view works. A privilege on it is not enough: its owner needs privileges on what it uses."""
+"""Find the roles for which a view fails, because its owner or invoker lacks privileges on the underlying relations."""
 
 from __future__ import annotations
 
@@ -13,11 +13,12 @@ from typing import Protocol
 
 from ..model.snapshot import ViewUse
 from .grants import Grants
-from .obstacles import Located, ObjectLookup, Obstacle, unite
-from .role_sets import IMMEDIATE, RoleSet
+from .object_lookup import LocatedObject, ObjectLookup
+from .obstacles import Obstacle, measure_impact
+from .role_sets import EVERY_ROLE, IMMEDIATE, RoleSet
 
-#: The bits of pg_relation_is_updatable().
-_WRITES = {"UPDATE": 4, "INSERT": 8, "DELETE": 16}
+#: The bit of each command in the result of pg_relation_is_updatable().
+UPDATABLE_BITS = {"UPDATE": 4, "INSERT": 8, "DELETE": 16}
 
 
 class _Prerequisites(Protocol):
@@ -25,74 +26,94 @@ class _Prerequisites(Protocol):
 
     lookup: ObjectLookup
 
-    def for_relation(
-        self, relation: Located, privilege: str, level: int, view_owner: RoleSet | None
+    def check_relation(
+        self, relation: LocatedObject, privilege: str, level: int, view_owner: RoleSet | None
     ) -> Sequence[Obstacle]:
         """Return the obstacles to a privilege on a relation."""
 
-    def check_calls(self, relation: Located, privilege: str) -> Iterator[Obstacle]:
-        """Return the obstacles in the functions that a relation's own definition calls."""
+    def check_calls(self, relation: LocatedObject, privilege: str) -> Iterator[Obstacle]:
+        """Yield the obstacles in the functions that a relation's own definition calls."""
 
 
 class ViewAccess:
-    """Finds the obstacles that lie behind views."""
+    """Finds the obstacles in the definitions of views."""
 
-    def __init__(self, access: Grants, prerequisites: _Prerequisites) -> None:
-        self._everyone = access.roles.all
-        self._uses = {use.view: use for use in access.state.code_use.views}
+    def __init__(self, grants: Grants, prerequisites: _Prerequisites) -> None:
+        self._roles = grants.roles
+        self._definitions = {definition.view: definition for definition in grants.state.code_use.views}
         self._prerequisites = prerequisites
         self._lookup = prerequisites.lookup
 
-    def list_obstacles(self, level: int, view: Located, privilege: str) -> Iterator[Obstacle]:
-        """Return why holders of a privilege on a view cannot use it."""
-        use = self._uses.get(view.item.oid)
-        if use is None or privilege not in ("SELECT", *_WRITES):
+    def check_view(self, level: int, view: LocatedObject, privilege: str) -> Iterator[Obstacle]:
+        """Yield the reasons why holders of a privilege on a view cannot use it."""
+        definition = self._definitions.get(view.item.oid)
+        if definition is None:
             return
-        if privilege in _WRITES:
-            if not use.updatable[1] & _WRITES[privilege]:
-                yield Obstacle("not_updatable", f"view {view.name} is not updatable", self._everyone, absolute=True)
+        if privilege == "SELECT":
+            for obstacles in self._check_sources(level, view, definition, privilege):
+                # A table without visible rows does not imply an empty view.
+                yield from (obstacle for obstacle in obstacles if obstacle.raises)
+        elif privilege in UPDATABLE_BITS:
+            command = UPDATABLE_BITS[privilege]
+            _without_triggers, updatable = definition.updatable
+            if not updatable & command:
+                yield Obstacle("not_updatable", f"view {view.label} is not updatable", self._roles.all, absolute=True)
                 return
-            if use.instead & _WRITES[privilege]:
-                # A trigger or rule replaces the statement, and its needs are unknown.
+            if definition.instead & command:
+                # A trigger or rule replaces the statement, and its requirements are unknown.
                 return
-        by_source = [list(self._check_source(level, view, use, oid, privilege)) for oid in use.sources]
-        if privilege in _WRITES:
-            yield from _intersect(by_source)
+            yield from _intersect(self._check_sources(level, view, definition, privilege))
         else:
-            # An empty table does not imply an empty view.
-            yield from (obstacle for obstacles in by_source for obstacle in obstacles if obstacle.raises)
+            return
         if level == IMMEDIATE:
             yield from self._prerequisites.check_calls(view, privilege)
 
-    def _check_source(self, level: int, view: Located, use: ViewUse, oid: int, privilege: str) -> Iterator[Obstacle]:
+    def _check_sources(
+        self, level: int, view: LocatedObject, definition: ViewUse, privilege: str
+    ) -> list[list[Obstacle]]:
+        """Return the obstacles for each relation in the view's query."""
+        return [list(self._check_source(level, view, definition, oid, privilege)) for oid in definition.sources]
+
+    def _check_source(
+        self, level: int, view: LocatedObject, definition: ViewUse, oid: int, privilege: str
+    ) -> Iterator[Obstacle]:
         source = self._lookup.find_relation(oid)
         if source is None:
             return
-        owner = None if use.security_invoker else view.alike.owner
-        able = self._lookup.find_users(level if owner is None else IMMEDIATE, source, privilege, use.sources[oid])
-        failing = self._lookup.find_failing(able, owner)
+        columns = definition.sources[oid]
+        if definition.security_invoker:
+            owner = None
+            permitted = self._lookup.find_permitted(level, source, privilege, columns)
+        else:
+            owner = view.group.owner
+            permitted = self._lookup.find_permitted(IMMEDIATE, source, privilege, columns)
+
+        failing = self._lookup.find_failing(permitted, owner)
         if failing and owner is None:
-            message = f"no {privilege} on {source.name}, which security_invoker view {view.name} uses"
+            message = f"no {privilege} on {source.label}, which security_invoker view {view.label} uses"
             yield Obstacle("missing_privilege", message, failing, absolute=True)
         elif failing:
-            name = self._lookup.name_role(view.alike.owner)
-            message = f"{name}, the owner of view {view.name}, has no {privilege} on {source.name}"
+            name = self._roles.get_name(view.group.owner)
+            message = f"{name}, the owner of view {view.label}, has no {privilege} on {source.label}"
             yield Obstacle("owner_lacks_privilege", message, failing, absolute=True)
-        yield from self._prerequisites.for_relation(source, privilege, level, owner)
+        yield from self._prerequisites.check_relation(source, privilege, level, owner)
 
 
 def _intersect(by_source: Sequence[Sequence[Obstacle]]) -> Iterator[Obstacle]:
-    """Return the obstacles for the roles that can write to none of the sources.
+    """Yield the obstacles, restricted to the roles that cannot write to any of the view's relations.
 
-    A write goes to one of the relations of a view, and pg_depend does not say to which.
+    A write goes to only one of them, and pg_depend does not record which.
     """
-    affected = refused = excluded = -1
+    affected = failing = blocked = EVERY_ROLE
     for obstacles in by_source:
-        affected &= unite(obstacles)
-        refused &= unite(obstacle for obstacle in obstacles if obstacle.raises)
-        excluded &= unite(obstacle for obstacle in obstacles if obstacle.absolute)
+        impact = measure_impact(obstacles)
+        affected &= impact.affected
+        failing &= impact.failing
+        blocked &= impact.blocked
+
     for obstacles in by_source:
         for obstacle in obstacles:
-            roles = obstacle.roles & (refused if obstacle.raises else affected)
-            yield obstacle._replace(roles=roles & excluded)
-            yield obstacle._replace(roles=roles & ~excluded, absolute=False)
+            in_all_sources = failing if obstacle.raises else affected
+            roles = obstacle.roles & in_all_sources
+            yield obstacle._replace(roles=roles & blocked)
+            yield obstacle._replace(roles=roles & ~blocked, absolute=False)

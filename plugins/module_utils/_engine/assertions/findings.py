@@ -4,73 +4,101 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Evaluate a manifest's assertions before its plan runs."""
+"""Evaluate a manifest's assertions before its plan runs, and report violations as problems or warnings."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from ..common.driver import Connection
 from ..common.problems import Problem, add_line_numbers
 from ..model.policy import Policy
 from ..planner.projection.access import PlannedAccess
-from .evaluate import NAMES_PER_MESSAGE, Violation, find_unknown, find_violations
+from .evaluate import NAMES_PER_MESSAGE, Violation, find_violations
 from .links import read_object_links
+from .selection import list_missing_object_warnings
 
-#: Up to this many, each pair of a role and an object is a problem of its own. More would not fit into a result.
-_SEPARATE_PROBLEMS = 250
+#: Up to this number, each pair of a role and an object is a separate problem. More would not fit into a result.
+_MAX_SEPARATE_PROBLEMS = 250
 
-#: The most characters of all warnings about failed assertions. They count toward the size limit of a result.
-_WARNING_SIZE = 100_000
+#: The maximum total length of the warnings about failed assertions, which count toward the size limit of a result.
+_MAX_WARNING_CHARACTERS = 100_000
 
 _NEW_HINT = "The plan introduces this access. Correct the manifest or the assertion."
 _EXISTING_HINT = "This is already the case, and does not block the plan."
 
 
 class AssertionFindings(NamedTuple):
-    """If the plan introduces a violation, ``problems`` has all violations. Otherwise, ``warnings`` has them."""
+    """The outcome of evaluating a manifest's assertions.
+
+    Attributes:
+        problems: All violations, if the plan introduces any. Otherwise empty.
+        warnings: Missing objects, and the existing violations if there are no problems.
+    """
 
     problems: tuple[Problem, ...]
     warnings: tuple[str, ...]
 
 
 def check_assertions(connection: Connection, policy: Policy, access: PlannedAccess) -> AssertionFindings:
-    """Evaluate the assertions against the state after the plan."""
-    violations = find_violations(policy, access.after, read_object_links(connection), access.before)
-    unknown = tuple(find_unknown(policy, access.after))
+    """Evaluate a policy's assertions against the access after the plan.
+
+    Args:
+        connection: A connection in the transaction that read the catalog. This takes one round trip.
+        policy: The policy.
+        access: The access before and after the plan, including the objects of all schemas.
+    """
+    links = read_object_links(connection)
+    violations = find_violations(policy, access.after, links, access.before)
+    warnings = list(list_missing_object_warnings(policy, access.after))
     if any(violation.new for violation in violations):
-        return AssertionFindings(_list_problems(violations), unknown)
-    return AssertionFindings((), (*unknown, *_list_warnings(violations, policy)))
+        return AssertionFindings(_list_problems(violations), tuple(warnings))
+    warnings.extend(_list_warnings(violations, policy))
+    return AssertionFindings((), tuple(warnings))
 
 
 def _list_problems(violations: Sequence[Violation]) -> tuple[Problem, ...]:
     """Return the problems, new violations first so that they survive a truncation."""
-    pairs = sum((len(violation.roles) or 1) * (len(violation.objects) or 1) for violation in violations)
-    size = 1 if pairs <= _SEPARATE_PROBLEMS else NAMES_PER_MESSAGE
-    return tuple(
-        Problem(
-            path=part.guarantee.source,
-            role=part.roles[0] if len(part.roles) == 1 else None,
-            object=part.objects[0] if len(part.objects) == 1 else None,
-            message=part.message,
-            hint=_NEW_HINT if part.new else _EXISTING_HINT,
-            code="assertion_failed",
-        )
-        for violation in sorted(violations, key=lambda violation: not violation.new)
-        for part in violation.split(size)
+    pairs = 0
+    for violation in violations:
+        pairs += max(len(violation.roles), 1) * max(len(violation.objects), 1)
+    size = 1 if pairs <= _MAX_SEPARATE_PROBLEMS else NAMES_PER_MESSAGE
+    new_first = sorted(violations, key=lambda violation: not violation.new)
+    return tuple(map(_make_problem, _split_all(new_first, size)))
+
+
+def _make_problem(violation: Violation) -> Problem:
+    return Problem(
+        path=violation.assertion.source,
+        role=_get_only(violation.roles),
+        object=_get_only(violation.objects),
+        message=violation.message,
+        hint=_NEW_HINT if violation.new else _EXISTING_HINT,
+        code="assertion_failed",
     )
 
 
+def _get_only(names: Sequence[str]) -> str | None:
+    return names[0] if len(names) == 1 else None
+
+
 def _list_warnings(violations: Sequence[Violation], policy: Policy) -> list[str]:
-    parts = [part for violation in violations for part in violation.split(NAMES_PER_MESSAGE)]
+    parts = _split_all(violations, NAMES_PER_MESSAGE)
     warnings: list[str] = []
-    room = _WARNING_SIZE
+    length = 0
     for part in parts:
-        warning = f"{part.message} ({add_line_numbers(part.guarantee.source, policy.line_numbers)})"
-        room -= len(warning)
-        if room < 0:
+        warning = f"{part.message} ({add_line_numbers(part.assertion.source, policy.line_numbers)})"
+        length += len(warning)
+        if length > _MAX_WARNING_CHARACTERS:
             warnings.append(f"assertion failed: INCOMPLETE: showing {len(warnings)} of {len(parts)} violations")
             break
         warnings.append(warning)
     return warnings
+
+
+def _split_all(violations: Iterable[Violation], size: int) -> list[Violation]:
+    parts: list[Violation] = []
+    for violation in violations:
+        parts.extend(violation.split(size))
+    return parts

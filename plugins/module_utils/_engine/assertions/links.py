@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read the indirect privilege paths that assertions follow: views, rules, triggers, foreign keys and inheritance.
+"""Read the links between objects that assertions follow: views, rules, triggers, foreign keys and inheritance.
 
 Owners and ACLs come from the access model instead, because a plan can change them.
 """
@@ -13,10 +13,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from itertools import starmap
 from typing import NamedTuple
 
 from ..common.driver import Connection
-from ..db.queries import fetch
+from ..db.queries import Query, fetch
 
 _DEFINERS = "SELECT oid::int8 FROM pg_proc WHERE prosecdef AND oid >= 16384"
 
@@ -150,6 +151,14 @@ class RuleUse(NamedTuple):
     security_invoker: bool
 
 
+class Dependency(NamedTuple):
+    """A function or type on which a relation depends. ``kind`` is "function" or "type"."""
+
+    relation: int
+    kind: str
+    oid: int
+
+
 class SystemGrant(NamedTuple):
     """A privilege on one of ``DATA_READERS`` or ``FILE_WRITERS``. Only functions have ``arguments``."""
 
@@ -171,7 +180,7 @@ class ObjectLinks:
         cascades: Foreign keys with a referential action that writes.
         inheritance: Pairs of a parent table and a partition or child table.
         rules: The relations that views and rules mention.
-        dependencies: A relation, "function" or "type", and an object of that kind on which the relation depends.
+        dependencies: The functions and types on which relations depend.
         system_grants: Privileges in pg_catalog that bypass table privileges.
         secured: Tables with row security, and whether it is forced.
     """
@@ -183,31 +192,41 @@ class ObjectLinks:
     cascades: tuple[Cascade, ...] = ()
     inheritance: tuple[tuple[int, int], ...] = ()
     rules: tuple[RuleUse, ...] = ()
-    dependencies: tuple[tuple[int, str, int], ...] = ()
+    dependencies: tuple[Dependency, ...] = ()
     system_grants: tuple[SystemGrant, ...] = ()
     secured: Mapping[int, bool] = field(default_factory=dict)
 
 
 def read_object_links(connection: Connection) -> ObjectLinks:
     """Read the links in one round trip. Rows are sorted, so that messages do not depend on a query plan."""
-    plain = (_DEFINERS, _AGGREGATES, _TRIGGERS, _EVENT_TRIGGERS, _CASCADES, _INHERITANCE, _RULES, _DEPENDENCIES)
-    queries = [*((query, ()) for query in (*plain, _SECURED)), (_SYSTEM_GRANTS, ([*DATA_READERS, *FILE_WRITERS],))]
-    definers, aggregates, triggers, events, cascades, inheritance, rules, dependencies, secured, grants = (
-        sorted(rows) for rows in fetch(connection, queries)
-    )
+    queries: dict[str, Query] = {
+        "definers": (_DEFINERS, ()),
+        "aggregates": (_AGGREGATES, ()),
+        "triggers": (_TRIGGERS, ()),
+        "event_triggers": (_EVENT_TRIGGERS, ()),
+        "cascades": (_CASCADES, ()),
+        "inheritance": (_INHERITANCE, ()),
+        "rules": (_RULES, ()),
+        "dependencies": (_DEPENDENCIES, ()),
+        "secured": (_SECURED, ()),
+        "system_grants": (_SYSTEM_GRANTS, ([*DATA_READERS, *FILE_WRITERS],)),
+    }
+    results = fetch(connection, list(queries.values()))
+    rows = {name: sorted(result) for name, result in zip(queries, results)}
     return ObjectLinks(
-        definers=frozenset(oid for (oid,) in definers),
-        aggregates=tuple(aggregates),
-        triggers=tuple(TriggerCall(table, function, _list_events(bits)) for table, function, bits in triggers),
-        event_triggers=frozenset(oid for (oid,) in events),
-        cascades=tuple(Cascade(*row) for row in cascades),
-        inheritance=tuple(inheritance),
-        rules=tuple(RuleUse(*row) for row in rules),
-        dependencies=tuple(dependencies),
-        system_grants=tuple(SystemGrant(*row) for row in grants),
-        secured=dict(secured),
+        definers=frozenset(oid for (oid,) in rows["definers"]),
+        aggregates=tuple(rows["aggregates"]),
+        triggers=tuple(starmap(_decode_trigger, rows["triggers"])),
+        event_triggers=frozenset(oid for (oid,) in rows["event_triggers"]),
+        cascades=tuple(starmap(Cascade, rows["cascades"])),
+        inheritance=tuple(rows["inheritance"]),
+        rules=tuple(starmap(RuleUse, rows["rules"])),
+        dependencies=tuple(starmap(Dependency, rows["dependencies"])),
+        system_grants=tuple(starmap(SystemGrant, rows["system_grants"])),
+        secured=dict(rows["secured"]),
     )
 
 
-def _list_events(trigger_type: int) -> tuple[str, ...]:
-    return tuple(event for event, bit in _TRIGGER_EVENTS.items() if trigger_type & bit)
+def _decode_trigger(relation: int, function: int, trigger_type: int) -> TriggerCall:
+    events = tuple(event for event, bit in _TRIGGER_EVENTS.items() if trigger_type & bit)
+    return TriggerCall(relation, function, events)

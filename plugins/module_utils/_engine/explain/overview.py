@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ..access.grants import PREDEFINED_PRIVILEGES, REACHED_SINCE
+from ..access.grants import PREDEFINED_PRIVILEGES, PREDEFINED_SINCE
 from ..common.privileges import ALL, COVERS, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ..model.acl import Entry
@@ -476,7 +476,7 @@ class _Explanation:
                     reason = self._reasons.of_edge(edge) if edge else (PREDEFINED, None)
                 for privilege, kinds in rights:
                     for kind in kinds:
-                        since = max(KINDS[kind].privileges[privilege], REACHED_SINCE.get(kind, 0))
+                        since = max(KINDS[kind].privileges[privilege], PREDEFINED_SINCE.get(kind, 0))
                         if since <= version:
                             self._add(self._made(role, (kind, None, None), privilege, way, PREDEFINED, reason, plan))
 

@@ -78,7 +78,7 @@ class _Usability:
     def _check_object(self, answer: HeldPrivilege, schema: str | None, item: Object) -> tuple[Unusable, ...]:
         """Return why a statement on an object fails for the role, or for the role that it has to set."""
         access = self._access
-        key = (answer.kind, schema, None)
+        key = GroupKey(answer.kind, schema)
         alike = access.index(key).get(item.oid)
         if alike is None or schema is None:
             return ()

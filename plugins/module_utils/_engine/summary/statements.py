@@ -123,7 +123,7 @@ class _Holdings:
         if form.kind not in KINDS or form.future or form.grant_option:
             return False
         for column in {None, fact.qualifier or None}:
-            alike = self._index((form.kind, fact.schema or None, column)).get(name)
+            alike = self._index(GroupKey(form.kind, fact.schema or None, column)).get(name)
             if alike is not None and self._access.find_granted(IMMEDIATE, alike, privilege) & bit:
                 return True
         return False

@@ -109,7 +109,7 @@ class AccessLossGuard:
             if isinstance(change, Revoke) and change.explicit and not change.option_only:
                 grantee = _unite(self._access.before, [change.grantee.oid])
                 for column in change.target.columns or (None,):
-                    meant = self._meant[change.target.kind, change.target.schema, column][grantee]
+                    meant = self._meant[GroupKey(change.target.kind, change.target.schema, column)][grantee]
                     for privilege in change.privileges:
                         meant[privilege].update(item.label for item in change.target.objects)
             elif isinstance(change, AlterRole):
@@ -257,14 +257,14 @@ class AccessLossGuard:
         """Return the roles from which the manifest takes all of this by name, and those that go."""
         kind, schema, column = change.key
         found, names = self._going, {*change.names} or {""}
-        for key in {(kind, schema, column), (kind, schema, None)}:
+        for key in {GroupKey(kind, schema, column), GroupKey(kind, schema)}:
             for role, meant in self._meant.get(key, {}).items():
                 if all(
                     names <= meant[privilege] and change.object_count <= len(meant[privilege])
                     for privilege in change.privileges
                 ):
                     found |= role
-        for role, meant in self._meant.get(("schema", None, None), {}).items():
+        for role, meant in self._meant.get(GroupKey("schema"), {}).items():
             # Without USAGE on the schema its objects are out of reach, too.
             found |= role if schema in meant.get("USAGE", ()) else 0
         return found

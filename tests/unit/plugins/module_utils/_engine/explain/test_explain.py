@@ -179,7 +179,7 @@ def test_a_schemas_new_owner_is_one_and_the_old_one_is_not_any_more() -> None:
     raw = {"roles": declared("new", "old"), "schemas": [{"name": "s", "owner": "new"}]}
     found = explained(world, ["new", "old"], **raw)
     gained, lost = of(found, "schema", "OWNER", "new").held, of(found, "schema", "OWNER", "old").held
-    assert (gained.plan, gained.rule, lost.plan, lost.rule) == ("gained", "schemas[0]", "lost", "schemas[0]")
+    assert (gained.plan, gained.entry, lost.plan, lost.entry) == ("gained", "schemas[0]", "lost", "schemas[0]")
 
 
 # ---- the shape of the answers ----------------------------------------------------------------------------------------

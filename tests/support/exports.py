@@ -6,34 +6,36 @@
 
 from __future__ import annotations
 
+import itertools
 from typing import Any
 
 from tests.support.harness import Result
+from tests.support.harness.results import as_list
 
 
-def _list(value: Any) -> list[Any]:
-    return value if isinstance(value, list) else [value]
+def _describe_privileges(entry: dict[str, Any]) -> list[str]:
+    """Return an entry's privileges, followed by its columns, exceptions, grant option and state."""
+    words = list(as_list(entry["privileges"]))
+    if "columns" in entry:
+        words.append(f"({', '.join(as_list(entry['columns']))})")
+    if "except" in entry["object"]:
+        words.append("except")
+        words.extend(as_list(entry["object"]["except"]))
+    if entry.get("with_grant_option"):
+        words.append("option")
+    if entry.get("state") == "absent":
+        words.append("absent")
+    return words
 
 
 def get_rules(result: Result) -> list[tuple[Any, ...]]:
-    """Return the exported grants as tuples, one for each role, schema and name of a line."""
-    return sorted(
-        (
-            (
-                role,
-                line["object"]["type"],
-                schema,
-                name,
-                *_list(line["privileges"]),
-                *(["(" + ", ".join(_list(line["columns"])) + ")"] if "columns" in line else []),
-                *(["except", *_list(line["object"]["except"])] if "except" in line["object"] else []),
-                *(["option"] if line.get("with_grant_option") else []),
-                *(["absent"] if line.get("state") == "absent" else []),
-            )
-            for line in result["manifest"].get("grants", [])
-            for role in _list(line["role"])
-            for schema in _list(line["object"].get("schema"))
-            for name in _list(line["object"].get("name"))
-        ),
-        key=str,
-    )
+    """Return the exported grants as sorted tuples of role, object type, schema, name and privileges."""
+    grants = []
+    for entry in result["manifest"].get("grants", []):
+        target = entry["object"]
+        combinations = itertools.product(
+            as_list(entry["role"]), as_list(target.get("schema")), as_list(target.get("name"))
+        )
+        for role, schema, name in combinations:
+            grants.append((role, target["type"], schema, name, *_describe_privileges(entry)))
+    return sorted(grants, key=str)

@@ -18,6 +18,7 @@ import psycopg
 from tests.support.harness import Database
 from tests.support.servers import PASSWORD
 
+#: Takes the advisory lock that serializes runs.
 TURN = "SELECT pg_advisory_xact_lock(1885823346, 1953854062)"
 
 APP = {"roles": [{"name": "app", "login": True}]}
@@ -101,6 +102,7 @@ class Proxy(threading.Thread):
 
 @contextmanager
 def through_proxy(db: Database, *, deliver: bool) -> Iterator[dict[str, Any]]:
+    """Yield the task options for a connection through ``Proxy``, and assert afterward that it was cut."""
     proxy = Proxy(("127.0.0.1", db.server.port), deliver=deliver)
     proxy.start()
     try:

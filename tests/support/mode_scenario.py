@@ -6,8 +6,6 @@
 
 from __future__ import annotations
 
-from tests.support import surplus as surplus
-
 SURPLUS = """
 CREATE ROLE r CREATEDB CONNECTION LIMIT 5; COMMENT ON ROLE r IS 'old'; CREATE ROLE x LOGIN; CREATE ROLE w; CREATE ROLE z;
 CREATE ROLE g; CREATE ROLE a; GRANT g TO x; GRANT g TO a WITH ADMIN OPTION;

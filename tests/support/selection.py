@@ -55,16 +55,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_call(item: pytest.Item) -> None:
-    """Seed Hypothesis with the test's name, which includes the version of PostgreSQL."""
-    test: Any = getattr(item, "obj", None)
+    """Seed Hypothesis with the test ID, except in long runs, which are meant to try new examples."""
+    if "long" in (os.environ.get("PROPERTIES"), os.environ.get("FUZZ")):
+        return
+    # Hypothesis is not installed for the unit tests.
     hypothesis = sys.modules.get("hypothesis")
-    if (
-        hypothesis
-        and hypothesis.is_hypothesis_test(test)
-        and "long"
-        not in (
-            os.environ.get("PROPERTIES"),
-            os.environ.get("FUZZ"),
-        )
-    ):
+    test: Any = getattr(item, "obj", None)
+    if hypothesis and hypothesis.is_hypothesis_test(test):
         hypothesis.seed(derive_number(item.nodeid))(test)

@@ -16,6 +16,7 @@ from tests.support.harness import Database
 
 
 def open_session(server: servers.Server, dbname: str = "postgres") -> psycopg.Connection[Any]:
+    """Connect to a server as the superuser, in autocommit mode."""
     return psycopg.connect(
         host=server.socket_directory, port=server.port, user="postgres", dbname=dbname, autocommit=True
     )
@@ -30,4 +31,4 @@ def wait_for_replay(db: Database, standby: servers.Server) -> None:
             if done:
                 return
             time.sleep(0.01)
-    raise AssertionError("the standby does not follow")
+    raise AssertionError("the standby did not catch up")

@@ -14,32 +14,32 @@ import pytest
 from ansible.module_utils.common.arg_spec import ModuleArgumentSpecValidator
 
 
-class _Caught(Exception):
-    """In the place of what a module would do with its arguments."""
+class _SpecCaptured(Exception):
+    """Stops a module as soon as it has passed its argument spec."""
 
 
 def argument_problems(collections: Path, module: str, arguments: dict[str, Any]) -> list[str]:
-    """What the module of awx.awx says to arguments."""
-    # The package is there already, for the tests' own collection.
+    """Return the errors that a module of awx.awx reports for these arguments."""
+    # This collection has already imported the package, so its path must be extended.
     package, folder = importlib.import_module("ansible_collections"), str(collections / "ansible_collections")
     if folder not in package.__path__:
         package.__path__.append(folder)
     program = importlib.import_module(f"ansible_collections.awx.awx.plugins.modules.{module}")
     caught: dict[str, Any] = {}
 
-    def stub(**words: Any) -> None:
-        caught.update(words)
-        raise _Caught
+    def stub(**spec: Any) -> None:
+        caught.update(spec)
+        raise _SpecCaptured
 
     original = program.ControllerAPIModule
     program.ControllerAPIModule = stub  # type: ignore[attr-defined]
     try:
-        with pytest.raises(_Caught):
+        with pytest.raises(_SpecCaptured):
             program.main()
     finally:
         program.ControllerAPIModule = original  # type: ignore[attr-defined]
-    rules_of = {name: caught[name] for name in ("mutually_exclusive", "required_if") if name in caught}
+    constraints = {name: caught[name] for name in ("mutually_exclusive", "required_if") if name in caught}
     messages: list[str] = (
-        ModuleArgumentSpecValidator(caught["argument_spec"], **rules_of).validate(arguments).error_messages
+        ModuleArgumentSpecValidator(caught["argument_spec"], **constraints).validate(arguments).error_messages
     )
     return messages

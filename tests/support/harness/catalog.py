@@ -47,7 +47,9 @@ UNION ALL SELECT 'membership ' || concat_ws('|', pg_get_userbyid(m.roleid), pg_g
 """
 
 
-class _Acl(dict[str, str]):
+class _AclExpressions(dict[str, str]):
+    """Expand ``{acl[COLUMN]}`` in the snapshot query to SQL that formats the column."""
+
     def __missing__(self, column: str) -> str:
         # The order of entries has no meaning. NULL and an empty ACL differ.
         return f"coalesce((SELECT '{{' || string_agg(x, ',' ORDER BY x) || '}}' FROM unnest({column}::text[]) x), {column}::text, 'NULL')"
@@ -113,12 +115,15 @@ class Catalog:
         )
 
     def remove_event_trigger(self) -> None:
+        """Drop the trigger that ``add_event_trigger`` created."""
         self.sql("DROP EVENT TRIGGER react; DROP FUNCTION public.react()")
 
     def query(self, query: str, *parameters: Any, prepare: bool | None = None) -> list[tuple[Any, ...]]:
+        """Return the rows of a query, run as the superuser."""
         return self.connection.execute(query, parameters or None, prepare=prepare).fetchall()
 
     def value(self, query: str, *parameters: Any) -> Any:
+        """Return the first column of a query that must return exactly one row."""
         rows = self.query(query, *parameters)
         assert len(rows) == 1, rows
         return rows[0][0]
@@ -145,9 +150,6 @@ class Catalog:
             f"{done.stdout}{done.stderr}\n{script.read_text()}"
         )
 
-    def _entries(self, entries: list[str] | None) -> set[str] | None:
-        return None if entries is None else set(entries)
-
     def acl(self, name: str, kind: str = "table") -> set[str] | None:
         """Return the entries of an object's ACL, such as `r=r/postgres`, or None for NULL. `name` is SQL."""
         sources = {
@@ -158,28 +160,28 @@ class Catalog:
             "database": "SELECT datacl::text[] FROM pg_database WHERE datname = %s",
             "language": "SELECT lanacl::text[] FROM pg_language WHERE lanname = %s",
         }
-        return self._entries(self.value(sources[kind], name))
+        entries = self.value(sources[kind], name)
+        return None if entries is None else set(entries)
 
     def column_acl(self, table: str, column: str) -> set[str] | None:
-        return self._entries(
-            self.value(
-                "SELECT attacl::text[] FROM pg_attribute WHERE attrelid = %s::regclass AND attname = %s", table, column
-            )
-        )
+        """Return the entries of a column's ACL, or None for NULL."""
+        query = "SELECT attacl::text[] FROM pg_attribute WHERE attrelid = %s::regclass AND attname = %s"
+        entries = self.value(query, table, column)
+        return None if entries is None else set(entries)
 
     def defaults(self) -> dict[tuple[str, str | None, str], set[str]]:
-        """Return `pg_default_acl` as {(owner, schema or None, letter): entries}."""
-        return {
-            (owner, schema, kind): set(entries)
-            for owner, schema, kind, entries in self.query(
-                "SELECT pg_get_userbyid(d.defaclrole), n.nspname, d.defaclobjtype::text, d.defaclacl::text[]"
-                " FROM pg_default_acl d LEFT JOIN pg_namespace n ON n.oid = d.defaclnamespace"
-            )
-        }
+        """Return the ACL entries in pg_default_acl by owner, schema (None if global) and ``defaclobjtype``."""
+        rows = self.query(
+            "SELECT pg_get_userbyid(d.defaclrole), n.nspname, d.defaclobjtype::text, d.defaclacl::text[]"
+            " FROM pg_default_acl d LEFT JOIN pg_namespace n ON n.oid = d.defaclnamespace"
+        )
+        return {(owner, schema, kind): set(entries) for owner, schema, kind, entries in rows}
 
     def edges(self, group: str | None = None) -> set[tuple[Any, ...]]:
-        """Return the memberships between the test's roles as (group, member, grantor, admin). From 16 on, inherit and
-        set follow.
+        """Return the memberships of the test's roles, optionally of one group only.
+
+        Returns:
+            Tuples of group, member, grantor and ADMIN. PostgreSQL 16 and later add INHERIT and SET.
         """
         options = ", m.inherit_option, m.set_option" if self.version >= 16 else ""
         return set(
@@ -194,25 +196,30 @@ class Catalog:
         )
 
     def members(self, group: str) -> set[str]:
+        """Return the names of the group's direct members."""
         return {edge[1] for edge in self.edges(group)}
 
     def roles(self) -> set[str]:
-        """Return the names of all roles but the server's own."""
+        """Return the names of all roles that initdb did not create."""
         return {row[0] for row in self.query("SELECT rolname FROM pg_roles WHERE oid >= 16384")}
 
     def attribute(self, role: str, name: str) -> Any:
+        """Return one column of the role's row in pg_roles."""
         return self.value(f"SELECT {name} FROM pg_roles WHERE rolname = %s", role)
 
     def snapshot(self) -> dict[str, str]:
         """Return owners, ACLs, roles with their passwords, memberships, comments, settings and the state store."""
         # Prepared, because planning takes longer than running it.
-        rows = self.query(_SNAPSHOT.format(acl=_Acl()), prepare=True)
+        rows = self.query(_SNAPSHOT.format(acl=_AclExpressions()), prepare=True)
         rows += side_effects.read_state(self.state).items()
         if any(key == "schema role_reconcile" for key, _value in rows):
             rows += side_effects.read_state(self.connection).items()
         states: dict[str, str] = {}
         for key, value in sorted(rows):
-            states[key] = states[key] + " & " + value if key in states else value
+            if key in states:
+                states[key] += f" & {value}"
+            else:
+                states[key] = value
         return states
 
     def verifier(self, role: str) -> str | None:
@@ -260,8 +267,10 @@ class Catalog:
         return value
 
     def create_admin(self, *roles: str, name: str = "adm") -> dict[str, Any]:
-        """Create a CREATEROLE login that can manage these roles and create the state store. Return its run
-        options.
+        """Create a CREATEROLE login that can manage these roles and create the state store.
+
+        Returns:
+            The task options that connect as this login.
         """
         if not self.query("SELECT FROM pg_roles WHERE rolname = %s", name):
             self.sql(
@@ -275,7 +284,7 @@ class Catalog:
 
     @contextmanager
     def statements(self) -> Iterator[list[str]]:
-        """Collect from the server's log what other sessions send to this database during the block."""
+        """Yield a list that, after the block, contains the statements that new sessions sent to this database."""
         self.sql(f"ALTER DATABASE {self.name} SET log_statement = 'all'")
         start = (self.server.directory / "log").stat().st_size
         sent: list[str] = []

@@ -19,7 +19,13 @@ from tests.support.servers import start as start_server
 
 
 class Cluster:
-    """A server that tests use one after the other. Each test leaves it as it was."""
+    """A server that tests use in sequence, and that is restored after each of them.
+
+    Attributes:
+        server: The running server. ``clean`` can replace it.
+        connection: A superuser's connection to the database ``postgres``, in autocommit mode.
+        baseline: The value of ``state()`` before the first test.
+    """
 
     def __init__(self, server: Server, *settings: str) -> None:
         """Remember the settings that the server was started with, in case `clean` has to replace it."""
@@ -30,6 +36,7 @@ class Cluster:
 
     @property
     def version(self) -> int:
+        """The major version of PostgreSQL."""
         return self.server.version
 
     def _connect(self) -> psycopg.Connection[Any]:
@@ -41,6 +48,7 @@ class Cluster:
         self.connection = self._connect()
 
     def address(self, database: str) -> dict[str, Any]:
+        """Return psycopg's parameters for a superuser's connection to this database."""
         return {
             "host": self.server.socket_directory,
             "port": self.server.port,
@@ -49,7 +57,10 @@ class Cluster:
         }
 
     def state(self) -> Any:
-        """Return everything outside their database that tests can change in a cluster."""
+        """Return the shared catalogs that a test can change, as a value to compare."""
+        parameter_acls = "NULL"
+        if self.version >= 15:
+            parameter_acls = "(SELECT array_agg((parname, paracl)::text ORDER BY oid) FROM pg_catalog.pg_parameter_acl)"
         return self.connection.execute(
             f"""SELECT
             (SELECT array_agg(r::text ORDER BY oid) FROM pg_catalog.pg_authid r WHERE rolname <> 'postgres'),
@@ -62,24 +73,22 @@ class Cluster:
             (SELECT array_agg(s::text ORDER BY s::text) FROM pg_catalog.pg_db_role_setting s),
             (SELECT array_agg(d::text ORDER BY d::text) FROM pg_catalog.pg_shdescription d),
             (SELECT array_agg((classid, objid)::text ORDER BY classid, objid) FROM pg_catalog.pg_shdepend WHERE dbid <> 0),
-            {
-                "(SELECT array_agg((parname, paracl)::text ORDER BY oid) FROM pg_catalog.pg_parameter_acl)"
-                if self.version >= 15
-                else "NULL"
-            }"""
+            {parameter_acls}"""
         ).fetchone()
 
     def create_database(self) -> str:
+        """Create an empty database, and return its random name."""
         name = f"app_{uuid.uuid4().hex[:8]}"
         self.connection.execute(f"CREATE DATABASE {name} {self.template}")
         return name
 
     @property
     def template(self) -> str:
-        """How to create databases. Copying files, the only way in PostgreSQL 14, takes half the time of writing WAL."""
+        """The options for CREATE DATABASE. Copying files takes half the time of the default strategy, WAL_LOG."""
         return "TEMPLATE template0" + (" STRATEGY file_copy" if self.version >= 15 else "")
 
     def drop_database(self, name: str) -> None:
+        """Drop the database if it exists, terminating its sessions."""
         # FORCE sleeps for 100 ms if a session is just closing, so give it a moment first.
         for _attempt in range(50):
             if not self.connection.execute("SELECT FROM pg_stat_activity WHERE datname = %s", [name]).fetchall():
@@ -88,7 +97,7 @@ class Cluster:
         self.connection.execute(f'DROP DATABASE IF EXISTS "{name}" WITH (FORCE)')
 
     def clean(self) -> None:
-        """Restore the baseline. If that fails, start a fresh server, so that no other test suffers."""
+        """Restore the baseline. If that fails, replace the server so that later tests are not affected."""
         try:
             self._clean()
             if self.state() == self.baseline:
@@ -101,20 +110,20 @@ class Cluster:
         self.connection = self._connect()
         self.baseline = self.state()
 
-    def _names(self, query: str) -> list[str]:
+    def _query_names(self, query: str) -> list[str]:
         return [row[0] for row in self.connection.execute(query).fetchall()]
 
     def _clean(self) -> None:
         self.connection.execute("DROP SCHEMA IF EXISTS role_reconcile CASCADE")
         if self.state() == self.baseline:
             return
-        for name in self._names(
+        for name in self._query_names(
             "SELECT quote_ident(datname) FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1')"
         ):
             self.connection.execute(f"DROP DATABASE {name} WITH (FORCE)")
-        for name in self._names("SELECT quote_ident(spcname) FROM pg_tablespace WHERE left(spcname, 3) <> 'pg_'"):
+        for name in self._query_names("SELECT quote_ident(spcname) FROM pg_tablespace WHERE left(spcname, 3) <> 'pg_'"):
             self.connection.execute(f"DROP TABLESPACE {name}")
-        roles = self._names("SELECT quote_ident(rolname) FROM pg_roles WHERE oid >= 16384")
+        roles = self._query_names("SELECT quote_ident(rolname) FROM pg_roles WHERE oid >= 16384")
         if roles:
             # This also revokes privileges on shared objects. One role at a time: with a list, the statement fails if
             # two of them share a row of pg_default_acl, and that would cost a server.

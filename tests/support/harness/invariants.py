@@ -15,6 +15,7 @@ from tests.support import plan_coverage
 from tests.support.harness.results import Result, list_kept
 from tests.support.paths import CHECKOUT
 
+#: The documented values of ``skipped_changes[].reason``.
 REASONS = frozenset(
     {
         "mode", "external", "audit_role", "extension", "unmanaged_membership", "unmanaged_default", "predefined",
@@ -24,7 +25,8 @@ REASONS = frozenset(
 )  # fmt: skip
 
 
-SUMMARY = {
+#: The sections of ``counts`` that count changes, with their keys.
+_COUNTS = {
     "roles": {"created", "altered", "dropped"},
     "passwords": {"set"},
     "memberships": {"added", "altered", "removed"},
@@ -34,87 +36,134 @@ SUMMARY = {
 }
 
 
+_REQUIRED_KEYS = (
+    "changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "skipped_changes", "summary", "counts",
+    "plan_digest", "server", "timings",
+)  # fmt: skip
+
+
 @functools.cache
-def _warning_patterns() -> list[re.Pattern[str]]:
-    """Return patterns for the warnings in docs/messages.md, where words in capitals stand for names and numbers."""
+def _read_warning_patterns() -> list[re.Pattern[str]]:
+    """Return patterns for the warnings in docs/messages.md, where uppercase words stand for names and numbers."""
     page = (CHECKOUT / "docs" / "messages.md").read_text(encoding="utf-8")
     section = page.partition("## Warnings")[2].partition("\n## ")[0]
-    texts = [text for row in re.findall(r"^\| (`.*?) \|", section, re.M) for text in re.findall(r"`([^`]+)`", row)]
     patterns = [re.compile(r"\d+ more ")]
-    for text in texts:
-        escaped = re.escape(text).replace(r"\.\.\.", ".*")
-        pattern = re.sub(r"\b[A-Z]{4,}\b(?<!LOGIN)(?<!INHERIT)(?<!COMMIT)|\bN\b", ".+", escaped)
-        patterns.append(re.compile(pattern, re.S))
+    for first_cell in re.findall(r"^\| (`.*?) \|", section, re.M):
+        for text in re.findall(r"`([^`]+)`", first_cell):
+            escaped = re.escape(text).replace(r"\.\.\.", ".*")
+            pattern = re.sub(r"\b[A-Z]{4,}\b(?<!LOGIN)(?<!INHERIT)(?<!COMMIT)|\bN\b", ".+", escaped)
+            patterns.append(re.compile(pattern, re.S))
     return patterns
 
 
 def is_documented_warning(text: str) -> bool:
-    return any(pattern.match(text) for pattern in _warning_patterns())
+    """Return whether docs/messages.md lists this warning, which must not include its server prefix."""
+    return any(pattern.match(text) for pattern in _read_warning_patterns())
 
 
 def check_shape(result: Result, *, check: bool, diff: bool) -> None:
-    """Check what docs/messages.md promises for every result, whatever the test is about."""
-    for text in result.warnings:
-        # Warnings begin with where the run is. A database name can contain anything.
-        starts = [match.end() for match in re.finditer(r"@.+?:\d+: ", text)]
-        assert not starts or any(is_documented_warning(text[start:]) for start in starts), text
+    """Assert the invariants of a result of pg_role_reconcile, whatever the test is about.
+
+    Args:
+        result: A success or a failure, for one database or several.
+        check: Whether the task ran in check mode. The invariants are the same in both modes.
+        diff: Whether the task ran in diff mode.
+    """
+    _check_warnings(result)
     if result.failed:
-        assert result.get("msg"), result
-        assert result.error_code in ERROR_CODES, result
-        assert result.sql == [] or result.error_code == "partially_applied", result
-        assert not result.changed or result.error_code == "partially_applied", result
-        assert isinstance(result.problems, list), result
-        for problem in result.problems:
-            assert problem.get("message"), result
-            assert set(problem) <= {"path", "file", "line", "role", "object", "message", "hint"}, result
-        return
-    if "databases" in result:
-        for each in result["databases"].values():
-            check_shape(Result(each), check=check, diff=False)
-        return
-    for key in ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "skipped_changes", "summary", "counts",
-                "plan_digest", "server", "timings"):  # fmt: skip
+        _check_failure(result)
+    elif "databases" in result:
+        for database_result in result["databases"].values():
+            check_shape(Result(database_result), check=check, diff=False)
+    else:
+        _check_plan(result)
+        _check_counts(result)
+        _check_skipped_changes(result)
+        _check_explanations(result)
+        _check_optional_output(result, diff=diff)
+
+
+def _check_warnings(result: Result) -> None:
+    for text in result.warnings:
+        # A warning begins with "database@host:port: ". The database name can contain that pattern, too.
+        starts = [match.end() for match in re.finditer(r"@.+?:\d+: ", text)]
+        if starts:
+            assert any(is_documented_warning(text[start:]) for start in starts), text
+
+
+def _check_failure(result: Result) -> None:
+    assert result.get("msg"), result
+    assert result.error_code in ERROR_CODES, result
+    if result.error_code != "partially_applied":
+        assert result.sql == [], result
+        assert not result.changed, result
+    assert isinstance(result.problems, list), result
+    for problem in result.problems:
+        assert problem.get("message"), result
+        assert set(problem) <= {"path", "file", "line", "role", "object", "message", "hint"}, result
+
+
+def _check_plan(result: Result) -> None:
+    for key in _REQUIRED_KEYS:
         assert key in result, f"{key} is missing"
     assert isinstance(result.changed, bool)
-    assert result.changed == bool(result.sql or result.state_changes), "changed says one thing, sql the other"
-    assert all(isinstance(statement, str) and statement.strip() for statement in result.sql)
+    assert result.changed == bool(result.sql or result.state_changes), "changed contradicts the plan"
+    for statement in result.sql:
+        assert isinstance(statement, str) and statement.strip()
     assert re.fullmatch(r"sha256:[0-9a-f]{64}", result.plan_digest)
-    for section, keys in SUMMARY.items():
-        assert set(result.counts[section]) == keys, section
-        assert all(
-            isinstance(value, int) and not isinstance(value, bool) for value in result.counts[section].values()
-        ), result.counts
-    assert "managed" in result.counts
+    assert set(result.server) >= {"version", "database", "system_identifier", "in_recovery", "executor"}
     if not result.get("truncated"):
         plan_coverage.check_statements_are_listed(result)
-    assert set(result.server) >= {"version", "database", "system_identifier", "in_recovery", "executor"}
+
+
+def _check_counts(result: Result) -> None:
+    assert "managed" in result.counts
+    total = 0
+    for section, keys in _COUNTS.items():
+        assert set(result.counts[section]) == keys, section
+        for count in result.counts[section].values():
+            assert type(count) is int, result.counts
+            total += count
+    assert bool(total) == bool(result.sql), f"counts reports {total} changes"
+
+
+def _check_skipped_changes(result: Result) -> None:
     for change in result.skipped_changes:
         assert change.get("reason") in REASONS, change
         assert set(change) >= {"change", "role", "object", "privileges", "sql", "reason"}, change
-    # A privilege that several roles granted is counted for each of them.
-    assert result.suppressed_revoke_count >= len(list_kept(result)) or result.get("truncated")
+    if not result.get("truncated"):
+        # A privilege with several grantors is counted once for each of them.
+        assert result.suppressed_revoke_count >= len(list_kept(result))
     assert bool(result.suppressed_revoke_count) == bool(result.suppressed_revokes)
     assert sum(result.counts["suppressed_revokes"].values()) == result.suppressed_revoke_count
+
+
+def _check_explanations(result: Result) -> None:
     for access in result.get("explain", ()):
         assert access["plan"] in ("unchanged", "gained", "lost"), access
-        assert result.changed or access["plan"] == "unchanged", access
-        assert (
-            access["count"] == len(access["objects"]) or access["object"]["name"] == "*" or result.get("truncated")
-        ), access
-        assert access["set_role"] is None or access["set_role"] in access["via"], access
-    counted = sum(sum(result.counts[section].values()) for section in SUMMARY)
-    assert bool(counted) == bool(result.sql), f"the summary counts {counted} changes"
+        if not result.changed:
+            assert access["plan"] == "unchanged", access
+        if access["object"].get("name") != "*" and not result.get("truncated"):
+            assert access["count"] == len(access["objects"]), access
+        if access["set_role"] is not None:
+            assert access["set_role"] in access["via"], access
+
+
+def _check_optional_output(result: Result, *, diff: bool) -> None:
     if diff:
         assert isinstance(result.get("diff"), list)
     else:
         assert not result.get("diff")
-    facts = (result.get("ansible_facts") or {}).get("pg_role_reconcile")
-    if facts is not None:
-        assert facts == {name: result[name] for name in facts}
+    facts = result.get("ansible_facts") or {}
+    for name, value in facts.get("pg_role_reconcile", {}).items():
+        assert value == result[name], name
 
 
 def check_prediction(predicted: Result, result: Result) -> None:
-    """Check that a check run foresaw a failure. Missing rights are only a warning there, because others may apply."""
+    """Assert that check mode predicted the failure of an apply.
+
+    Missing privileges are only a warning in check mode, because another login may apply the plan.
+    """
     if result.error_code == "insufficient_privilege" and not predicted.failed:
         assert "an apply would fail here" in " ".join(predicted.warnings), predicted
     else:

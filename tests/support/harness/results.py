@@ -13,7 +13,7 @@ from typing import Any, ClassVar, NamedTuple
 
 
 class Result(dict[str, Any]):
-    """A module's result. A missing key reads as its empty value."""
+    """A module's result, whose keys are also attributes. Common keys that are missing read as empty values."""
 
     _EMPTY: ClassVar[dict[str, Any]] = {
         "changed": False,
@@ -39,23 +39,26 @@ class Result(dict[str, Any]):
 
     @property
     def text(self) -> str:
-        """All texts of a failure, joined for searching."""
+        """The message, detail, hint and problems of a failure, joined for searching."""
         texts = [self.get("msg"), self.get("detail"), self.get("hint")]
-        texts += [value for problem in self.problems for value in problem.values()]
-        return "\n".join(str(value) for value in texts if value)
+        for problem in self.problems:
+            texts.extend(problem.values())
+        return "\n".join(str(text) for text in texts if text)
 
     def find_statements(self, pattern: str) -> list[str]:
         """Return the statements that match the pattern."""
         return [statement for statement in self.sql if re.search(pattern, statement)]
 
     def find_skipped(self, **values: Any) -> list[dict[str, Any]]:
-        """Return the entries of `skipped_changes` with these values."""
-        return [
-            change for change in self.skipped_changes if all(change.get(key) == value for key, value in values.items())
-        ]
+        """Return the items of ``skipped_changes`` that have these values."""
+        matches = []
+        for change in self.skipped_changes:
+            if all(change.get(key) == value for key, value in values.items()):
+                matches.append(change)
+        return matches
 
 
-def _warning_text(warning: Any) -> str:
+def _unwrap_warning(warning: Any) -> str:
     """Return the text of a warning, which ansible-core 2.19 and later can wrap in dictionaries."""
     while isinstance(warning, dict):
         warning = warning.get("event") or warning.get("msg") or warning.get("message") or json.dumps(warning)
@@ -63,18 +66,33 @@ def _warning_text(warning: Any) -> str:
 
 
 def parse(stdout: str, stderr: str, code: int) -> Result:
-    """Return the module's result. Any output but one JSON object is a bug in the module."""
+    """Parse the output of a module's process.
+
+    Raises:
+        AssertionError: The module wrote anything other than one JSON object.
+    """
     try:
         result = Result(json.loads(stdout))
     except ValueError:
         raise AssertionError(f"no JSON from the module (exit {code})\n{stdout[-3000:]}\n{stderr[-6000:]}") from None
     assert not stderr.strip(), f"the module wrote to standard error:\n{stderr[-6000:]}"
-    result["warnings"] = [_warning_text(warning) for warning in result.get("warnings") or []]
+    result["warnings"] = [_unwrap_warning(warning) for warning in result.get("warnings") or []]
     return result
 
 
 class Kept(NamedTuple):
-    """A privilege that a role keeps because of its override. ``owner``: whose later objects it is about."""
+    """A privilege that a role keeps because of its override.
+
+    Attributes:
+        role: The grantee.
+        type: The object type.
+        schema: The object's schema, if it has one.
+        name: The object's name, or None for a default privilege.
+        privilege: The privilege's keyword.
+        column: The column, for a column privilege.
+        option: Whether it includes the grant option.
+        owner: The role that creates the future objects, for a default privilege.
+    """
 
     role: str
     type: str
@@ -86,35 +104,41 @@ class Kept(NamedTuple):
     owner: str | None = None
 
 
+def as_list(value: Any) -> list[Any]:
+    """Return a manifest value that can be one item or a list as a list."""
+    return value if isinstance(value, list) else [value]
+
+
 def list_kept(result: Result) -> set[Kept]:
-    """Return the privileges in the lines of `suppressed_revokes`."""
-
-    def listed(value: Any) -> list[Any]:
-        return value if isinstance(value, list) else [value]
-
+    """Expand the entries of ``suppressed_revokes`` into single privileges."""
     kept: set[Kept] = set()
-    for line in result.suppressed_revokes:
-        for part in line.get("grant", [line]):
-            about = part.get("object", {"type": part.get("on_type"), "schema": line.get("schema")})
-            for schema, name, column, privilege in itertools.product(
-                listed(about.get("schema")),
-                listed(about.get("name")),
-                listed(part.get("columns")),
-                listed(part["privileges"]),
-            ):
-                option = part.get("with_grant_option", False)
-                kept.add(Kept(part["role"], about["type"], schema, name, privilege, column, option, line.get("owner")))
+    for entry in result.suppressed_revokes:
+        # An entry for default privileges nests its grants.
+        for grant in entry.get("grant", [entry]):
+            target = grant.get("object", {"type": grant.get("on_type"), "schema": entry.get("schema")})
+            option = grant.get("with_grant_option", False)
+            combinations = itertools.product(
+                as_list(target.get("schema")),
+                as_list(target.get("name")),
+                as_list(grant.get("columns")),
+                as_list(grant["privileges"]),
+            )
+            for schema, name, column, privilege in combinations:
+                kept.add(
+                    Kept(grant["role"], target["type"], schema, name, privilege, column, option, entry.get("owner"))
+                )
     return kept
 
 
 def refuse_kept(result: Result) -> dict[str, Any]:
-    """Return the lines of `suppressed_revokes` with `state: absent`, as a reviewer writes them."""
-    sections: dict[str, Any] = {"grants": [], "default_privileges": []}
-    for line in result.suppressed_revokes:
-        if "grant" in line:
-            grants = [{**grant, "state": "absent"} for grant in line["grant"]]
-            sections["default_privileges"].append({**line, "grant": grants})
+    """Return a manifest that declares each entry of ``suppressed_revokes`` absent, as a reviewer would."""
+    manifest: dict[str, Any] = {"grants": [], "default_privileges": []}
+    for entry in result.suppressed_revokes:
+        if "grant" in entry:
+            grants = [{**grant, "state": "absent"} for grant in entry["grant"]]
+            manifest["default_privileges"].append({**entry, "grant": grants})
         else:
-            plain = {key: value for key, value in line.items() if key != "with_grant_option"}
-            sections["grants"].append({**plain, "state": "absent"})
-    return sections
+            absent = {**entry, "state": "absent"}
+            absent.pop("with_grant_option", None)
+            manifest["grants"].append(absent)
+    return manifest

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The module's arguments, from what a test writes."""
+"""Convert the shorthand that tests write into a task's arguments."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_
 
 
 def as_arguments(given: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the module's arguments. What is no option belongs to the manifest.
+    """Return the module's arguments. Keys that are not options become sections of the manifest.
 
     The option ``manifest`` has paths, which are read as the action plugin does it. A role's ``password`` goes into the
     option ``passwords``, and makes the role a login unless it says otherwise.
@@ -49,5 +49,5 @@ def _move_passwords(given: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def read_policy(given: Mapping[str, Any], secrets: Secrets | None = None) -> Policy:
-    """Return the policy that the module makes of these arguments, or raise ManifestInvalid."""
+    """Compile these arguments into a policy, or raise ManifestInvalid."""
     return compile_policy(as_arguments(given), secrets)

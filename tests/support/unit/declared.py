@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a manifest declares before it is expanded, so that a test need not declare every role that it names."""
+"""Read a manifest without expanding it, so that a test need not declare every role that it names."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import
 
 
 def read(raw: Mapping[str, Any]) -> Declarations:
-    """Return what the module's arguments declare, or raise ManifestInvalid."""
+    """Return the declarations in a task's arguments, or raise ManifestInvalid."""
     declared = read_declarations(as_arguments(raw), Secrets())
     if declared.report.problems:
         raise ManifestInvalid(declared.report.problems)
@@ -25,5 +25,5 @@ def read(raw: Mapping[str, Any]) -> Declarations:
 
 
 def read_files(paths: Sequence[str], **options: Any) -> Declarations:
-    """Return what files declare, or raise ManifestInvalid."""
+    """Return the declarations in manifest files, or raise ManifestInvalid."""
     return read({"manifest": list(paths), **options})

@@ -13,7 +13,7 @@ import re
 
 
 def opened(block: str, key: str) -> bytes:
-    """What the block's own loop makes of its bytes."""
+    """Decrypt the statement in a sealed DO block, as the block's PL/pgSQL loop does."""
     match = re.search(r"sealed bytea := '\\x([0-9a-f]*)'", block)
     number = re.search(r"int4send\((\d+)\)", block)
     assert match
@@ -27,7 +27,7 @@ def opened(block: str, key: str) -> bytes:
 
 
 def scram(password: str, iterations: int = 4096) -> str:
-    """A verifier as PostgreSQL stores it."""
+    """Return a SCRAM-SHA-256 verifier with a fixed salt, in the format of pg_authid.rolpassword."""
     salt = b"0123456789abcdef"
     salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, max(iterations, 1))
     client = hmac.new(salted, b"Client Key", hashlib.sha256).digest()

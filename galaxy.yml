@@ -41,6 +41,25 @@ build_ignore:
   - tests/output
   - tests/integration/integration_config.yml
   - changelogs/.plugin-cache.yaml
+  # Only the tests that ansible-test runs are shipped: unit and integration.
+  - tests/awx
+  - tests/browser
+  - tests/data
+  - tests/fuzz
+  - tests/packaging
+  - tests/runner
+  - tests/server
+  - tests/site
+  - tests/unit/test_documentation.py
+  # These patterns leave the support code that they need. tests/packaging/test_archive.py lists it.
+  - tests/support/[!_psu]*
+  - tests/support/p[!al]*
+  - tests/support/s[!e]*
+  - tests/support/passwords.py
+  - tests/support/patches.py
+  - tests/support/plan_coverage.py
+  - tests/support/playbooks.py
+  # Build output and bytecode.
   - "*.tar.gz"
   - "__pycache__"
   - "*.pyc"

@@ -23,6 +23,23 @@ ADDED = {"MANIFEST.json", "FILES.json"}
 #: Only for checkouts.
 CHECKOUT_ONLY = (".ci/", ".github/", "benchmarks/", "tools/", ".gitignore", "Makefile", "noxfile.py", "galaxy.yml")
 
+#: The unit and integration tests, with their support code. The demo uses servers.py, too.
+SHIPPED_TESTS = (
+    "tests/config.yml",
+    "tests/conftest.py",
+    "tests/integration/",
+    "tests/sanity/",
+    "tests/support/__init__.py",
+    "tests/support/paths.py",
+    "tests/support/playbook_zygote.py",
+    "tests/support/selection.py",
+    "tests/support/servers.py",
+    "tests/support/unit/",
+    "tests/unit/plugins/",
+    "tests/unit/requirements.txt",
+    "tests/unit/test_imports.py",
+)
+
 #: In bytes. Galaxy accepts twenty times as much, but images and project updates have to transfer it.
 LARGEST = 2_000_000
 
@@ -47,9 +64,15 @@ def list_names(archive: Path) -> set[str]:
         return {member.name for member in tar.getmembers() if not member.isdir()}
 
 
+def is_shipped(name: str) -> bool:
+    if name.startswith("tests/"):
+        return name.startswith(SHIPPED_TESTS)
+    return not name.startswith(CHECKOUT_ONLY)
+
+
 def test_archive_has_exactly_the_tracked_files(archive: Path) -> None:
     tracked = set(tree.list_files())
-    wanted = {name for name in tracked if not name.startswith(CHECKOUT_ONLY)}
+    wanted = {name for name in tracked if is_shipped(name)}
     assert list_names(archive) == wanted | ADDED
 
 

@@ -54,6 +54,7 @@ def body(text: str) -> list[str]:
     return text.partition("SET LOCAL lock_timeout = 3000;\nSET LOCAL statement_timeout = 0;\n")[2].splitlines()
 
 
+@pytest.mark.skipif(not (CHECKOUT / "galaxy.yml").exists(), reason="an installed collection has no galaxy.yml")
 def test_the_version_is_that_of_the_collection() -> None:
     assert yaml.safe_load((CHECKOUT / "galaxy.yml").read_text())["version"] == script.VERSION
 

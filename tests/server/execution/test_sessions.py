@@ -68,8 +68,11 @@ def test_settings_end_with_the_transaction(db: Database) -> None:
     for statement in sent:
         upper = statement.upper().strip()
         assert not upper.startswith(("SET ROLE", "SET SESSION", "RESET", "PREPARE", "LISTEN")), statement
-        assert not (upper.startswith("SET ") and not upper.startswith(("SET LOCAL", "SET TRANSACTION"))), statement
+        assert "SET SESSION" not in upper, statement
+        if upper.startswith("SET "):
+            assert upper.startswith("SET LOCAL "), statement
         assert "PG_ADVISORY_LOCK(" not in upper, statement
+    assert any("SET LOCAL" in statement for statement in sent)
     assert db.value("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'") == 0
 
 

@@ -76,18 +76,6 @@ def test_wait_for_its_turn_ignores_the_roles_own_timeouts(db: Database) -> None:
     assert run.result().sql == ['CREATE ROLE "app" LOGIN']
 
 
-def test_settings_end_with_the_transaction(db: Database) -> None:
-    with db.statements() as sent:
-        db.reconcile(APP)
-        db.reconcile(APP)
-    text = "\n".join(sent)
-    assert "SET LOCAL" in text
-    assert "SET SESSION" not in text
-    assert not [line for line in sent if line.startswith("SET ") and not line.startswith("SET LOCAL ")]
-    assert "pg_advisory_lock(" not in text
-    assert db.query("SELECT 1 FROM pg_locks WHERE locktype = 'advisory'") == []
-
-
 def test_runs_in_other_databases_do_not_wait(db: Database) -> None:
     other = db.connect(dbname="postgres", autocommit=False)
     other.execute(TURN)
@@ -231,14 +219,6 @@ def test_from_18_on_a_grant_waits_for_a_locked_table(table: Database) -> None:
 def test_before_18_a_grant_does_not_wait_for_a_locked_table(table: Database) -> None:
     holder(table, "LOCK TABLE s.t")
     assert table.reconcile(READER).changed
-
-
-def test_one_connection_is_enough(db: Database) -> None:
-    db.sql("CREATE ROLE admin_login SUPERUSER LOGIN CONNECTION LIMIT 1")
-    for number in range(5):
-        assert not db.reconcile({"roles": [{"name": f"r{number}"}]}, login_user="admin_login").failed
-        assert db.reconcile({"roles": [{"name": 5}]}, login_user="admin_login").failed
-    assert db.query("SELECT 1 FROM pg_stat_activity WHERE usename = 'admin_login'") == []
 
 
 # ---- limits

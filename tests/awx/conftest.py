@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Fixtures of the tests that stand for an AWX: where the collections are, and the role run against it."""
+"""Provide the collections and a playbook runner for the AWX tests."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.support.paths import CHECKOUT
 
 @pytest.fixture(scope="session")
 def collections(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder with this collection and awx.awx, as Ansible looks for them."""
+    """Return a collections path that contains this collection and awx.awx."""
     folder = tmp_path_factory.mktemp("collections")
     place = folder / "ansible_collections"
     (place / "pg_access").mkdir(parents=True)
@@ -40,7 +40,7 @@ def playbooks(collections: Path, tmp_path_factory: pytest.TempPathFactory) -> It
 
 @pytest.fixture(scope="session")
 def newest() -> int:
-    """The newest PostgreSQL that is there."""
+    """Return the newest installed PostgreSQL version."""
     ready = servers.list_installed()
     if not ready:
         pytest.fail("no PostgreSQL is there: run python tests/support/servers.py prepare 18")

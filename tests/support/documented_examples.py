@@ -110,7 +110,7 @@ def find_manifests(value: Any) -> Iterator[dict[str, Any]]:
 
 
 def _as_list(value: Any) -> list[Any]:
-    """Return the values of a key that takes one or a list."""
+    """Return the values of a key that accepts a single value or a list."""
     return value if isinstance(value, list) else [] if value is None else [value]
 
 

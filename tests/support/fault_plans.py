@@ -126,7 +126,7 @@ class FaultPlan:
         return "\n".join(parts)
 
     def _objects(self) -> str:
-        loans = "".join(
+        grant_options = "".join(
             f"GRANT {word} ON {target} TO adm WITH GRANT OPTION;" for word, target in self._list_foreign_objects()
         )
         grants = "".join(
@@ -142,7 +142,7 @@ class FaultPlan:
             CREATE VIEW s.v AS SELECT 1 AS a; CREATE MATERIALIZED VIEW s.m AS SELECT 1 AS a; CREATE SEQUENCE s.q;
             CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE TYPE s.y AS ENUM ('x');
             RESET ROLE;
-            {loans}
+            {grant_options}
             SET SESSION AUTHORIZATION {self.login};
             {grants}
             RESET SESSION AUTHORIZATION;

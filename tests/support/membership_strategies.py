@@ -55,7 +55,7 @@ def cases(draw: st.DrawFn, version: int, admin_login: str) -> Case:
 @st.composite
 def _setup(draw: st.DrawFn, version: int, admin_login: str) -> list[str]:
     setup = ["CREATE ROLE su2 SUPERUSER LOGIN", "CREATE ROLE cr LOGIN CREATEROLE", "CREATE ROLE rds_superuser"]
-    # A login without many rights needs some at the start.
+    # A limited admin login needs initial memberships.
     mine = admin_login == "cr" and version >= 16
     for name in ROLES[:-1]:
         words = "".join(f" {word}" for word in ("NOINHERIT", "CREATEROLE") if draw(_rarely))

@@ -440,7 +440,7 @@ class FlatManifest:
         self.rules = [rule for rule in self.rules if not rule.present or rule.line in given]
 
     def _read_schemas(self) -> None:
-        """Read the schemas for which the manifest is complete. A pattern creates none and changes no owner."""
+        """Read the managed schemas. A pattern creates none and changes no owner."""
         stanzas = [(name, stanza) for stanza in self.manifest.get("schemas") or [] for name in as_list(stanza["name"])]
         self.schemas = {name: stanza for name, stanza in stanzas if "*" not in name}
         existing = {name for kind, _schema, name in self.before.objects if kind == "schema"}
@@ -606,7 +606,7 @@ def expect(
     kept_owners = _expect_schemas(flat, mode, options, before, after, admin_login)
     privileges = PrivilegesAfter(flat, mode, options, before, expected)
     privileges.expect_on_schemas()
-    _add_rules_for_later_objects(flat, after)
+    _add_rules_for_future_objects(flat, after)
     privileges.expect_on_others()
     _expect_defaults(flat, mode, options, after, expected, kept_owners)
     return expected
@@ -736,8 +736,8 @@ def _replace_owner(entries: Entries, old: str, new: str) -> Entries:
     return {Entry(*key, grantable) for key, grantable in merged.items()}
 
 
-def _add_rules_for_later_objects(flat: FlatManifest, after: Catalog) -> None:
-    """Add default privileges for lines with `*`, for everybody who creates in the schema after the run."""
+def _add_rules_for_future_objects(flat: FlatManifest, after: Catalog) -> None:
+    """Add default privileges for entries with `*`, for each role that can create objects in the schema after the run."""
     for rule in [rule for rule in flat.rules if rule.later]:
         assert rule.schema is not None
         for creator in _find_creators(flat, after, rule.schema):
@@ -1006,7 +1006,7 @@ class AclChange:
         self.entries = {Entry(*row, grantable) for row, grantable in after.items()}
 
     def _public_keeps(self, privilege: str) -> bool:
-        """Return whether everybody has the privilege if the manifest is applied completely."""
+        """Return whether PUBLIC has the privilege if the manifest is applied completely."""
         declaration = self.find_declaration(PUBLIC, privilege)
         has = any(entry[:2] == (PUBLIC, privilege) for entry in self.entries)
         stays = (

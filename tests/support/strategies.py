@@ -543,7 +543,7 @@ class ManifestWriter:
             "schemas": [{"name": name} for name in self.managed],
             "grants": self._draw_grants(named, world.schemas),
         }
-        self._choose_later_objects(manifest)
+        self._choose_future_objects(manifest)
         return manifest, {
             "reconciliation_mode": draw(st.sampled_from(self.modes)),
             "login_user": world.admin_login,
@@ -583,7 +583,7 @@ class ManifestWriter:
         grants = self._draw_grants(named, schema_names)
         if grants:
             manifest["grants"] = grants
-        self._choose_later_objects(manifest)
+        self._choose_future_objects(manifest)
         defaults = self._draw_defaults(named, schema_names)
         if defaults:
             manifest["default_privileges"] = defaults
@@ -645,8 +645,8 @@ class ManifestWriter:
         if _maybe(draw, 5):
             target["except"] = draw(st.sampled_from(["t", "*r*", ["Order", "t*"]]))
 
-    def _choose_later_objects(self, manifest: dict[str, Any]) -> None:
-        """Say what becomes of later objects: always if a line takes a part of the existing ones, else sometimes."""
+    def _choose_future_objects(self, manifest: dict[str, Any]) -> None:
+        """Set ``future``: always for entries that match only some existing objects, and sometimes for others."""
         grants = [grant for profile in manifest.get("profiles", {}).values() for grant in profile["grants"]]
         grants += manifest.get("grants", [])
         takes = any("state" in grant for grant in grants)
@@ -660,7 +660,7 @@ class ManifestWriter:
                 grant["future"] = types <= set(DEFAULT_KEYWORD) and _maybe(self.draw)
 
     def _draw_schemas(self, named: list[str], profiles: dict[str, Any]) -> tuple[list[dict[str, Any]], list[str]]:
-        """Draw the schemas for which the manifest is complete. Return them with the names of the profiles' roles."""
+        """Draw the managed schemas. Return them with the names of the profiles' roles."""
         draw = self.draw
         schemas: list[dict[str, Any]] = []
         generated: list[str] = []

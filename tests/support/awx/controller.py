@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A small AWX: the part of its API that the role's modules use, on loopback, with AWX's rules for what it is given.
+"""Simulate the part of AWX's API that the role's modules use, including its validation.
 
-It is stricter than AWX in one thing: a field that a kind of object does not have is refused, not passed over.
+Unlike AWX, the simulation rejects unknown fields instead of ignoring them.
 """
 
 from __future__ import annotations
@@ -31,16 +31,16 @@ ENCRYPTED = "$encrypted$"
 
 
 class Refused(Exception):
-    """The answer 400, with what is wrong."""
+    """An HTTP 400 response, with the validation errors."""
 
 
 class Missing(Exception):
-    """The answer 404."""
+    """An HTTP 404 response."""
 
 
 @dataclass(frozen=True)
 class Kind:
-    """A kind of object: its name as a type, its fields with the values that they have when nobody gives any."""
+    """An object type of the API, with its fields and their defaults."""
 
     type: str
     fields: Mapping[str, Any]
@@ -188,7 +188,7 @@ def _own_name(item: Item) -> str:
 
 
 class Controller:
-    """The objects, and every request."""
+    """The objects of a simulated AWX, and a log of the requests that it received."""
 
     def __init__(self, playbooks: Iterable[str] = ()) -> None:
         self._lock = threading.Lock()
@@ -209,13 +209,13 @@ class Controller:
     # What tests ask
 
     def add(self, collection: str, /, **values: Any) -> int:
-        """Puts an object there, past all rules."""
+        """Create an object without validating it."""
         self._next += 1
         self._items[collection][self._next] = {**KINDS[collection].fields, **values}
         return self._next
 
     def posted(self, kind: str, name: str, organization: str = "") -> Item:
-        """The object with this name, as it is stored. Without an organization it is the one that was made last."""
+        """Return the stored object with this name. Without an organization, return the newest one."""
         return self._items[kind][self._number(kind, name, organization)]
 
     @staticmethod
@@ -228,11 +228,11 @@ class Controller:
         return [_own_name(self._items["teams"][team]) for team in teams]
 
     def change(self, collection: str, name: str, /, **values: Any) -> None:
-        """Somebody works in the web interface."""
+        """Change an object, as a user of the web interface would."""
         self.posted(collection, name).update(values)
 
     def link(self, before: str, way: str, after: str) -> None:
-        """Somebody draws a line in the workflow."""
+        """Connect two workflow nodes, as a user of the web interface would."""
         nodes = "workflow_job_template_nodes"
         self._lists[nodes, self._number(nodes, before), way].append(self._number(nodes, after))
 
@@ -248,14 +248,14 @@ class Controller:
         return names[wanted]
 
     def name(self, kind: str, number: int) -> str:
-        """An object's name for people, with its organization where there is one."""
+        """Return an object's name, prefixed with its organization if it has one."""
         item = self._item(kind, number)
         if item.get("organization") is None:
             return _own_name(item)
         return f"{self._items['organizations'][item['organization']]['name']}: {_own_name(item)}"
 
     def named(self, method: str, path: str, data: Any) -> tuple[str, str, Any]:
-        """A request with names in the place of numbers, and texts of JSON as what they stand for."""
+        """Return a request with IDs replaced by names and with JSON strings parsed."""
         kind, *rest = path.removeprefix("/api/v2/").strip("/").split("/")
         if kind == "roles":
             return method, f"roles/{ROLES[int(rest[0]) % 10]}", self.name("teams", data["id"])
@@ -425,7 +425,7 @@ class Controller:
         return self._items[self._kind(kind, number)][number]
 
     def _shown(self, kind: str, number: int) -> Item:
-        """An object as the API shows it: secrets are hidden, related addresses are named."""
+        """Return an object as the API does: with secrets hidden and related URLs added."""
         item = self._items[kind][number]
         url = f"/api/v2/{kind}/{number}/"
         related = {name: f"{url}{name}/" for name in KINDS[kind].lists}
@@ -526,7 +526,7 @@ _RULES: Mapping[str, Callable[[Controller, Item, Item, int | None], list[str]]] 
 
 @contextmanager
 def serving(controller: Controller) -> Iterator[str]:
-    """The address at which a controller answers, as long as the block runs."""
+    """Serve the controller on the loopback interface during the block, and yield its address."""
 
     class Handler(BaseHTTPRequestHandler):
         def _respond(self) -> None:
@@ -555,7 +555,7 @@ def serving(controller: Controller) -> Iterator[str]:
         do_GET = do_POST = do_PATCH = do_DELETE = _respond  # noqa: N815 - so the base class calls them
 
         def log_message(self, *_words: object) -> None:
-            """Pytest's output is for pytest."""
+            """Suppress the request log."""
 
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     thread = threading.Thread(target=server.serve_forever, daemon=True)

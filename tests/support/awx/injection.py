@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What AWX makes of a credential when a job starts: environment variables and files."""
+"""Convert a credential into a job's environment variables and files, as AWX does."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ import jinja2.sandbox
 
 
 def stored(inputs: Mapping[str, Any], fields: list[dict[str, Any]]) -> dict[str, Any]:
-    """The inputs as they are saved: an empty choice is the first one. A field's default is for the form only."""
+    """Return the inputs as AWX saves them. An empty choice becomes the first one, and defaults are not applied."""
     choices = {field["id"]: field["choices"] for field in fields if "choices" in field}
     return {name: choices[name][0] if value == "" and name in choices else value for name, value in inputs.items()}
 
 
 def inject(kind: Mapping[str, Any], inputs: Mapping[str, Any], folder: Path) -> dict[str, str]:
-    """The environment that a credential with these inputs gives to a job. Its files are written to the folder.
+    """Return the job's environment variables for these inputs, and write the credential's files.
 
-    What was not filled in is absent, and renders as an empty text; a boolean is false then.
+    An omitted input renders as an empty string, or as false if it is a boolean.
     """
     fields = kind["inputs"]["fields"]
     namespace: dict[str, Any] = {field["id"]: False for field in fields if field.get("type") == "boolean"}
@@ -43,7 +43,7 @@ def inject(kind: Mapping[str, Any], inputs: Mapping[str, Any], folder: Path) -> 
 
 
 def through_env_list(environment: Mapping[str, str]) -> dict[str, str]:
-    """What is left after the file of NAME=value lines that a container gets: a line break ends a value."""
+    """Return the variables as a container reads them from NAME=value lines, where a newline ends a value."""
     lines = "\n".join(f"{name}={value}" for name, value in environment.items()).split("\n")
     pairs = (line.partition("=") for line in lines if "=" in line)
     return {name: value for name, _equals, value in pairs}

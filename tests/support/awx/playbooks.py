@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Playbooks written by tests, run with ansible-playbook."""
+"""Write playbooks and run them with ansible-playbook."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ ROLE = "pg_access.reconcile.awx_job_template"
 
 @dataclass(frozen=True)
 class Run:
-    """A playbook that has run."""
+    """The outcome of a playbook."""
 
     code: int
     output: str
 
     @property
     def changed(self) -> dict[str, list[str]]:
-        """The tasks that changed something, with the items of their loops."""
+        """Return the tasks that reported a change, with their loop items."""
         found: dict[str, list[str]] = {}
         task = ""
         for line in self.output.splitlines():
@@ -74,7 +74,7 @@ class Playbooks:
         return self.run(role_play(values), *words, address=address)
 
     def objects(self, values: Mapping[str, Any]) -> dict[str, Any]:
-        """The role's objects as its tasks hand them to the modules, before anything is there."""
+        """Return the objects that the role passes to the modules of awx.awx when none exists yet."""
         names = (
             "credential_type own_credential project execution_environment inventory host_variables plan apply workflow"
         )

@@ -2,9 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""AWX's rules for the dicts that its modules take unseen: a JSON schema for each, and here what a schema cannot say.
+"""Validate the dictionaries that AWX's modules pass to its API unchecked.
 
-Every function returns what is wrong. ``schemas/`` holds the schemas.
+The JSON schemas are in tests/data/awx_schemas. The functions add the rules that a schema cannot express, and return
+a list of problems.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ def by_schema(name: str, value: Any) -> list[str]:
 
 
 def credential_type(value: Any) -> list[str]:
-    """The whole object: inputs that fit together, and injectors that AWX would save."""
+    """Validate a credential type's inputs and injectors."""
     problems = by_schema("credential_type", value)
     if problems:
         return problems
@@ -48,7 +49,7 @@ def credential_type(value: Any) -> list[str]:
 
 
 def _unsaved_templates(injectors: Mapping[str, Any], fields: list[dict[str, Any]]) -> list[str]:
-    """AWX renders every template when it is saved, with all fields and nothing else, and refuses what is undefined."""
+    """Report templates with undefined variables. AWX renders each one with all fields before it saves it."""
     namespace: dict[str, Any] = {field["id"]: field.get("type") == "boolean" or "EXAMPLE" for field in fields}
     files = list(injectors.get("file", {}))
     paths = {name.partition(".")[2]: f"/{name}" for name in files}
@@ -65,7 +66,7 @@ def _unsaved_templates(injectors: Mapping[str, Any], fields: list[dict[str, Any]
 
 
 def templates(injectors: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
-    """The templates with their places."""
+    """Return the templates with their paths."""
 
     def inside(place: str, value: Any) -> Iterator[tuple[str, str]]:
         if isinstance(value, str):
@@ -82,7 +83,7 @@ def templates(injectors: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
 
 
 def credential_inputs(value: Any, fields: list[dict[str, Any]]) -> list[str]:
-    """The inputs of a credential, against the fields of its type."""
+    """Validate a credential's inputs against the fields of its type."""
     if not isinstance(value, dict):
         return ["inputs: not an object"]
     known = {field["id"]: field for field in fields}
@@ -126,7 +127,7 @@ def _choices(question: Mapping[str, Any]) -> list[str]:
 
 
 def answers(value: Mapping[str, Any]) -> list[str]:
-    """Answers that reach the play as something else: from ansible-core 2.19 on they are read as plain YAML."""
+    """Report survey answers that change their type, because ansible-core 2.19 and later read them as plain YAML."""
     return [
         f"{question['variable']}: {choice!r} would not stay this text"
         for question in value["spec"]
@@ -136,13 +137,13 @@ def answers(value: Mapping[str, Any]) -> list[str]:
 
 
 def retyped(text: str) -> bool:
-    """Whether a text that AWX marks as unsafe becomes something else in ansible-core 2.19 and later."""
+    """Return whether ansible-core 2.19 and later convert this unsafe string to another value."""
     loader: Any = yaml.SafeLoader("")
     return bool(loader.resolve(yaml.ScalarNode, text, (True, False)) != "tag:yaml.org,2002:str")
 
 
 def variables(value: Any) -> list[str]:
-    """Extra variables, the data of a node, the variables of an inventory or a host, as an object or as its text."""
+    """Validate extra variables, node data, or inventory or host variables, as a dictionary or a string."""
     if isinstance(value, str):
         try:
             value = json.loads(value or "{}")
@@ -159,7 +160,7 @@ def approval(value: Any) -> list[str]:
 
 
 def node(value: Mapping[str, Any], template: Mapping[str, Any] | None) -> list[str]:
-    """A node's own values, against what its template asks for at launch."""
+    """Validate a workflow node's values against the prompts of its template."""
     identifier = value.get("identifier")
     problems = [] if isinstance(identifier, str) and 0 < len(identifier) <= 512 else ["identifier: 1 to 512 characters"]
     problems += variables(value.get("extra_data") or {})
@@ -172,12 +173,12 @@ def node(value: Mapping[str, Any], template: Mapping[str, Any] | None) -> list[s
 
 
 def credentials(types: list[int]) -> list[str]:
-    """The types of a job template's credentials."""
+    """Validate the types of a job template's credentials."""
     return [f"Cannot assign multiple credentials of type {each}" for each, count in Counter(types).items() if count > 1]
 
 
 def links(edges: Mapping[str, set[str]]) -> list[str]:
-    """Nodes, and those that come after them: a circle is refused."""
+    """Report cycles among workflow nodes."""
     left = {name: set(after) for name, after in edges.items()}
     while True:
         ends = [name for name, after in left.items() if not after & left.keys()]

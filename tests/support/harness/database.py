@@ -18,7 +18,7 @@ from tests.support.harness.results import Result
 from tests.support.harness.tasks import Manifest, TaskDatabase
 from tests.support.servers import VERSIONS, list_available
 
-#: Versions on which `converge` also repeats the check run. The apply is repeated on all of them.
+#: Versions on which `converge` also repeats check mode. The apply is repeated on all of them.
 CHECKED_AGAIN = frozenset({VERSIONS[0], list_available()[-1]})
 
 
@@ -39,8 +39,8 @@ class Database(TaskDatabase):
         before = self.snapshot()
         predicted = self.reconcile(manifest, check=True, **options)
         assert not predicted.failed, predicted
-        assert self.snapshot() == before, "the check run wrote something"
-        assert self._find_sessions() >= sessions, "the check run terminated a session"
+        assert self.snapshot() == before, "check mode wrote something"
+        assert self._find_sessions() >= sessions, "check mode terminated a session"
         arguments = self.build_arguments(manifest, check=True, **options)["ANSIBLE_MODULE_ARGS"]
         expected = self._replay(predicted, before, arguments.get("login_user") or "postgres")
         result = self.reconcile(manifest, **options)
@@ -54,7 +54,7 @@ class Database(TaskDatabase):
             "suppressed_revokes",
             "skipped_changes",
         ):
-            assert result[key] == predicted[key], f"the check run predicted another {key}"
+            assert result[key] == predicted[key], f"check mode predicted another {key}"
         after = self.snapshot()
         if expected is not None:
             side_effects.check_catalog(expected, side_effects.without_random_values(after, before))
@@ -72,7 +72,7 @@ class Database(TaskDatabase):
         for check in (True, False) if self.version in CHECKED_AGAIN else (False,):
             again = self.reconcile(manifest, check=check, **options)
             assert not again.failed, again
-            assert again.sql == [], "a second run still had something to do"
+            assert again.sql == [], "a second run was not a no-op"
             assert again.changed is False
         assert self.snapshot() == after, "the second run wrote something"
         return result

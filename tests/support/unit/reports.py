@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Reports for the tests of the page: made-up servers and manifests, taken through all of the module but the connection."""
+"""Build report data for simulated servers, using the whole engine except the connection."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ HOSTILE = (MARKUP, QUOTES, TURNING, HEBREW, EMOJI, LONGEST, "{{ 7 * 7 }}", "two\
 
 
 def data_of(world: World, raw: dict[str, Any], *, database: str = "", **options: Any) -> dict[str, Any]:
-    """What the module writes about a server and a manifest, in check mode."""
+    """Return the report data for a server and a manifest, in check mode."""
     policy = world.policy(raw)
     chosen = PolicyOptions(**options)
     state = world.state
@@ -72,7 +72,7 @@ def text_of(data: dict[str, Any]) -> str:
 
 
 def shop() -> dict[str, Any]:
-    """A shop of a usual size: teams, logins, profiles, a legacy login that keeps what it has, an intern who loses it."""
+    """Return a typical report: teams, logins, profiles, a legacy login with an override, and an undeclared intern."""
     world = World()
     world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
     world.role("shop_owner")
@@ -125,7 +125,7 @@ def shop() -> dict[str, Any]:
 
 
 def hostile() -> dict[str, Any]:
-    """Names that try to be more than names, wherever a name can stand."""
+    """Return a report with markup in every name."""
     world = World()
     for name in HOSTILE:
         world.role(name, login=True, comment=f"<b>{name}</b>")
@@ -145,7 +145,7 @@ def hostile() -> dict[str, Any]:
 
 
 def chain() -> dict[str, Any]:
-    """Groups in groups in groups, and names that differ at the end only, in scripts that run wide."""
+    """Return a report with deeply nested groups, and with long names in wide scripts that differ only at the end."""
     world = World()
     levels = [f"level_{number}" for number in range(8)]
     alike = [f"department_of_finance_and_controlling_reader_{number}" for number in range(10)]
@@ -161,7 +161,7 @@ def chain() -> dict[str, Any]:
 
 
 def large(roles: int = 300, schemas: int = 100, tables: int = 10) -> dict[str, Any]:
-    """As large as a page has to bear: each schema with its profiles, many logins, and a legacy login with much to keep."""
+    """Return the largest report to support: many schemas, profiles, logins and suppressed revokes."""
     world = World()
     world.role("owner")
     world.role("legacy", login=True)

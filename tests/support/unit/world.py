@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A made-up server for the tests of the engine's pure parts: states by name, without OIDs and without a connection."""
+"""Describe a server by names, without OIDs or a connection, for tests of the planner."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ Held = tuple[str, str, str]
 
 
 class World:
-    """A server in the making. A role comes into being when it is first named; ``postgres`` is the bootstrap one."""
+    """A simulated server. Naming a role creates it, and ``postgres`` is the bootstrap superuser."""
 
     def __init__(
         self, version: int = 17, *, admin_login: str = "postgres", login: str | None = None, owner: str = "postgres"
@@ -93,7 +93,7 @@ class World:
         return self._roles[name].ref
 
     def ref(self, name: str) -> RoleRef:
-        """The role of this name as changes hold it."""
+        """Return the reference by which changes identify this role."""
         if name == "PUBLIC":
             return PUBLIC_REF
         return self._roles[name].ref if name in self._roles else self.role(name)
@@ -111,7 +111,7 @@ class World:
         inherit: bool = True,
         set: bool = True,  # noqa: A002
     ) -> None:
-        """Make a membership; its options beside ADMIN exist from PostgreSQL 16 on."""
+        """Add a membership. Options other than ADMIN need PostgreSQL 16 or later."""
         options = (inherit, set) if self.version >= 16 else (None, None)
         self._memberships.append(Membership(self.oid(group), self.oid(member), self.oid(by), admin, *options))
 
@@ -119,13 +119,13 @@ class World:
         return {Entry(self.oid(who), what.rstrip("*"), self.oid(by)): what.endswith("*") for who, what, by in held}
 
     def acl(self, kind: str, owner: str, *held: Held) -> Acl:
-        """What the owner has by itself, and these entries."""
+        """Return an ACL with the owner's default privileges and these entries."""
         built_in = default_acl(kind, self.oid(owner), self.version).entries
         own = {entry: option for entry, option in built_in.items() if entry.grantee != PUBLIC_OID}
         return Acl({**own, **self.entries(*held)})
 
     def bare(self, *held: Held) -> Acl:
-        """Just these entries."""
+        """Return an ACL with only these entries."""
         return Acl(self.entries(*held))
 
     def database(self, name: str, owner: str = "postgres", *held: Held) -> Database:
@@ -219,7 +219,7 @@ class World:
     # ---- what the engine makes of it ---------------------------------------------------------------------------------
 
     def policy(self, raw: dict[str, Any]) -> DesiredState:
-        """What a manifest wants here. Without the key ``schemas`` it manages all schemas that there are."""
+        """Return the manifest's policy. If it omits ``schemas``, all existing schemas are managed."""
         schemas = [{"name": name} for name in self._schemas if not is_system_schema(name)]
         return fill_schema_patterns(read_policy({"schemas": schemas, **raw}), self.state)
 
@@ -227,19 +227,19 @@ class World:
         return scope_of(policy, "app")
 
     def outcome(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Decision:
-        """What a whole look at a manifest gives."""
+        """Plan the manifest, and return the plan together with its problems."""
         policy = self.policy(raw)
         # Naming a role in a manifest does not make it.
         return make_plan(policy, self.state, self.scope(policy), lookups or Lookups(), PolicyOptions(**options))
 
     def plan(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Plan:
-        """The plan, where nothing stands in its way."""
+        """Return the plan for a manifest that must have no problems."""
         outcome = self.outcome(raw, lookups, **options)
         assert not outcome.problems, [problem.text for problem in outcome.problems]
         return outcome.plan
 
     def sql(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> list[str]:
-        """The plan's statements."""
+        """Return the plan's statements."""
         return self.written(self.plan(raw, lookups, **options))
 
     def losses(
@@ -249,7 +249,10 @@ class World:
         elsewhere: Sequence[str] = (),
         code: dict[str, str] | None = None,
     ) -> AccessLossGuard:
-        """Who loses access by a manifest. ``connected``: to this database, ``elsewhere``: only to another one."""
+        """Return the logins that lose access.
+
+        ``connected`` names the logins with a session in this database, and ``elsewhere`` those with one only in another.
+        """
         outcome = self.outcome(raw)
         assert not outcome.problems, [problem.text for problem in outcome.problems]
         sessions = {**{self.oid(name): False for name in elsewhere}, **{self.oid(name): True for name in connected}}
@@ -262,7 +265,7 @@ class World:
 
 
 def rule(role: str, privileges: str, kind: str, schema: str | None = None, name: str = "", **keys: Any) -> Any:
-    """A grant of the manifest; the privileges are words with spaces between them. ``*`` leaves out later objects."""
+    """Return a ``grants`` entry. Privileges are separated by spaces, and ``*`` excludes future objects."""
     if name == "*":
         keys = {"future": False, **keys}
     words = {"schema": schema, "name": name or None}
@@ -281,12 +284,12 @@ def default(owner: str, schema: str | None, kind: str, role: str, privileges: st
 
 
 def declared(*names: str, **keys: Any) -> list[dict[str, Any]]:
-    """Roles of the manifest that are plain, or alike."""
+    """Return ``roles`` entries that all have the same attributes."""
     return [{"name": name, **keys} for name in names]
 
 
 def statements(changes: Iterable[Change], inventory: Any, version: int, **options: Any) -> list[str]:
-    """The texts of the changes' statements."""
+    """Return the SQL statements for these changes."""
     return [statement.text for statement in compose_statements(changes, inventory, version, **options)]
 
 

@@ -274,7 +274,7 @@ def rule(role: str, privileges: str, kind: str, schema: str | None = None, name:
 
 
 def default(owner: str, schema: str | None, kind: str, role: str, privileges: str, **keys: Any) -> Any:
-    """A default privilege of the manifest."""
+    """Return a ``default_privileges`` entry."""
     place = {} if schema is None else {"schema": schema}
     return {
         "owner": owner,

@@ -2,103 +2,131 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Convert the manifest's spec to a JSON Schema, with which editors complete, explain and check manifests.
+"""Convert the manifest's spec to a JSON Schema, which editors use to complete, explain and validate manifests.
 
-The schema refuses unknown keys, wrong types, and privileges that a type does not have. The run checks everything else,
-and accepts nothing that the schema refuses. All keywords exist in draft 7, because many editors support nothing newer.
+The schema rejects unknown keys, wrong types, and privileges that an object type does not have. The module validates
+everything else, and accepts nothing that the schema rejects. Only keywords that exist in draft 7 are used, because many
+editors support nothing newer.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from itertools import chain
-from typing import Any, Callable
+from typing import Any
 
 Option = Mapping[str, Any]
 Options = Mapping[str, Option]
 Schema = dict[str, Any]
 
-#: JSON's types by the spec's.
-_TYPES = {"str": "string", "bool": "boolean", "int": "integer"}
+_JSON_TYPES = {"str": "string", "bool": "boolean", "int": "integer"}
+_NULL = {"type": "null"}
 
 
-class Generator:
-    """Generates the schema. ``plain`` converts Ansible's markup to plain text."""
+class SchemaBuilder:
+    """Builds the JSON Schema for manifests.
 
-    def __init__(self, spec: Any, privileges: Any, plain: Callable[[str], str]) -> None:
-        self._sections: Options = spec.SECTIONS
-        self._plain = plain
+    Args:
+        privileges: The engine's module `common.privileges`.
+        strip_markup: Converts Ansible's markup to plain text.
+    """
+
+    def __init__(self, privileges: Any, strip_markup: Callable[[str], str]) -> None:
+        self._strip_markup = strip_markup
         self._aliases: Mapping[str, str] = privileges.PRIVILEGE_ALIASES
-        #: Types by their privileges. Many types have the same ones.
-        self._types: dict[tuple[str, ...], list[str]] = {}
-        for name, (kind, *_others) in privileges.COVERS.items():
-            self._types.setdefault(tuple(privileges.KINDS[kind].privileges), []).append(name)
+        self._types_by_privileges: dict[tuple[str, ...], list[str]] = {}
+        for object_type, kinds in privileges.COVERS.items():
+            allowed = tuple(privileges.KINDS[kinds[0]].privileges)
+            self._types_by_privileges.setdefault(allowed, []).append(object_type)
 
-    def generate(self) -> Schema:
-        """Return the complete schema."""
+    def build(self, sections: Options) -> Schema:
+        """Return the schema for a manifest with these top-level sections."""
         return {
             "$schema": "https://json-schema.org/draft/2020-12/schema",
             "$id": "manifest.schema.json",
-            "description": "A manifest of the Ansible collection pg_access.reconcile: who may do what in one database.",
-            **self._build_dict(self._sections),
+            "description": "A pg_access.reconcile manifest: the roles, memberships and privileges of one database.",
+            **self._build_object(sections),
         }
 
-    def _build_dict(self, options: Options) -> Schema:
-        schema: Schema = {
-            "type": "object",
-            "properties": {name: self._build_option(name, option) for name, option in options.items()},
-            "additionalProperties": False,
-            "required": [name for name, option in options.items() if option.get("required")],
-        }
+    def _build_object(self, options: Options) -> Schema:
+        properties = {}
+        required = []
+        for name, option in options.items():
+            properties[name] = self._build_property(name, option)
+            if option.get("required"):
+                required.append(name)
+        schema = {"type": "object", "properties": properties, "additionalProperties": False, "required": required}
         if "privileges" in options:
-            schema["allOf"] = [self._restrict_privileges(options, words) for words in self._types]
+            schema["allOf"] = [self._restrict_privileges(options, allowed) for allowed in self._types_by_privileges]
         return schema
 
-    def _build_option(self, name: str, option: Option) -> Schema:
-        """Return the schema of a key and its value. Null means that the key is omitted."""
+    def _build_property(self, name: str, option: Option) -> Schema:
+        """Return the schema of one key. Null is the same as omitting the key."""
         if name == "privileges":
-            option = {**option, "suggested": ["ALL", *dict.fromkeys(chain(*self._types))]}
+            all_privileges = dict.fromkeys(chain.from_iterable(self._types_by_privileges))
+            option = {**option, "suggested": ["ALL", *all_privileges]}
         schema = self._build_value(option)
         if not option.get("required"):
-            schema = {"anyOf": [*schema.get("anyOf", [schema]), {"type": "null"}]}
-        sentence = re.split(r"(?<=[^.]\.) ", self._plain(option["description"][0]))[0]
-        return {"description": sentence, **schema}
+            alternatives = schema.get("anyOf", [schema])
+            schema = {"anyOf": [*alternatives, _NULL]}
+        first_paragraph = self._strip_markup(option["description"][0])
+        first_sentence = re.split(r"(?<=[^.]\.) ", first_paragraph)[0]
+        return {"description": first_sentence, **schema}
 
     def _build_value(self, option: Option) -> Schema:
-        kind = option["type"]
-        if kind == "list":
-            item = self._build_value({**option, "type": option["elements"]})
-            several = {"type": "array", "items": item}
-            return {"anyOf": [item, several]} if option.get("or_one") else several
-        if kind == "dict" and "values" in option:
-            inner = {"anyOf": [self._build_dict(option["values"]), {"type": "null"}]}
-            return {"type": "object", "additionalProperties": inner}
-        if kind == "dict" and option.get("settings"):
-            return {"type": "object", "additionalProperties": {"type": ["string", "number", "boolean", "null"]}}
-        if kind == "dict":
-            return self._build_dict(option["options"])
-        if kind == "raw":
-            return {"anyOf": [self._build_dict(option["of_dict"]), {"type": "string"}]}
+        if option["type"] == "list":
+            return self._build_list(option)
+        if option["type"] == "dict":
+            return self._build_mapping(option)
+        if option["type"] == "raw":
+            return {"anyOf": [self._build_object(option["of_dict"]), {"type": "string"}]}
         if "choices" in option:
             return {"enum": list(option["choices"])}
         if "suggested" in option:
             return {"anyOf": [{"enum": option["suggested"]}, {"type": "string"}]}
-        return {"type": ["string", "integer"] if option.get("or_number") else _TYPES[kind]}
+        if option.get("or_number"):
+            return {"type": ["string", "integer"]}
+        return {"type": _JSON_TYPES[option["type"]]}
 
-    def _restrict_privileges(self, options: Options, words: tuple[str, ...]) -> Schema:
-        """Allow only the privileges of the type, if there is a single one."""
-        types = self._types[words]
-        typed: Schema = {"properties": {"on_type": {"enum": types}}, "required": ["on_type"]}
+    def _build_list(self, option: Option) -> Schema:
+        item = self._build_value({**option, "type": option["elements"]})
+        array = {"type": "array", "items": item}
+        if option.get("or_one"):
+            return {"anyOf": [item, array]}
+        return array
+
+    def _build_mapping(self, option: Option) -> Schema:
+        if "values" in option:
+            value = {"anyOf": [self._build_object(option["values"]), _NULL]}
+            return {"type": "object", "additionalProperties": value}
+        if option.get("settings"):
+            return {"type": "object", "additionalProperties": {"type": ["string", "number", "boolean", "null"]}}
+        return self._build_object(option["options"])
+
+    def _restrict_privileges(self, options: Options, allowed: tuple[str, ...]) -> Schema:
+        """Return a conditional schema that limits `privileges` for the object types that have exactly `allowed`."""
+        object_types = self._types_by_privileges[allowed]
         if "object" in options:
-            typed = {"properties": {"type": {"enum": types}}, "required": ["type"]}
-            typed = {"properties": {"object": typed}, "required": ["object"]}
-        known = ["ALL", "ALL PRIVILEGES", *words, *(alias for alias, word in self._aliases.items() if word in words)]
-        pattern = rf"^\s*(?:{'|'.join(map(_match_any_case, known))})\s*$"
-        word = {"pattern": pattern, "patternErrorMessage": f"A {types[0]} has {', '.join(words)}. ALL means all."}
-        return {"if": typed, "then": {"properties": {"privileges": {**word, "items": word}}}}
+            condition = _require_property("object", _require_property("type", {"enum": object_types}))
+        else:
+            condition = _require_property("on_type", {"enum": object_types})
+
+        aliases = [alias for alias, privilege in self._aliases.items() if privilege in allowed]
+        keywords = ["ALL", "ALL PRIVILEGES", *allowed, *aliases]
+        alternatives = "|".join(map(_build_keyword_pattern, keywords))
+        privilege = {
+            "pattern": rf"^\s*(?:{alternatives})\s*$",
+            "patternErrorMessage": f"Privileges for type {object_types[0]}: {', '.join(allowed)} or ALL.",
+        }
+        return {"if": condition, "then": {"properties": {"privileges": {**privilege, "items": privilege}}}}
 
 
-def _match_any_case(words: str) -> str:
-    """Return a pattern for words in any case, with any spaces between them."""
-    return "".join(r"\s+" if char == " " else f"[{char}{char.lower()}]" for char in words)
+def _require_property(name: str, schema: Schema) -> Schema:
+    return {"properties": {name: schema}, "required": [name]}
+
+
+def _build_keyword_pattern(keyword: str) -> str:
+    """Return a pattern that ignores case and the amount of whitespace. JSON Schema patterns have no flags."""
+    pattern = "".join(f"[{character}{character.lower()}]" for character in keyword)
+    return pattern.replace("[  ]", r"\s+")

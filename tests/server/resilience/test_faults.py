@@ -20,7 +20,9 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import transaction
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import connect
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import changes, options
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
@@ -33,7 +35,6 @@ from tests.support.interference import APP, TURN, holder, through_proxy
 from tests.support.passwords import KEY
 from tests.support.unit.arguments import as_arguments
 from tests.support.wire import Stop
-from tests.support.zygote import engine
 
 LONG = os.environ.get("FAULTS") == "long"
 #: Faults at random moments for each plan.
@@ -153,7 +154,6 @@ def test_fault_during_commit_applies_all_or_nothing(server: Cluster, runner: Run
 
 def test_plan_contains_every_change(db: Database) -> None:
     """If you add a kind of change or object, add it to the plan."""
-    changes, options, transaction = map(engine, ("model.changes", "model.options", "db.transaction"))
     plan = FaultPlan(db)
     plan.reset()
     manifest = {**plan.options}

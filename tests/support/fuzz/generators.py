@@ -45,7 +45,7 @@ ROLES = ("app", "app_owner", "reader", "legacy", "g1", "g2", 'Odd "Role"')
 
 #: Texts by what the spec expects. All other fields get any name.
 TEXTS: dict[str | None, tuple[str, ...]] = {
-    "duration": ["30m", "8h", "7d"],
+    "duration": ("30m", "8h", "7d"),
     "role": ROLES,
     "declared_role": ROLES,
     "grantee": (*ROLES, "PUBLIC", "public"),

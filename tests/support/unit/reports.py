@@ -62,7 +62,9 @@ def data_of(world: World, raw: dict[str, Any], *, database: str = "", **options:
     )
     name = database or state.server.database
     rows = render(collect_lines([run]), (), applied=False).changes
-    data = collect_report(run, chosen, policy, rows, check_mode=True, where=f"{name}@db.example.com:5432")
+    data: dict[str, Any] = collect_report(
+        run, chosen, policy, rows, check_mode=True, where=f"{name}@db.example.com:5432"
+    )
     data["server"]["database"] = name
     return data
 

@@ -99,7 +99,8 @@ class World:
         return self._roles[name].ref if name in self._roles else self.role(name)
 
     def oid(self, name: str) -> int:
-        return self.ref(name).oid
+        oid: int = self.ref(name).oid
+        return oid
 
     def member(
         self,

@@ -161,7 +161,8 @@ def run_pytest(session: nox.Session, *arguments: str, bin_directory: Path = DEV)
     pytest = bin_directory / "pytest"
     # The summary builds its rerun commands from the name of the suite.
     report = (f"--junitxml={RESULTS / session.name}.xml", "-o", f"junit_suite_name={os.path.relpath(pytest, ROOT)}")
-    session.run(pytest, "-q", *report, *arguments, *session.posargs, terminate_timeout=20)
+    options = ("-q", "--continue-on-collection-errors", *report)
+    session.run(pytest, *options, *arguments, *session.posargs, terminate_timeout=20)
 
 
 def prepare_servers(session: nox.Session, *versions: int) -> None:

@@ -3,15 +3,18 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-# Faults that the tests have to find. `python tools/mutants.py` seeds one at a time.
+# Bugs that the tests must catch. `make mutants` injects them one at a time.
 #
-# fault:    what a user would suffer
-# in:       the function, class or constant, as Class.method where it is one
-# replace:  a text that is there exactly once
-# with:     the fault
-# tests:    what finds it at the lowest level; if they no longer do, all tests are tried
+# fault:    the bug, as a user would experience it
+# in:       the function, class, constant or Class.method to change
+# replace:  text that occurs there exactly once
+# with:     the text that causes the bug
+# tests:    the lowest-level tests that catch it, separated by spaces
 #
-# Files are those in plugins/module_utils/_engine, then those in plugins.
+# File names are relative to plugins/module_utils/_engine, or else to plugins.
+
+# Test IDs cannot be wrapped.
+# yamllint disable rule:line-length
 
 model/policy.py:
   - fault: Roles that say nothing of inherit become NOINHERIT and lose what their groups may
@@ -42,6 +45,7 @@ common/text_checks.py:
     in: _EVALUATED
     replace: '|\A#jinja2:'
     with: ''
+    tests: tests/unit/plugins/module_utils/_engine/export/test_export_names.py
 
 common/secrets.py:
   - fault: The output shows a password with a quote in it as the server repeats it
@@ -308,6 +312,7 @@ planner/diff/schemas.py:
     in: find_schema_changes
     replace: find(desired.owner)
     with: find(desired.create_owner)
+    tests: tests/server/manifest/test_pgroles_files.py
 
 planner/diff/databases.py:
   - fault: A file for one database is applied to another one
@@ -891,3 +896,4 @@ planner/checks/permissions/hints.py:
     in: add_declarations
     replace: if declare
     with: if not declare
+    tests: tests/server/checks/test_hints.py

@@ -1,12 +1,12 @@
 ---
-name: Something is wrong
-description: A run did what it should not, did not do what it should, or failed without a reason that helps.
+name: Bug report
+description: Report an incorrect plan, an unexpected change or an unhelpful error.
 labels: [bug]
 body:
   - type: markdown
     attributes:
       value: >-
-        Something about security? Please report it in private, see SECURITY.md. Leave passwords, keys and real names of hosts out of what
+        Please report vulnerabilities privately, as described in SECURITY.md. Remove passwords, keys and real host names from anything
         you paste here.
   - type: textarea
     id: what
@@ -17,28 +17,28 @@ body:
   - type: textarea
     id: manifest
     attributes:
-      label: The smallest manifest or playbook that shows it
+      label: Minimal manifest or playbook
       render: yaml
     validations:
       required: true
   - type: textarea
     id: result
     attributes:
-      label: The result
-      description: With `-v`. Of a failure `msg`, `error_code` and `problems`; else `sql`, `withheld`, and the warnings.
+      label: Task output
+      description: Run with `-v`. For a failure, include `msg`, `error_code` and `problems`; otherwise `sql`, `skipped_changes` and any warnings.
       render: text
     validations:
       required: true
   - type: textarea
     id: database
     attributes:
-      label: What is in the database
-      description: SQL that makes the roles and objects in question, or the output of `\du`, `\dp` and `\ddp` for them.
+      label: Database state
+      description: SQL that creates the affected roles and objects, or the output of `\du`, `\dp` and `\ddp` for them.
       render: sql
   - type: input
     id: versions
     attributes:
       label: Versions
-      description: Of the collection, ansible-core, Python and psycopg where the module runs, PostgreSQL; the service, if it is one.
+      description: The collection, ansible-core, PostgreSQL (and the managed service, if any), and Python and psycopg on the host that runs the module.
     validations:
       required: true

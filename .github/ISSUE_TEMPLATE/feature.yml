@@ -1,19 +1,19 @@
 ---
-name: Something is missing
-description: What you would like to say in a manifest, or to learn from a run.
+name: Feature request
+description: Suggest a new manifest key, option or return value.
 labels: [feature]
 body:
   - type: textarea
     id: task
     attributes:
-      label: What do you have to achieve?
-      description: The task, not yet its solution. What is left out on purpose is in docs/what-changes.md#what-it-cannot-do.
+      label: What are you trying to do?
+      description: Describe the problem rather than a solution. Intentional limitations are listed in docs/what-changes.md.
     validations:
       required: true
   - type: textarea
     id: now
     attributes:
-      label: How do you do it now?
+      label: How do you do it today?
     validations:
       required: true
   - type: textarea

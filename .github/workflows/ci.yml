@@ -9,20 +9,20 @@ name: CI
     tags: ["*"]
   pull_request:
   schedule:
-    # Every version of PostgreSQL and ansible-core, at night.
+    # The nightly run covers every version of PostgreSQL and ansible-core.
     - cron: "17 1 * * *"
 permissions:
   contents: read
 jobs:
   checks:
-    name: Everything
+    name: Checks
     runs-on: ubuntu-24.04
     timeout-minutes: 350
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      # With these two, the oldest and the newest ansible-core are tested.
+      # The oldest ansible-core needs Python 3.12 or earlier, and the newest needs 3.13 or later.
       - uses: actions/setup-python@v5
         with:
           python-version: |
@@ -30,7 +30,7 @@ jobs:
             3.13
       - name: Run all checks
         run: ${{ github.event_name == 'schedule' && 'make test-all' || '.ci/run' }}
-      - name: Keep what the parts said
+      - name: Upload the session logs
         if: always()
         uses: actions/upload-artifact@v4
         with:

@@ -12,6 +12,7 @@ from __future__ import annotations
 import pickle
 import runpy
 import sys
+import zlib
 from collections.abc import Callable
 
 COLLECTION = "ansible_collections.pg_access.reconcile"
@@ -22,12 +23,13 @@ Patch = Callable[[], object]
 
 def encode_patch(patch: Patch | None) -> str:
     """Return a string from which another process can apply the patch."""
-    return pickle.dumps(patch).hex()
+    # Compressed, because Linux limits the length of a command-line argument to 128 kB.
+    return zlib.compress(pickle.dumps(patch)).hex()
 
 
 def apply_patch(encoded: str) -> None:
     """Call the patch that ``encode_patch`` encoded, if there is one."""
-    patch = pickle.loads(bytes.fromhex(encoded))  # noqa: S301
+    patch = pickle.loads(zlib.decompress(bytes.fromhex(encoded)))  # noqa: S301
     if patch is not None:
         patch()
 

@@ -63,9 +63,9 @@ tasks/argument_secrets.py:
 
 model/settings.py:
   - fault: Each run sets the same search_path again
-    in: _elements
-    replace: fold_name(plain.rstrip()) if folded else plain.rstrip()
-    with: plain.rstrip()
+    in: _split_list
+    replace: element = fold_name(element)
+    with: pass
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_what_the_catalog_holds_is_compared
 
 plugin_utils/_loading/foreign/pgroles.py:
@@ -78,8 +78,8 @@ plugin_utils/_loading/foreign/pgroles.py:
 model/memberships.py:
   - fault: On PostgreSQL 16 a run takes a role for one that it can act as, and fails halfway
     in: Memberships.find_direct_groups
-    replace: if counts is None
-    with: if counts is not None
+    replace: if follows is None
+    with: if follows is not None
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_from_16_on_each_membership_decides_for_itself
 
 catalog/objects.py:
@@ -504,7 +504,7 @@ model/session_settings.py:
     with: application_name = 'pinned'
     tests: tests/server/resilience/test_hostile_database.py::test_plan_and_apply_avoid_the_traps
   - fault: The owner of a database decides how well the passwords of superusers are protected
-    in: _FORGET_CHOICES
+    in: _RESET_USER_SETTINGS
     replace: "source IN ('database', "
     with: "source IN ("
     tests: tests/server/resilience/test_hostile_database.py::test_settings_of_the_database_are_ignored

@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from ..model.snapshot import Clause, RelationCall, RowPolicy, RowSecurity
+from ..model.code_use import Clause, RelationCall, RowPolicy, RowSecurity
 from .grants import Grants
 from .object_lookup import LocatedObject, ObjectLookup
 from .obstacles import NO_POLICY, Obstacle

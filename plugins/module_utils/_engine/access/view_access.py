@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Protocol
 
-from ..model.snapshot import ViewUse
+from ..model.code_use import ViewUse
 from .grants import Grants
 from .object_lookup import LocatedObject, ObjectLookup
 from .obstacles import Obstacle, measure_impact

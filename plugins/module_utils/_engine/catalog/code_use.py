@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 
 from ..common.driver import Connection, psycopg
 from ..db.queries import fetch
-from ..model.snapshot import Clause, CodeUse, ForeignKeyCheck, RelationCall, RowPolicy, RowSecurity, ViewUse
+from ..model.code_use import Clause, CodeUse, ForeignKeyCheck, RelationCall, RowPolicy, RowSecurity, ViewUse
 
 _Rows = Iterable[tuple[Any, ...]]
 

@@ -4,14 +4,16 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""ACLs, and the rules by which PostgreSQL changes them (its acl.c, whose functions are named here).
+"""Access control lists, and the rules by which PostgreSQL updates them.
 
-An example: o owns a table and granted SELECT to a with grant option, and a granted it to b. That makes two entries::
+Names in parentheses are the corresponding functions in PostgreSQL's ``src/backend/utils/adt/acl.c``.
+
+For example, if the owner o grants SELECT to a with grant option, and a grants it to b, the ACL gains two entries::
 
     {Entry(a, "SELECT", o): True, Entry(b, "SELECT", a): False}
 
-b's entry depends on a's: REVOKE refuses to take a's grant option ("dependent privileges exist"), or with CASCADE it
-removes b's entry as well. The owner needs no grant option, and a superuser acts as the owner.
+The second entry depends on the first. Revoking a's grant option fails with "dependent privileges exist" or, with
+CASCADE, also removes b's entry. The owner needs no grant option, and a superuser acts as the owner.
 """
 
 from __future__ import annotations
@@ -22,12 +24,12 @@ from typing import Callable, NamedTuple
 
 from ..common.privileges import KINDS, PUBLIC_OID
 
-#: A role and a privilege that it can grant to others.
+#: A role's OID and a privilege that it can grant to other roles.
 GrantOption = tuple[int, str]
 
 
 class Entry(NamedTuple):
-    """A privilege that a role holds, and who granted it. An ACL has each such entry once."""
+    """One privilege of one grantee from one grantor. Roles are OIDs."""
 
     grantee: int
     privilege: str
@@ -44,11 +46,11 @@ class Entry(NamedTuple):
         return self.grantor, self.privilege
 
 
-#: Entries, each with whether it includes the grant option; to be read, and to be changed.
+#: The entries of an ACL, each mapped to whether it includes the grant option.
 Entries = Mapping[Entry, bool]
 MutableEntries = dict[Entry, bool]
 
-#: Whether the first role has the privileges of the second (has_privs_of_role). Superusers have everybody's.
+#: Whether the first role has the privileges of the second (has_privs_of_role). True for any superuser.
 HasPrivs = Callable[[int, int], bool]
 
 
@@ -61,37 +63,39 @@ class Acl:
     _index: dict[int, dict[str, dict[int, bool]]] = field(default_factory=dict, compare=False, repr=False)
 
     def of(self, grantee: int) -> Mapping[str, Mapping[int, bool]]:
-        """Return a grantee's privileges, each with its grantors and whether they gave the grant option."""
+        """Return a grantee's privileges, each with its grantors and whether they included the grant option."""
         return self.grantees().get(grantee, {})
 
     def grantees(self) -> Mapping[int, Mapping[str, Mapping[int, bool]]]:
-        """Return every grantee's privileges as ``of`` does."""
+        """Return the result of ``of`` for every grantee."""
         if self.entries and not self._index:
-            for (grantee, privilege, grantor), option in sorted(self.entries.items()):
-                self._index.setdefault(grantee, {}).setdefault(privilege, {})[grantor] = option
+            for entry, option in sorted(self.entries.items()):
+                privileges = self._index.setdefault(entry.grantee, {})
+                grantors = privileges.setdefault(entry.privilege, {})
+                grantors[entry.grantor] = option
         return self._index
 
 
 def default_acl(kind: str, owner: int, version: int) -> Acl:
-    """Return the built-in ACL of a kind of object (acldefault): everything for the owner, and what PUBLIC gets.
+    """Return the built-in ACL of a new object on the given major version (acldefault).
 
-    The server cannot be asked, because the owner may be a role that the run creates.
+    This cannot be left to the server, because the owner may be a role that does not exist yet.
     """
-    entries = {Entry(owner, name, owner): False for name in KINDS[kind].privileges_on(version)}
-    entries.update({Entry(PUBLIC_OID, name, owner): False for name in KINDS[kind].public})
+    entries = {}
+    for privilege in KINDS[kind].privileges_on(version):
+        entries[Entry(owner, privilege, owner)] = False
+    for privilege in KINDS[kind].public:
+        entries[Entry(PUBLIC_OID, privilege, owner)] = False
     return Acl(entries, explicit=False)
 
 
-# ---- what statements do ----------------------------------------------------------------------------------------------
-
-
 def grant(entries: MutableEntries, entry: Entry, option: bool) -> None:
-    """Add an entry. One that has the grant option keeps it (aclupdate)."""
+    """Add an entry in place. An existing entry keeps its grant option (aclupdate)."""
     entries[entry] = option or entries.get(entry, False)
 
 
 def revoke(entries: MutableEntries, entry: Entry, *, option_only: bool = False) -> bool:
-    """Remove an entry, or only its grant option (aclupdate). Return whether a grant option is gone."""
+    """Remove an entry or its grant option in place, and return whether it had that option (aclupdate)."""
     had_option = entries.get(entry, False)
     if not option_only:
         entries.pop(entry, None)
@@ -101,34 +105,41 @@ def revoke(entries: MutableEntries, entry: Entry, *, option_only: bool = False) 
 
 
 def cascade(entries: MutableEntries, lost: GrantOption, owner: int, has_privs: HasPrivs) -> None:
-    """Remove what depends on a lost grant option, unless its role can still grant the privilege (recursive_revoke).
+    """Recursively remove the entries that depend on a revoked grant option, in place (recursive_revoke).
 
-    The same happens to roles that lose their grant option with that.
+    A grantor's entries remain if it can still grant the privilege by other means.
     """
     pending = [lost]
     while pending:
         option = pending.pop()
-        if not can_grant(entries, option, owner, has_privs):
-            for entry in [entry for entry in entries if entry.needs == option]:
-                if entries.pop(entry):
-                    pending.append(entry.gives)
+        if can_grant(entries, option, owner, has_privs):
+            continue
+        dependents = [entry for entry in entries if entry.needs == option]
+        for entry in dependents:
+            had_option = entries.pop(entry)
+            if had_option:
+                pending.append(entry.gives)
 
 
 def change_owner(entries: Entries, old: int, new: int) -> MutableEntries:
-    """Return the entries after ALTER ... OWNER TO: the new owner takes the old one's place (aclnewowner)."""
+    """Return the entries after ALTER ... OWNER TO, which substitutes the new owner for the old one (aclnewowner)."""
     changed: MutableEntries = {}
     for (grantee, privilege, grantor), option in entries.items():
-        grantee, grantor = (new if role == old else role for role in (grantee, grantor))
+        if grantee == old:
+            grantee = new
+        if grantor == old:
+            grantor = new
         grant(changed, Entry(grantee, privilege, grantor), option)
     return changed
 
 
 def drop_roles(entries: Entries, roles: Set[int]) -> MutableEntries:
-    """Return the entries that are left after DROP OWNED and DROP ROLE: none of these roles holds or granted them."""
-    return remove_entries(entries, {entry for entry in entries if roles & {entry.grantee, entry.grantor}})
-
-
-# ---- who can grant ---------------------------------------------------------------------------------------------------
+    """Return the entries that remain after DROP OWNED: those that none of the roles holds or has granted."""
+    remaining = {}
+    for entry, option in entries.items():
+        if entry.grantee not in roles and entry.grantor not in roles:
+            remaining[entry] = option
+    return remaining
 
 
 def find_grant_options(entries: Entries) -> set[GrantOption]:
@@ -137,19 +148,30 @@ def find_grant_options(entries: Entries) -> set[GrantOption]:
 
 
 def can_grant(entries: Entries, option: GrantOption, owner: int, has_privs: HasPrivs) -> bool:
-    """Return whether a role has the privileges of the owner, or of one that has the grant option (aclmask)."""
+    """Return whether a role has the privileges of the owner or of any holder of the grant option (aclmask)."""
     role, privilege = option
-    return has_privs(role, owner) or any(
-        name == privilege and has_privs(role, holder) for holder, name in find_grant_options(entries)
-    )
+    if has_privs(role, owner):
+        return True
+    for holder, held_privilege in find_grant_options(entries):
+        if held_privilege == privilege and has_privs(role, holder):
+            return True
+    return False
 
 
 def select_best_grantor(
     role: int, inherited: Iterable[int], privileges: Iterable[str], options: Container[GrantOption], owner: int
 ) -> int:
-    """Return the role that PostgreSQL records as the grantor of a role's GRANT.
+    """Return the role that PostgreSQL records as the grantor of a GRANT (select_best_grantor).
 
-    It is the first of the ``inherited`` roles, the role itself being one, that is the owner or can grant everything.
+    Args:
+        role: The role that runs the statement.
+        inherited: The roles whose privileges it has, starting with itself.
+        privileges: The privileges to grant.
+        options: The grant options on the object.
+        owner: The object's owner.
+
+    Returns:
+        The first inherited role that is the owner or can grant all the privileges. If there is none, ``role``.
     """
     for grantor in inherited:
         if grantor == owner or all((grantor, privilege) in options for privilege in privileges):
@@ -158,47 +180,58 @@ def select_best_grantor(
 
 
 def is_circular(entries: Entries, new: Entry, owner: int, has_privs: HasPrivs) -> bool:
-    """Return whether a grantor has its grant option only through the role that it grants one to (check_circularity)."""
+    """Return whether an entry's grantor owes its own grant option to the grantee (check_circularity)."""
     others = remove_grantee(entries, new.grantee)
     cascade(others, new.gives, owner, has_privs)
     return not can_grant(others, new.needs, owner, has_privs)
 
 
 def find_options_above(entries: Entries, option: GrantOption, owner: int) -> set[GrantOption]:
-    """Return a grant option and all that it depends on, directly or not. The owner needs none."""
-    above, pending = {option}, [option]
+    """Return a grant option and all those that it depends on, directly or indirectly."""
+    found = {option}
+    pending = [option]
     while pending:
         held = pending.pop()
-        needed = {
-            e.needs for e, with_option in entries.items() if with_option and e.gives == held and e.grantor != owner
-        }
-        pending += needed - above
-        above |= needed
-    return above
+        for entry, with_option in entries.items():
+            if not with_option or entry.gives != held or entry.grantor == owner:
+                continue
+            if entry.needs not in found:
+                found.add(entry.needs)
+                pending.append(entry.needs)
+    return found
 
 
 def measure_depths(entries: Entries, owner: int, options: Iterable[GrantOption] = ()) -> Mapping[GrantOption, int]:
-    """Return how many grants lie between the owner and each grant option.
+    """Return the length of the shortest chain of grants from the owner to each grant option.
 
-    Revokes run from the greatest depth to the smallest, so that nothing depends on what they remove. ``options``: for a
-    column, those that its table gives.
+    Revocations run in order of decreasing depth, so that no remaining entry depends on the one being removed.
+
+    Args:
+        entries: The ACL.
+        owner: The object's owner.
+        options: For a column, the grant options on its table. They have a depth of 1.
     """
-    depths: dict[GrantOption, int] = {}
     with_option = [entry for entry, option in entries.items() if option]
-    nearest = {entry.gives for entry in with_option if entry.grantor == owner}.union(options)
-    depth = 0
-    while nearest:
+    level = set(options)
+    for entry in with_option:
+        if entry.grantor == owner:
+            level.add(entry.gives)
+
+    depths: dict[GrantOption, int] = {}
+    depth = 1
+    while level:
+        depths.update(dict.fromkeys(level, depth))
+        next_level = set()
+        for entry in with_option:
+            if entry.needs in level and entry.gives not in depths:
+                next_level.add(entry.gives)
+        level = next_level
         depth += 1
-        depths.update(dict.fromkeys(nearest, depth))
-        nearest = {entry.gives for entry in with_option if entry.needs in nearest} - depths.keys()
     return depths
 
 
-# ---- comparing -------------------------------------------------------------------------------------------------------
-
-
 def remove_entries(entries: Entries, removed: Container[Entry]) -> MutableEntries:
-    """Return a copy of the entries without some of them."""
+    """Return a copy of the entries without those in ``removed``."""
     return {entry: option for entry, option in entries.items() if entry not in removed}
 
 
@@ -208,7 +241,7 @@ def remove_grantee(entries: Entries, grantee: int) -> MutableEntries:
 
 
 def merge_grantors(owner: int, entries: Entries) -> MutableEntries:
-    """Return what every role holds, as if the owner had granted it all."""
+    """Return each grantee's privileges as if the owner had granted all of them."""
     merged: MutableEntries = {}
     for entry, option in entries.items():
         grant(merged, entry._replace(grantor=owner), option)
@@ -216,5 +249,9 @@ def merge_grantors(owner: int, entries: Entries) -> MutableEntries:
 
 
 def find_missing(wanted: Entries, entries: Entries) -> MutableEntries:
-    """Return the wanted entries that are not there, or not with the grant option that they should have."""
-    return {e: option for e, option in wanted.items() if e not in entries or (option and not entries[e])}
+    """Return the wanted entries that are absent, or that lack a wanted grant option."""
+    missing = {}
+    for entry, option in wanted.items():
+        if entry not in entries or (option and not entries[entry]):
+            missing[entry] = option
+    return missing

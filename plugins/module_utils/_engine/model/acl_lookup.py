@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Look up the ACL of one object or column. The state has groups of objects with equal ACLs."""
+"""Look up the ACL of a single object or column in a snapshot, which stores objects grouped by ACL."""
 
 from __future__ import annotations
 
@@ -12,42 +12,48 @@ import json
 from collections.abc import Iterator
 
 from .acl import Acl
-from .snapshot import ObjectGroup, ObjectList, Snapshot
+from .snapshot import Database, ObjectGroup, ObjectList, Schema, Snapshot
 
 
-def list_shared_groups(state: Snapshot) -> list[ObjectGroup]:
-    """Return the objects outside schemas as groups of one object each."""
-
-    def group_one(kind: str, oid: int, name: str, owner: int, acl: Acl) -> ObjectGroup:
-        return ObjectGroup(kind, None, owner, acl, ObjectList(1, json.dumps([[oid, name]])))
-
-    return [
-        *(group_one("schema", s.oid, s.name, s.owner, s.acl) for s in state.schemas.values()),
-        *(group_one("database", d.oid, d.name, d.owner, d.acl) for d in state.databases.values()),
-        *state.named,
-    ]
+def list_shared_groups(snapshot: Snapshot) -> list[ObjectGroup]:
+    """Return the schemas, databases and other objects outside schemas, in one group each."""
+    groups = []
+    for schema in snapshot.schemas.values():
+        groups.append(_make_group("schema", schema))
+    for database in snapshot.databases.values():
+        groups.append(_make_group("database", database))
+    groups.extend(snapshot.named)
+    return groups
 
 
-def select_groups(state: Snapshot, kind: str) -> Iterator[ObjectGroup]:
-    """Return the groups of one kind of object."""
-    for group in (*list_shared_groups(state), *state.groups):
+def _make_group(kind: str, item: Schema | Database) -> ObjectGroup:
+    members = ObjectList(1, json.dumps([[item.oid, item.name]]))
+    return ObjectGroup(kind, None, item.owner, item.acl, members)
+
+
+def select_groups(snapshot: Snapshot, kind: str) -> Iterator[ObjectGroup]:
+    """Yield the groups of one kind of object."""
+    for group in (*list_shared_groups(snapshot), *snapshot.groups):
         if group.kind == kind:
             yield group
 
 
 class AclLookup:
-    """Finds ACLs by object and column. The groups of a kind are decoded only when one of its objects is asked for."""
+    """An index of ACLs by object and column. The groups of each kind are decoded on first use."""
 
-    def __init__(self, state: Snapshot) -> None:
-        self._state = state
-        self._known: dict[str, dict[tuple[int, str | None], Acl]] = {}
+    def __init__(self, snapshot: Snapshot) -> None:
+        self._snapshot = snapshot
+        self._by_kind: dict[str, dict[tuple[int, str | None], Acl]] = {}
 
     def of(self, kind: str, oid: int, column: str | None = None) -> Acl:
-        """Return the ACL of an object or of one of its columns; an empty one if the catalog has none."""
-        if kind not in self._known:
-            self._known[kind] = {
-                (item.oid, group.column): group.acl
-                for group in select_groups(self._state, kind)
-                for item in group.members.objects()
-            }
-        return self._known[kind].get((oid, column)) or Acl()
+        """Return the ACL of an object or of one of its columns. It is empty if the snapshot has none."""
+        if kind not in self._by_kind:
+            self._by_kind[kind] = self._build_index(kind)
+        return self._by_kind[kind].get((oid, column)) or Acl()
+
+    def _build_index(self, kind: str) -> dict[tuple[int, str | None], Acl]:
+        index = {}
+        for group in select_groups(self._snapshot, kind):
+            for item in group.members.objects():
+                index[item.oid, group.column] = group.acl
+        return index

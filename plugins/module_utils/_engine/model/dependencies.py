@@ -4,9 +4,9 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Describe what depends on roles, and what REASSIGN OWNED and DROP OWNED do with it.
+"""The objects that depend on roles, and how REASSIGN OWNED and DROP OWNED treat them.
 
-pg_shdepend lists the dependencies of all databases of the cluster. Objects of other databases can only be counted.
+``pg_shdepend`` lists dependencies in every database of the cluster, but objects in other databases can only be counted.
 """
 
 from __future__ import annotations
@@ -31,16 +31,22 @@ ObjectAddress = tuple[str, int, int]
 #: The values of pg_shdepend.deptype for roles.
 INITIAL_ACL, OWNER, ACL, POLICY = "i", "o", "a", "r"
 
-#: Kinds of code that PostgreSQL runs by itself as the owner of a table.
+#: The values of ``OwnedCode.kind`` whose code PostgreSQL runs automatically as the owner of a table.
 AUTOMATIC = frozenset({"automatically called function", "automatically checked domain", "partition", "table"})
 
 
 @dataclass(frozen=True)
 class Dependency:
-    """Objects of one catalog and one database that depend on a role in the same way (``deptype``).
+    """The objects of one catalog and one database that have the same type of dependency on a role.
 
-    ``database`` is None for shared objects. In other databases than the connected one there is only a ``count``.
-    ``objects``: OIDs and column numbers. ``labels``: their descriptions.
+    Attributes:
+        role: The role's OID.
+        deptype: The value of ``pg_shdepend.deptype``.
+        catalog: The name of the objects' system catalog.
+        database: The name of their database, or None for shared objects.
+        count: The number of objects.
+        objects: The OID and column number of each. Empty for other databases than the connected one.
+        labels: The description of each.
     """
 
     role: int
@@ -59,7 +65,9 @@ class Dependency:
     @property
     def is_dropped(self) -> bool:
         """Whether DROP OWNED removes the dependency. It keeps databases, tablespaces and subscriptions."""
-        return self.deptype != OWNER or (self.database is not None and self.catalog != "pg_subscription")
+        if self.deptype != OWNER:
+            return True
+        return self.database is not None and self.catalog != "pg_subscription"
 
     def describe(self) -> Iterator[tuple[ObjectAddress, str]]:
         """Yield the address and the description of each object."""
@@ -68,34 +76,53 @@ class Dependency:
 
 
 def group_by_role(dependencies: Iterable[Dependency]) -> defaultdict[int, list[Dependency]]:
-    """Group dependencies by role."""
+    """Group dependencies by role OID. Roles without any map to an empty list."""
     return defaultdict(list, group_by(dependencies, lambda dependency: dependency.role))
 
 
-def find_destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool) -> tuple[tuple[str, ...], int, str]:
-    """Return what DROP OWNED destroys of a role's objects in one database: the names, the number, and a hash of
-    all objects if they are too many for a comment in the statement.
+class DestroyedObjects(NamedTuple):
+    """The objects that DROP OWNED drops.
 
-    ``reassigned``: REASSIGN OWNED runs first, which leaves only user mappings.
+    Attributes:
+        labels: Their descriptions.
+        total: Their number.
+        hash: A hash of their addresses if a comment in the statement cannot name them all, otherwise an empty string.
     """
-    destroyed = [
-        dependency
-        for dependency in dependencies
-        if dependency.deptype == OWNER
-        and dependency.is_dropped
-        and dependency.catalog != "pg_default_acl"
-        and not (reassigned and dependency.is_reassigned)
-    ]
-    objects = [described for dependency in destroyed for described in dependency.describe()]
-    addresses = sorted(address for address, _label in objects)
-    mark = hashlib.sha256(repr(addresses).encode()).hexdigest()[:12] if len(objects) > MAX_LISTED_NAMES else ""
-    return tuple(label for _address, label in objects), len(objects), mark
+
+    labels: tuple[str, ...]
+    total: int
+    hash: str
+
+
+def find_destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool) -> DestroyedObjects:
+    """Return the objects that DROP OWNED drops for one role in one database.
+
+    Args:
+        dependencies: The role's dependencies in that database.
+        reassigned: Whether REASSIGN OWNED runs first, which leaves only user mappings to drop.
+    """
+    addresses = []
+    labels = []
+    for dependency in dependencies:
+        if dependency.deptype != OWNER or not dependency.is_dropped or dependency.catalog == "pg_default_acl":
+            continue
+        if reassigned and dependency.is_reassigned:
+            continue
+        for address, label in dependency.describe():
+            addresses.append(address)
+            labels.append(label)
+    digest = ""
+    if len(labels) > MAX_LISTED_NAMES:
+        digest = hashlib.sha256(repr(sorted(addresses)).encode()).hexdigest()[:12]
+    return DestroyedObjects(tuple(labels), len(labels), digest)
 
 
 class AclGroup(NamedTuple):
-    """Objects of one catalog and owner whose ACLs are equal, in the connected database or shared.
+    """Objects in the connected database, or shared ones, that have the same catalog, owner and ACL.
 
-    ``acl`` has only the entries that these roles have or granted. ``objects``: OID, column number and column name.
+    Attributes:
+        acl: Only the entries that the roles to drop hold or have granted.
+        objects: The OID, column number and column name of each object.
     """
 
     catalog: str
@@ -105,7 +132,7 @@ class AclGroup(NamedTuple):
 
 
 class DefaultAclKey(NamedTuple):
-    """What identifies a row of pg_default_acl. ``schema`` is None for the owner's global default privileges."""
+    """The key of a row in ``pg_default_acl``. ``schema`` is None for the owner's global default privileges."""
 
     owner: int
     schema: str | None
@@ -121,8 +148,9 @@ class Wrapper(NamedTuple):
 
 
 class ServerSubscription(NamedTuple):
-    """A subscription of a role that connects through a foreign server (PostgreSQL 19). Its owner, or PUBLIC, needs a
-    user mapping there. ``mapped``: the roles that have one.
+    """A role's subscription that connects through a foreign server (PostgreSQL 19 and later).
+
+    Its owner or PUBLIC needs a user mapping for that server. ``mapped`` holds the OIDs of the roles that have one.
     """
 
     role: int
@@ -132,12 +160,17 @@ class ServerSubscription(NamedTuple):
 
 
 class OwnedCode(NamedTuple):
-    """Objects of a role in one schema that run code with their owner's rights, and that the same roles can use.
+    """A role's objects in one schema that run code as their owner and are usable by the same roles.
 
-    ``sort`` is what they are called; empty for other routines, which these may call. ``opens``: the privileges that let
-    others do more than the owner has agreed to: EXECUTE on a SECURITY DEFINER routine, SELECT on a view of what the
-    owner cannot read. ``rows``: who can use them; for AUTOMATIC kinds who wrote them, or can change them at any time.
-    None if only the owner's own statements run them. ``objects``: OID, name, and a hash of what they do.
+    Attributes:
+        role: The owner's OID.
+        kind: The kind of object, as messages name it. Empty for other routines, which such objects may call.
+        schema: The name of the schema.
+        elevating_privileges: The privileges that let other roles do more than the owner has agreed to: EXECUTE on a
+            SECURITY DEFINER routine, or SELECT on a view of relations that the owner cannot read.
+        rows: The ACL entries of the roles that can use the objects. For ``AUTOMATIC`` kinds, those of the roles that
+            wrote the code or can replace it. None if only the owner's own statements run it.
+        objects: The OID, the name and a hash of the definition of each object.
     """
 
     role: int
@@ -180,31 +213,41 @@ class DependentObject(NamedTuple):
 
 @dataclass(frozen=True)
 class RoleDependencies:
-    """What depends on some roles, and what dropping them needs. Mappings are by the role's OID."""
+    """Everything that affects dropping a set of roles. Mappings are keyed by role OID unless stated otherwise.
+
+    Attributes:
+        dependencies: The roles' rows in ``pg_shdepend``, grouped.
+        acls: The ACLs in which they appear.
+        default_acls: The rows of ``pg_default_acl`` among the dependencies, by the row's OID.
+        policies: The policies that name no other role, as ``policy on table``. DROP OWNED drops them.
+        policy_owners: All policies that name the role, each preceded by the OID of its table's owner.
+        sessions: The number of open sessions in the cluster.
+        first_sessions: The first few of these sessions.
+        closed_databases: The databases that do not allow connections.
+        schemas: The schemas on which a new owner of the role's objects needs CREATE.
+        superuser_objects: The publications and subscriptions that only a superuser can reassign.
+        wrappers: The foreign-data wrappers of the roles' servers.
+        server_subscriptions: The roles' subscriptions that connect through a foreign server.
+        dependents: The number of objects that would block DROP OWNED or be dropped although another role owns them,
+            and the first few of them.
+        reassign_locks: The number of relations that REASSIGN OWNED locks.
+        drop_locks: The number of objects that DROP OWNED locks and drops.
+        code: The roles' objects that run code as their owner.
+    """
 
     dependencies: tuple[Dependency, ...] = ()
     acls: tuple[AclGroup, ...] = ()
-    #: The rows of pg_default_acl among the dependencies, by OID.
     default_acls: Mapping[int, DefaultAclKey] = field(default_factory=dict)
-    #: The policies that name no other roles, as ``policy on table``: DROP OWNED deletes them.
     policies: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
-    #: All policies that name a role, each with the owner of its table.
     policy_owners: Mapping[int, tuple[tuple[int, str], ...]] = field(default_factory=dict)
-    #: The number of open sessions in the whole cluster, and descriptions of the first ones.
     sessions: Mapping[int, int] = field(default_factory=dict)
     first_sessions: Mapping[int, tuple[OpenSession, ...]] = field(default_factory=dict)
-    #: Databases that allow no connections.
     closed_databases: frozenset[str] = frozenset()
-    #: The schemas in which a new owner of the role's objects needs CREATE.
     schemas: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
-    #: Publications and subscriptions that only a superuser can give to another owner.
     superuser_objects: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     wrappers: tuple[Wrapper, ...] = ()
     server_subscriptions: tuple[ServerSubscription, ...] = ()
-    #: What keeps DROP OWNED from destroying the role's objects, or would be destroyed although another role owns it:
-    #: the number, and the first descriptions.
     dependents: Mapping[int, tuple[int, tuple[DependentObject, ...]]] = field(default_factory=dict)
-    #: How many relations REASSIGN OWNED locks, and how many objects DROP OWNED destroys and locks.
     reassign_locks: Mapping[int, int] = field(default_factory=dict)
     drop_locks: Mapping[int, int] = field(default_factory=dict)
     code: tuple[OwnedCode, ...] = ()

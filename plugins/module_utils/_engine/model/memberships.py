@@ -4,10 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Follow role memberships: which groups a role reaches, and who can grant them (acl.c in PostgreSQL).
+"""Traverse the graph of role memberships.
 
-A superuser needs no membership for any of this. Callers must check for that themselves, as
-``planner/checks/permissions/authority.py`` does.
+Names in parentheses are the corresponding functions in PostgreSQL's ``src/backend/utils/adt/acl.c``. Unlike those, the
+functions here make no exception for superusers, so callers must check that attribute themselves.
 """
 
 from __future__ import annotations
@@ -24,8 +24,11 @@ DATABASE_OWNER = "pg_database_owner"
 
 
 class MembershipChain(NamedTuple):
-    """How a role comes to what another one holds. ``path``: the groups on the way, that one last. ``set_role``: the
-    group that a session has to set first, None if the role inherits them all.
+    """A chain of memberships through which one role can use the privileges of another.
+
+    Attributes:
+        path: The OIDs of the groups in the chain, ending with the other role.
+        set_role: The group that a session must first SET ROLE to, or None if the whole chain is inherited.
     """
 
     path: tuple[int, ...] = ()
@@ -33,53 +36,60 @@ class MembershipChain(NamedTuple):
 
 
 class Memberships:
-    """The memberships of a state. Roles are OIDs.
+    """The membership graph of a snapshot. Roles are OIDs.
 
-    ``by`` says which memberships count: ``inherit`` for those that give the member the group's privileges, ``set`` for
-    those that allow SET ROLE to the group, ``member`` for all.
+    The ``by`` argument of some methods selects the memberships to follow: ``inherit`` for those that pass on
+    privileges, ``set`` for those that allow SET ROLE, or ``member`` for all.
     """
 
-    def __init__(self, state: Snapshot) -> None:
-        self._state = state
+    def __init__(self, snapshot: Snapshot) -> None:
+        self._state = snapshot
         self._rows: dict[int, list[Membership]] = defaultdict(list)
         self._admin_rows: dict[tuple[int, int], list[Membership]] = defaultdict(list)
-        for row in state.memberships:
+        self._reached: dict[tuple[int, str], dict[int, int]] = {}
+        for row in snapshot.memberships:
             self._rows[row.member].append(row)
             if row.admin:
                 self._admin_rows[row.member, row.group].append(row)
-        database_owner = state.role_oid(DATABASE_OWNER)
+        database_owner = snapshot.role_oid(DATABASE_OWNER)
         if database_owner is not None:
-            # The only membership without a row in pg_auth_members.
-            options = (True, True) if state.server.version >= 16 else (None, None)
-            owner = state.database.owner
-            self._rows[owner].append(Membership(database_owner, owner, BOOTSTRAP_OID, False, *options))
-        self._reached: dict[tuple[int, str], dict[int, int]] = {}
+            # This is the only membership that has no row in pg_auth_members.
+            implicit = Membership(database_owner, snapshot.database.owner, BOOTSTRAP_OID, admin=False)
+            if snapshot.server.version >= 16:
+                implicit = implicit.with_options({"inherit": True, "set": True})
+            self._rows[implicit.member].append(implicit)
 
     def find_inherited(self, role: int) -> Set[int]:
         """Return the roles whose privileges a role has: itself, then its groups, nearest first (has_privs_of_role)."""
         return self._reach(role, "inherit").keys()
 
     def find_settable(self, role: int) -> Set[int]:
-        """Return the roles that a session of this role can SET ROLE to, itself included (member_can_set_role)."""
+        """Return the roles that a session of this role can SET ROLE to, including itself (member_can_set_role)."""
         return self._reach(role, "set").keys()
 
     def find_groups(self, role: int) -> Set[int]:
-        """Return the role and all groups that it is a member of, directly or through others (is_member_of_role)."""
+        """Return the role and all groups that it is a direct or indirect member of (is_member_of_role)."""
         return self._reach(role, "member").keys()
 
     def find_chains(self, role: int) -> dict[int, MembershipChain]:
-        """Return whose privileges a role has, itself included, or has after SET ROLE, with the shortest way to each."""
-        found = {group: MembershipChain(path) for group, path in self.find_paths(role, "inherit").items()}
-        for other, path in self.find_paths(role, "set").items():
-            if other not in found:
-                for group, further in self.find_paths(other, "inherit").items():
-                    found.setdefault(group, MembershipChain(path + further, other))
-        return found
+        """Return a chain to each role whose privileges a role can use, including itself.
+
+        Inherited chains take precedence over those that need SET ROLE.
+        """
+        chains = {}
+        for group, path in self.find_paths(role, "inherit").items():
+            chains[group] = MembershipChain(path)
+        for target, path in self.find_paths(role, "set").items():
+            if target in chains:
+                continue
+            for group, remainder in self.find_paths(target, "inherit").items():
+                chains.setdefault(group, MembershipChain(path + remainder, set_role=target))
+        return chains
 
     def find_reached(self, role: int) -> tuple[Set[int], Set[int]]:
-        """Return whose privileges a role has, itself included, and whose it has at least after SET ROLE.
+        """Return the roles whose privileges a role inherits, and those whose privileges it can use with SET ROLE too.
 
-        Much faster than find_ways() in long chains of groups, because it keeps no paths.
+        Both sets include the role itself. On long chains this is much faster than ``find_chains``, which builds paths.
         """
         inherited = self.find_inherited(role)
         reached = set(inherited)
@@ -89,43 +99,58 @@ class Memberships:
         return inherited, reached
 
     def find_self_grantable(self, role: int) -> set[int]:
-        """Return the groups that a role can grant itself, one after the other, because it has ADMIN OPTION on them.
+        """Return the groups that a role can grant to itself, in any number of steps.
 
-        Until PostgreSQL 15, CREATEROLE is enough. No role can grant itself a superuser.
+        Each step requires ADMIN OPTION or, before PostgreSQL 16, CREATEROLE. Neither suffices to grant a superuser.
         """
-        roles = self._state.roles
         found: set[int] = set()
         pending = [role]
-        for taken in pending:
-            if self._state.server.version < 16 and any(roles[other].createrole for other in self.find_settable(taken)):
-                return {
-                    other.oid for other in roles.values() if not other.superuser and other.name != DATABASE_OWNER
-                } - {role}
-            new = {group for other in self.find_reached(taken)[1] for group in self.find_administered(other)}
-            new = {group for group in new - {role, *found} if not roles[group].superuser}
-            found |= new
-            pending += sorted(new)
+        for acquired in pending:
+            if self._can_grant_any_group(acquired):
+                return self._find_ordinary_roles() - {role}
+            _inherited, usable = self.find_reached(acquired)
+            administered: set[int] = set()
+            for other in usable:
+                administered |= self.find_administered(other)
+            for group in sorted(administered - found - {role}):
+                if not self._state.roles[group].superuser:
+                    found.add(group)
+                    pending.append(group)
+        return found
+
+    def _can_grant_any_group(self, role: int) -> bool:
+        if self._state.server.version >= 16:
+            return False
+        return any(self._state.roles[other].createrole for other in self.find_settable(role))
+
+    def _find_ordinary_roles(self) -> set[int]:
+        """Return the roles that CREATEROLE could grant before PostgreSQL 16."""
+        found = set()
+        for role in self._state.roles.values():
+            if not role.superuser and role.name != DATABASE_OWNER:
+                found.add(role.oid)
         return found
 
     def find_paths(self, role: int, by: str) -> dict[int, tuple[int, ...]]:
-        """Return each group that a role reaches with the shortest path there: the groups on the way, that one last.
+        """Return the shortest path to each group that a role reaches.
 
-        The role itself is among them, with an empty path.
+        A path lists the groups along it, ending with its destination. The role itself has an empty path.
         """
-        paths: dict[int, tuple[int, ...]] = {}
+        paths: dict[int, tuple[int, ...]] = {role: ()}
         for group, member in self._reach(role, by).items():
-            paths[group] = () if group == role else (*paths[member], group)
+            if group != role:
+                paths[group] = (*paths[member], group)
         return paths
 
     def find_direct_groups(self, role: int, by: str) -> list[int]:
-        """Return the groups of a role's own memberships. A group occurs once for each grantor."""
+        """Return the groups that a role is a direct member of. A group appears once per grantor."""
         groups: list[int] = []
         for row in self._rows[role]:
-            counts = True if by == "member" else getattr(row, by)
-            if counts is None:
-                # Before PostgreSQL 16 a role inherits all its groups or none, and can SET ROLE to each.
-                counts = by == "set" or self._state.roles[role].inherit
-            if counts:
+            follows = by == "member" or getattr(row, by)
+            if follows is None:
+                # Before PostgreSQL 16, a role inherits from all of its groups or from none, and can SET ROLE to each.
+                follows = by == "set" or self._state.roles[role].inherit
+            if follows:
                 groups.append(row.group)
         return groups
 
@@ -134,41 +159,53 @@ class Memberships:
         return {row.group for row in self._rows[role] if row.admin}
 
     def find_best_admin(self, role: int, group: int) -> int | None:
-        """Return in whose name a role grants a group, or None if it cannot (select_best_admin).
+        """Return the grantor that PostgreSQL records when a role grants a group (select_best_admin).
 
-        That is the role itself if it has ADMIN OPTION, else the nearest group that has it and that the role inherits.
-        The bootstrap superuser needs none.
+        This is the nearest inherited role with ADMIN OPTION, starting with the role itself, or None if there is none.
+        The bootstrap superuser needs no ADMIN OPTION.
         """
         if role == BOOTSTRAP_OID:
             return role
-        return next((member for member in self.find_inherited(role) if self.find_admin_rows(member, group)), None)
+        for candidate in self.find_inherited(role):
+            if self.find_admin_rows(candidate, group):
+                return candidate
+        return None
 
     def find_admin_rows(self, role: int, group: int) -> list[Membership]:
-        """Return the rows that give a role itself ADMIN OPTION on a group, one for each grantor."""
+        """Return the rows that grant a role itself ADMIN OPTION on a group, one per grantor."""
         return self._admin_rows.get((role, group), [])
 
     def _reach(self, role: int, by: str) -> dict[int, int]:
-        """Return the role and all groups that it reaches, nearest first, each with the member that led there."""
-        if (role, by) not in self._reached:
-            reached = {role: role}
-            pending = [role]
-            for member in pending:
-                for group in self.find_direct_groups(member, by):
-                    if group not in reached:
-                        reached[group] = member
-                        pending.append(group)
-            self._reached[role, by] = reached
-        return self._reached[role, by]
+        """Return the role and its groups in breadth-first order, each mapped to its predecessor."""
+        cached = self._reached.get((role, by))
+        if cached is not None:
+            return cached
+        reached = {role: role}
+        pending = [role]
+        for member in pending:
+            for group in self.find_direct_groups(member, by):
+                if group not in reached:
+                    reached[group] = member
+                    pending.append(group)
+        self._reached[role, by] = reached
+        return reached
 
 
-def find_inheriting(state: Snapshot, groups: Set[int]) -> set[int]:
-    """Return these roles and all that inherit their privileges, over any number of steps."""
+def find_inheriting(snapshot: Snapshot, groups: Set[int]) -> set[int]:
+    """Return the given roles and all roles that inherit their privileges, directly or indirectly."""
     members: dict[int, list[int]] = defaultdict(list)
-    for row in state.memberships:
-        member = state.roles.get(row.member)
-        if member is not None and (member.inherit if row.inherit is None else row.inherit):
+    for row in snapshot.memberships:
+        member = snapshot.roles.get(row.member)
+        if member is None:
+            continue
+        inherits = row.inherit
+        if inherits is None:
+            inherits = member.inherit
+        if inherits:
             members[row.group].append(row.member)
-    found, pending = set(groups), list(groups)
+
+    found = set(groups)
+    pending = list(groups)
     while pending:
         new = set(members[pending.pop()]) - found
         found |= new
@@ -177,10 +214,10 @@ def find_inheriting(state: Snapshot, groups: Set[int]) -> set[int]:
 
 
 def find_admins(rows: Collection[Membership]) -> dict[tuple[int, int], int]:
-    """Return who has ADMIN OPTION, as group and role, each with its distance from the bootstrap superuser.
+    """Return the distance of each ADMIN OPTION from the bootstrap superuser, by group and holder.
 
-    ADMIN OPTION begins with the bootstrap superuser, and each role can give it to others. If postgres gave it on g to
-    a, and a to b, the result is ``{(g, postgres): 0, (g, a): 1, (g, b): 2}``.
+    Every chain of grants starts at the bootstrap superuser. If postgres granted ADMIN OPTION on g to a, and a
+    granted it to b, the result is ``{(g, postgres): 0, (g, a): 1, (g, b): 2}``.
     """
     granted: dict[tuple[int, int], list[int]] = defaultdict(list)
     for row in rows:

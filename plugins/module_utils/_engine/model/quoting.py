@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compose SQL with quoted names, and write it as text that a person can read safely."""
+"""Compose SQL with quoted identifiers, and render it as text that is safe to display."""
 
 from __future__ import annotations
 
@@ -19,81 +19,99 @@ from .snapshot import RoleRef
 
 
 def quote(part: Any) -> Any:
-    """Return a name, a role, or a sequence of them with commas in between as SQL. Composed SQL stays as it is."""
+    """Return SQL for an identifier, a ``RoleRef``, or a comma-separated sequence of them.
+
+    SQL that is already composed is returned unchanged.
+    """
     if isinstance(part, sql.Composable):
         return part
     if isinstance(part, str):
         return sql.Identifier(part)
     if isinstance(part, RoleRef):
-        return sql.SQL("PUBLIC") if part.oid == PUBLIC_OID else sql.Identifier(part.name)
-    return sql.SQL(", ").join([quote(item) for item in part])
+        if part.oid == PUBLIC_OID:
+            return sql.SQL("PUBLIC")
+        return sql.Identifier(part.name)
+    return sql.SQL(", ").join(map(quote, part))
 
 
 def quote_setting(name: str) -> Any:
-    """Return the name of a setting as SQL. Its parts are quoted one by one: PostgreSQL cuts a name after 63 bytes."""
+    """Return a parameter name with each component quoted separately, since identifiers are truncated to 63 bytes."""
     return sql.Identifier(*name.split("."))
 
 
 def compose(statement: str, *parts: Any) -> Any:
-    """Return a statement with ``parts`` in place of its braces, quoted as ``quote`` does."""
+    """Return a statement with each ``{}`` replaced by the result of ``quote`` for the corresponding part."""
     return sql.SQL(statement).format(*map(quote, parts))
 
 
 def to_text(composed: Any) -> str:
     """Return composed SQL as text.
 
-    Characters in names and values that are invisible, or that change the direction of the text, become escapes: a
-    person reads the text before approving it, and psql and terminals may print it.
+    Invisible and bidirectional control characters in identifiers and literals are escaped, because a reviewer approves
+    this text and terminals display it.
 
-    Raises UnicodeEncodeError if a name is not valid UTF-8.
+    Raises:
+        UnicodeEncodeError: A name is not valid UTF-8.
     """
     plain = str(composed.as_string(None))
-    return plain if is_visible(plain) else "".join(_escape(part) for part in _split(composed))
+    if is_visible(plain):
+        return plain
+    return "".join(map(_escape, _flatten(composed)))
 
 
-def _split(composed: Any) -> Iterator[Any]:
+def _flatten(composed: Any) -> Iterator[Any]:
     if isinstance(composed, sql.Composed):
         for part in composed:
-            yield from _split(part)
+            yield from _flatten(part)
     else:
         yield composed
 
 
 def _escape(part: Any) -> str:
+    """Return the text of one identifier, literal or SQL fragment, with escapes where they are needed."""
     plain = str(part.as_string(None))
     if isinstance(part, sql.SQL) or is_visible(plain):
         return plain
     if isinstance(part, sql.Identifier):
         return re.sub('"(?:[^"]|"")*"', lambda match: _escape_name(match[0]), plain)
-    # psycopg writes E, and doubles backslashes, only if there is one.
-    start, _quote, rest = plain.partition("'")
-    return (start or "E") + "'" + escape_invisible(rest)
+    # psycopg adds the E prefix, and doubles backslashes, only if the literal contains a backslash.
+    prefix, _quote, rest = plain.partition("'")
+    return (prefix or "E") + "'" + escape_invisible(rest)
 
 
-def _escape_name(quoted: str, more: str = "") -> str:
-    """Return a quoted name with escapes for invisible characters, and for ``more`` characters."""
-    if is_visible(quoted) and not set(more) & set(quoted):
+def _escape_name(quoted: str, also: str = "") -> str:
+    """Return a quoted identifier with Unicode escapes for invisible characters and for those in ``also``."""
+    if is_visible(quoted) and set(also).isdisjoint(quoted):
         return quoted
-    characters = quoted.replace("\\", "\\\\")
-    return "U&" + "".join(
-        char if is_visible(char) and char not in more else _escape_character(char) for char in characters
-    )
+    escaped = "U&"
+    for char in quoted.replace("\\", "\\\\"):
+        if is_visible(char) and char not in also:
+            escaped += char
+        else:
+            escaped += _escape_character(char)
+    return escaped
 
 
 def _escape_character(char: str) -> str:
-    number = ord(char)
-    return f"\\{number:04X}" if number < 0x10000 else f"\\+{number:06X}"
+    code_point = ord(char)
+    if code_point < 0x10000:
+        return f"\\{code_point:04X}"
+    return f"\\+{code_point:06X}"
 
 
-def make_comment(words: str) -> Any:
-    """Return a comment to put into a statement. Names in it cannot end the comment."""
-    # Comments nest in PostgreSQL, so an opening mark counts as well.
-    return sql.SQL("/* {} */").format(sql.SQL(words.replace("*/", "* /").replace("/*", "/ *")))
+def make_comment(text: str) -> Any:
+    """Return an SQL block comment that no name in ``text`` can break out of."""
+    # Block comments nest in PostgreSQL, so opening delimiters must be defused too.
+    safe = text.replace("*/", "* /").replace("/*", "/ *")
+    return sql.SQL("/* {} */").format(sql.SQL(safe))
 
 
 def make_database_comment(name: str) -> Any:
-    """Return a comment that says in which database a statement runs, and that spells the name exactly."""
-    # A name with such a mark could end the comment, or nest another one in it.
-    more = "*" if "*/" in name or "/*" in name else ""
-    quoted = _escape_name(str(sql.Identifier(name).as_string(None)), more)
-    return sql.SQL("/* in database {} */").format(sql.SQL(quoted))
+    """Return a comment with the exact name of the database in which a statement runs."""
+    quoted = str(sql.Identifier(name).as_string(None))
+    if "*/" in name or "/*" in name:
+        # An unescaped delimiter would end the comment or open a nested one.
+        escaped = _escape_name(quoted, also="*")
+    else:
+        escaped = _escape_name(quoted)
+    return sql.SQL("/* in database {} */").format(sql.SQL(escaped))

@@ -4,15 +4,16 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Settings of roles (ALTER ROLE ... SET): names and values as a manifest writes them, and as the catalog holds them.
+"""Convert role settings (ALTER ROLE ... SET) between their form in a manifest and their form in the catalog.
 
-A value is a tuple of texts: one for each element of a list that the server quotes, else exactly one. An empty tuple is
-an empty list, which ALTER ROLE ... SET ... TO NULL stores from PostgreSQL 19 on.
+A value is a tuple of strings. For a list whose elements the server quotes, it has one string per element, and otherwise
+exactly one. An empty tuple is an empty list, which PostgreSQL 19 and later store for ``SET ... TO NULL``.
 """
 
 from __future__ import annotations
 
 import re
+import string
 from collections.abc import Sequence
 
 from ..common.formatting import show_value
@@ -20,124 +21,151 @@ from ..common.text_checks import InvalidValue, check_name, check_text
 
 Value = tuple[str, ...]
 
-#: Lists of names. The server quotes their elements one by one (GUC_LIST_QUOTE in guc_tables.c) and folds those without
-#: quotes to lower case (SplitIdentifierString).
+_ASCII_LOWERCASE = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
+
+#: Lists of identifiers. The server quotes each element (GUC_LIST_QUOTE in guc_tables.c), and folds unquoted ones to
+#: lowercase (SplitIdentifierString).
 _NAME_LISTS = frozenset({"search_path", "temp_tablespaces"})
 
-#: Lists of words that the server keeps as they were written (GUC_LIST_INPUT alone), as far as a role can have them.
+#: The lists that a role can set and that the server stores verbatim (GUC_LIST_INPUT without GUC_LIST_QUOTE).
 WORD_LISTS = frozenset(
     {
         "datestyle",
         "createrole_self_grant",
         "restrict_nonsystem_relation_kind",
         "wal_consistency_checking",
-        "log_min_messages",  # from PostgreSQL 19 on; one word before
+        "log_min_messages",  # A single word before PostgreSQL 19.
         "plpgsql.extra_errors",
         "plpgsql.extra_warnings",
     }
 )
 
-#: What PostgreSQL takes as a part of a parameter's name: any character beyond ASCII counts as a letter.
-#: Python takes 8 ms to compile a range up to the last character.
+#: One component of a parameter name. PostgreSQL treats every non-ASCII character as a letter. The negated class avoids
+#: a range up to the last code point, which takes 8 ms to compile.
 _WORD = re.compile(r"(?:[A-Za-z_]|[^\x00-\x7f])(?:[\w$]|[^\x00-\x7f])*", re.ASCII)
+
+#: One list element, either quoted or plain, and the comma or end of string that follows it.
 _ELEMENT = re.compile(r'\s*(?:"((?:[^"]|"")*)"|([^\s",][^,]*)|)\s*(,|\Z)')
 
 
 def fold_name(name: str) -> str:
-    """A parameter's name as PostgreSQL compares it: it folds no more than ASCII."""
-    return "".join(char.lower() if char.isascii() else char for char in name)
+    """Return a name with its ASCII letters in lowercase, which is how PostgreSQL compares parameter names."""
+    return name.translate(_ASCII_LOWERCASE)
 
 
 def parse_parameter_name(text: str) -> str:
-    """A parameter's name, folded. An extension's has parts, each as long as a name may be."""
+    """Validate a parameter name and return it case-folded.
+
+    Raises:
+        InvalidValue: One of its dot-separated components is not a valid identifier.
+    """
     for word in text.split("."):
         if not _WORD.fullmatch(word):
-            raise InvalidValue(f"{show_value(text)} is not a parameter's name")
+            raise InvalidValue(f"{show_value(text)} is not a valid parameter name")
         check_name(word)
     return fold_name(text)
 
 
 def is_custom(name: str) -> bool:
-    """Whether the name has a class, as the parameters of extensions have: no server has to know it."""
+    """Return whether a name is that of a custom parameter, which can be set even if the server does not know it."""
     return "." in name
 
 
 def is_quoted_list(name: str) -> bool:
-    """Whether the server quotes the elements one by one. No function tells, and extensions cannot have such lists.
+    """Return whether the server quotes each element of a parameter's value. Extensions cannot define such lists.
 
-    Minor releases bring new lists of libraries, so these are known by their names: output_plugin_libraries is one.
+    Lists of libraries are recognized by their suffix, because minor releases add new ones, such as
+    ``output_plugin_libraries``.
     """
-    return name in _NAME_LISTS or (name.endswith("_libraries") and not is_custom(name))
+    if name in _NAME_LISTS:
+        return True
+    return name.endswith("_libraries") and not is_custom(name)
 
 
 def parse_declared_value(name: str, text: str) -> Value:
-    """A value as the manifest writes it. Elements of a list are literal, in double quotes where they need them."""
+    """Parse a value from a manifest. List elements are case-sensitive, and may be enclosed in double quotes.
+
+    Raises:
+        InvalidValue: The value is not valid for the parameter.
+    """
     check_text(text)
     if not is_quoted_list(name):
         return (text,)
-    elements = _elements(name, text, folded=False)
-    if "" in elements and (len(elements) > 1 or name not in _NAME_LISTS):
-        raise InvalidValue(f"{show_value(text)} has an empty element: leave it out, or the whole setting")
+    elements = _split_list(name, text, folded=False)
+    if elements is None:
+        raise InvalidValue(f"{show_value(text)} is not a list of comma-separated, optionally double-quoted elements")
+    is_empty_name_list = elements == ("",) and name in _NAME_LISTS
+    if "" in elements and not is_empty_name_list:
+        raise InvalidValue(f"{show_value(text)} has an empty element")
     return elements
 
 
-def _elements(name: str, text: str, *, folded: bool) -> Value:
+def _split_list(name: str, text: str, *, folded: bool) -> Value | None:
+    """Return the elements of a list, or None if it is malformed. With ``folded``, unquoted ones are case-folded."""
     if not text.strip():
-        # An empty name among names leads nowhere, and every version stores it. An empty library would end each login.
-        return ("",) if name in _NAME_LISTS else ()
-    found: list[str] = []
+        # Every version can store an empty identifier, which matches nothing. An empty library name would break logins.
+        if name in _NAME_LISTS:
+            return ("",)
+        return ()
+    elements = []
     position = 0
     while True:
         match = _ELEMENT.match(text, position)
-        if match is None or (match.group(1) is None and match.group(2) is None):
-            raise InvalidValue(
-                f"{show_value(text)} is not a list: elements stand between commas, in double quotes where needed"
-            )
-        quoted, plain, end = match.groups()
+        if match is None:
+            return None
+        quoted, plain, comma = match.groups()
         if quoted is not None:
-            found.append(quoted.replace('""', '"'))
+            element = quoted.replace('""', '"')
+        elif plain is not None:
+            element = plain.rstrip()
+            if folded:
+                element = fold_name(element)
         else:
-            found.append(fold_name(plain.rstrip()) if folded else plain.rstrip())
-        if not end:
-            return tuple(found)
+            return None
+        elements.append(element)
+        if not comma:
+            return tuple(elements)
         position = match.end()
 
 
+def _split_stored_list(name: str, stored: str) -> Value | None:
+    # SET ... FROM CURRENT stores a list as the configuration file spelled it, so unquoted names can be in any case.
+    return _split_list(name, stored, folded=name in _NAME_LISTS)
+
+
 def matches_stored_value(name: str, stored: str, wanted: Sequence[str]) -> bool:
-    """Whether what the catalog holds for a setting is this value. Only lists can be written in several ways."""
+    """Return whether the value in the catalog is equivalent to ``wanted``. Only lists have several spellings."""
     name = fold_name(name)
     if name in WORD_LISTS:
-        return _words(stored) == _words(wanted[0])
-    if not is_quoted_list(name):
-        return tuple(wanted) == (stored,)
-    try:
-        # FROM CURRENT stores a list as the configuration file had it, unquoted names in any case.
-        return _elements(name, stored, folded=name in _NAME_LISTS) == tuple(wanted)
-    except InvalidValue:
-        return False
+        return _split_words(stored) == _split_words(wanted[0])
+    if is_quoted_list(name):
+        return _split_stored_list(name, stored) == tuple(wanted)
+    return tuple(wanted) == (stored,)
 
 
 def parse_stored_value(name: str, stored: str) -> Value:
-    """The value that the catalog holds for a setting, as ALTER ROLE ... SET takes it."""
+    """Return a value from the catalog in the form that restores it. A malformed list counts as one element."""
     name = fold_name(name)
-    if not is_quoted_list(name):
-        return (stored,)
-    try:
-        return _elements(name, stored, folded=name in _NAME_LISTS)
-    except InvalidValue:
-        return (stored,)
+    if is_quoted_list(name):
+        elements = _split_stored_list(name, stored)
+        if elements is not None:
+            return elements
+    return (stored,)
 
 
-def _words(text: str) -> list[str]:
+def _split_words(text: str) -> list[str]:
     return [fold_name(word.strip()) for word in text.split(",")]
 
 
 def format_value(name: str, value: Sequence[str]) -> str:
-    """A value as one text, the way the manifest writes it."""
+    """Return a value as a manifest would spell it."""
     if not is_quoted_list(fold_name(name)):
         return value[0]
-    return ", ".join(_quoted(element) for element in value)
+    return ", ".join(map(_quote_element, value))
 
 
-def _quoted(element: str) -> str:
-    return element if re.fullmatch("[a-z_][a-z0-9_]*", element) else '"{}"'.format(element.replace('"', '""'))
+def _quote_element(element: str) -> str:
+    if re.fullmatch("[a-z_][a-z0-9_]*", element):
+        return element
+    escaped = element.replace('"', '""')
+    return f'"{escaped}"'

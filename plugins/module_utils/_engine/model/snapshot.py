@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Hold what the inspection reads from the catalog, as plain data joined by OID."""
+"""The contents of the system catalogs at one point in time, as immutable data linked by OID."""
 
 from __future__ import annotations
 
@@ -18,11 +18,12 @@ from typing import NamedTuple
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID
 from ..common.timestamps import EPOCH, INFINITY, Timestamp
 from .acl import Acl
+from .code_use import CodeUse
 from .dependencies import OpenSession, RoleDependencies
 
 
 class RoleRef(NamedTuple):
-    """A role by OID and name. Roles that the run will create have negative OIDs."""
+    """A role's OID and name. Roles that the plan creates have negative OIDs."""
 
     oid: int
     name: str
@@ -34,9 +35,11 @@ PUBLIC_REF = RoleRef(PUBLIC_OID, "PUBLIC")
 
 @dataclass(frozen=True)
 class Role:
-    """A row of pg_roles. NULL in ``valid_until`` becomes ``infinity``, which means the same.
+    """A row of ``pg_roles``.
 
-    ``config``: the settings for all databases.
+    Attributes:
+        valid_until: The password's expiry. NULL is stored as the equivalent ``infinity``.
+        config: The role's settings for all databases.
     """
 
     oid: int
@@ -58,13 +61,13 @@ class Role:
         return RoleRef(self.oid, self.name)
 
 
-#: The options of a membership. Before PostgreSQL 16 there is only the first.
+#: The options of a membership. Only the first exists before PostgreSQL 16.
 MEMBERSHIP_OPTIONS = ("admin", "inherit", "set")
 
 
 @dataclass(frozen=True)
 class Membership:
-    """A row of pg_auth_members. Before PostgreSQL 16, ``inherit`` and ``set`` are None."""
+    """A row of ``pg_auth_members``, with roles as OIDs. ``inherit`` and ``set`` are None before PostgreSQL 16."""
 
     group: int
     member: int
@@ -75,26 +78,29 @@ class Membership:
 
     @property
     def key(self) -> tuple[int, int, int | None]:
-        """What identifies the row: group, member and, from PostgreSQL 16 on, grantor."""
-        return self.group, self.member, None if self.inherit is None else self.grantor
+        """The row's unique key: the group, the member and, on PostgreSQL 16 and later, the grantor."""
+        if self.inherit is None:
+            return self.group, self.member, None
+        return self.group, self.member, self.grantor
 
     @property
     def options(self) -> frozenset[str]:
-        """The options that the row gives."""
+        """The names of the options that are true."""
         return frozenset(name for name in MEMBERSHIP_OPTIONS if getattr(self, name))
 
     @property
     def automatic(self) -> bool:
-        """Whether the row looks like the one that PostgreSQL 16 gives the creator of a role."""
-        return self.grantor == BOOTSTRAP_OID and self.admin and self.inherit is False and self.set is False
+        """Whether the row looks like the one that PostgreSQL 16 and later grant to the creator of a role."""
+        has_only_admin = self.admin and self.inherit is False and self.set is False
+        return has_only_admin and self.grantor == BOOTSTRAP_OID
 
     @property
     def self_granted(self) -> bool:
-        """Whether the member granted this to itself, as ``createrole_self_grant`` does (PostgreSQL 16)."""
+        """Whether the member is its own grantor, as with ``createrole_self_grant`` (PostgreSQL 16 and later)."""
         return self.inherit is not None and self.grantor == self.member
 
     def with_options(self, options: Mapping[str, bool]) -> Membership:
-        """Return the row after a GRANT or REVOKE of some options."""
+        """Return the row with the given options granted or revoked."""
         return replace(
             self,
             admin=options.get("admin", self.admin),
@@ -104,8 +110,11 @@ class Membership:
 
 
 class Object(NamedTuple):
-    """An object. Only routines have ``arguments``: their input types, as GRANT takes them. ``overloaded``: the schema
-    has another routine of this name.
+    """A database object that has an ACL.
+
+    Attributes:
+        arguments: A routine's input types, as GRANT expects them. None for other objects.
+        overloaded: Whether the schema has another routine of the same name.
     """
 
     oid: int
@@ -115,15 +124,19 @@ class Object(NamedTuple):
 
     @property
     def label(self) -> str:
-        """The name as in the manifest, without the schema."""
-        return self.name if self.arguments is None else f"{self.name}({self.arguments})"
+        """The unqualified name as a manifest spells it."""
+        if self.arguments is None:
+            return self.name
+        return f"{self.name}({self.arguments})"
 
 
 @dataclass(frozen=True)
 class ObjectList:
-    """The objects of a group. They are only decoded if the plan has to name them.
+    """The objects of an ``ObjectGroup``. They are decoded on first use, because most plans never name them.
 
-    ``text`` is JSON: a list of [oid, name] or [oid, name, arguments], or names by OID.
+    Attributes:
+        count: The number of objects.
+        text: A JSON array of the fields of each ``Object``, or a JSON object that maps OIDs to names.
     """
 
     count: int
@@ -132,7 +145,7 @@ class ObjectList:
 
     @classmethod
     def of(cls, objects: Iterable[Object]) -> ObjectList:
-        """Make members of decoded objects."""
+        """Return a list of objects that are already decoded."""
         decoded = sorted(objects)
         return cls(len(decoded), "", decoded)
 
@@ -148,10 +161,16 @@ class ObjectList:
 
 @dataclass(frozen=True)
 class ObjectGroup:
-    """Objects of one schema and kind with the same owner and the same ACL.
+    """Objects of one schema and kind that have the same owner and ACL.
 
-    ``schema``: an OID, None for kinds outside schemas. ``column``: the name of the column that the ACL is for, None if
-    it is for the objects. ``extension``: whether the objects belong to an extension.
+    Attributes:
+        kind: A key of ``KINDS``.
+        schema: The schema's OID, or None for kinds outside schemas.
+        owner: The owner's OID.
+        acl: The shared ACL.
+        members: The objects.
+        extension: Whether they belong to an extension.
+        column: The column that the ACL applies to, or None for the objects themselves.
     """
 
     kind: str
@@ -165,7 +184,7 @@ class ObjectGroup:
 
 @dataclass(frozen=True)
 class Schema:
-    """A row of pg_namespace. Schemas that the run will create have negative OIDs."""
+    """A row of ``pg_namespace``. Schemas that the plan creates have negative OIDs."""
 
     oid: int
     name: str
@@ -175,7 +194,7 @@ class Schema:
 
 @dataclass(frozen=True)
 class Database:
-    """A row of pg_database."""
+    """A row of ``pg_database``."""
 
     oid: int
     name: str
@@ -185,7 +204,7 @@ class Database:
 
 @dataclass(frozen=True)
 class DefaultAcl:
-    """A row of pg_default_acl. ``schema``: an OID, None for default privileges in all schemas."""
+    """A row of ``pg_default_acl``. ``schema`` is an OID, or None for the owner's global default privileges."""
 
     owner: int
     schema: int | None
@@ -194,10 +213,16 @@ class DefaultAcl:
 
 
 class Trigger(NamedTuple):
-    """A trigger whose function belongs to another role (the ``author``) than its table.
+    """A trigger whose function and table have different owners.
 
-    ``rows``: grantee, privilege and grantor of each entry in the table's ACL. ``drop``: the statement that drops the
-    trigger.
+    Attributes:
+        author: The OID of the function's owner.
+        function: The function's name.
+        table: The table's OID.
+        schema: The OID of the table's schema.
+        owner: The OID of the table's owner.
+        rows: The grantee, privilege and grantor of each entry in the table's ACL.
+        drop: The statement that drops the trigger.
     """
 
     author: int
@@ -209,101 +234,13 @@ class Trigger(NamedTuple):
     drop: str
 
 
-class ViewUse(NamedTuple):
-    """What a view uses. It acts with the rights of its owner, or with ``security_invoker`` with those of its user.
-
-    ``schema``: its OID. ``updatable``: bits as pg_relation_is_updatable() returns them, without and with triggers.
-    ``relations``: all that its query and rules mention: OID, the schema's OID, and the columns. ``instead``: the bits
-    of the commands that an INSTEAD trigger or rule handles. ``sources``: the columns that its query reads, by relation.
-    """
-
-    view: int
-    schema: int
-    security_invoker: bool
-    updatable: tuple[int, int]
-    relations: tuple[tuple[int, int, tuple[str, ...]], ...]
-    instead: int = 0
-    sources: Mapping[int, tuple[str, ...]] = {}
-
-
-class Clause(NamedTuple):
-    """The USING or WITH CHECK expression of a policy, with the functions that it calls and the columns that it reads
-    from other relations.
-    """
-
-    always_true: bool
-    functions: tuple[int, ...]
-    relations: Mapping[int, tuple[str, ...]]
-
-
-class RowPolicy(NamedTuple):
-    """A row of pg_policy. As in PostgreSQL, ``check`` falls back to ``using``."""
-
-    name: str
-    commands: tuple[str, ...]
-    permissive: bool
-    roles: tuple[int, ...]
-    using: Clause | None
-    check: Clause | None
-
-
-class RowSecurity(NamedTuple):
-    """The policies of a table that has row security enabled. ``forced``: they also apply to its owner."""
-
-    forced: bool
-    policies: tuple[RowPolicy, ...]
-
-
-class ForeignKeyCheck(NamedTuple):
-    """The table that a foreign key queries, and the name of the constraint."""
-
-    queried: int
-    name: str
-
-
-class RelationCall(NamedTuple):
-    """A function that a relation's own definition calls.
-
-    Attributes:
-        function: The OID of the function.
-        caller_type: The type of the calling object, such as ``constraint``, ``index`` or ``partition_key``.
-        caller_name: Its name, or None for a partition key.
-    """
-
-    function: int
-    caller_type: str
-    caller_name: str | None
-
-
-class CodeUse(NamedTuple):
-    """What code in the database uses, by OID.
-
-    Attributes:
-        views: All views.
-        trigger_functions: Functions that only triggers call.
-        referenced: Functions and relations that stored expressions use, which takes no USAGE on their schemas.
-        relation_calls: By relation and privilege, each function that the statement calls, and what calls it.
-        function_calls: By function, each function that it calls, and whether it does so as its owner.
-        foreign_keys: By table and privilege, the checks that the statement runs.
-        row_security: By table.
-        parents: By table, each table that it inherits from, and whether it is a partition of that table.
-    """
-
-    views: tuple[ViewUse, ...] = ()
-    trigger_functions: frozenset[int] = frozenset()
-    referenced: frozenset[int] = frozenset()
-    relation_calls: Mapping[tuple[int, str], list[RelationCall]] = {}
-    function_calls: Mapping[int, list[tuple[int, bool]]] = {}
-    foreign_keys: Mapping[tuple[int, str], list[ForeignKeyCheck]] = {}
-    row_security: Mapping[int, RowSecurity] = {}
-    parents: Mapping[int, list[tuple[int, bool]]] = {}
-
-
 @dataclass(frozen=True)
 class Setting:
-    """A parameter that the server knows, with its context in pg_settings.
+    """A configuration parameter that the server recognizes.
 
-    ``granted``: whether the admin login has SET on it (PostgreSQL 15).
+    Attributes:
+        context: Its context in ``pg_settings``.
+        granted: Whether the admin login has the SET privilege on it (PostgreSQL 15 and later).
     """
 
     name: str
@@ -311,17 +248,19 @@ class Setting:
     granted: bool = False
 
 
-#: How many locks a run takes on catalogs (measured). Each session keeps about max_locks_per_transaction of them outside
-#: the table.
+#: The measured number of locks that a run takes on system catalogs. A session keeps about max_locks_per_transaction
+#: of them outside the shared lock table.
 _CATALOG_LOCKS = 140
 
 
 class LockTable(NamedTuple):
-    """The size of the server's lock table: ``each`` (max_locks_per_transaction) times ``transactions`` (max_connections
-    + max_prepared_transactions).
+    """The size of the server's shared lock table.
 
-    ``processes``: how many processes of the server itself also have locks in it. Before PostgreSQL 19 it is None, and
-    the table can grow.
+    Attributes:
+        per_transaction: The value of ``max_locks_per_transaction``.
+        transactions: The sum of ``max_connections`` and ``max_prepared_transactions``.
+        processes: The number of background processes that also have space in it. None before PostgreSQL 19, where the
+            table can grow.
     """
 
     per_transaction: int = 64
@@ -330,28 +269,44 @@ class LockTable(NamedTuple):
 
     @property
     def locks(self) -> int:
+        """The nominal number of locks that the table holds."""
         return self.per_transaction * self.transactions
 
     @property
     def capacity(self) -> int:
-        """The most locks that fit into the table. If it can grow, more may fit."""
+        """The number of locks available to a plan. A table that can grow may hold more."""
         if self.processes is None:
             return 2 * self.locks
-        own = max(0, _CATALOG_LOCKS - self.per_transaction)
-        return self.per_transaction * (self.transactions + self.processes) - own
+        size = self.per_transaction * (self.transactions + self.processes)
+        catalog_locks = max(0, _CATALOG_LOCKS - self.per_transaction)
+        return size - catalog_locks
 
 
-#: The minor releases of November 2026: since then REASSIGN OWNED asks for all that ALTER ... OWNER TO asks for
-#: (CVE-2026-120146), and DROP OWNED changes policies only on tables of which the admin login has the owner's privileges
-#: (CVE-2026-116311).
+#: The minor releases of November 2026, by major version. Since then, REASSIGN OWNED requires the same privileges as
+#: ALTER ... OWNER TO (CVE-2026-120146), and DROP OWNED changes a table's policies only for a role that has the
+#: privileges of the table's owner (CVE-2026-116311).
 _CHECKS_OWNERSHIP = {14: 25, 15: 20, 16: 16, 17: 12, 18: 7}
 
 
 @dataclass(frozen=True)
 class Server:
-    """The server and the session. ``version``: the major version.
+    """Facts about the server and the session.
 
-    ``clock``: when the transaction began. ``process``: the process ID of the session.
+    Attributes:
+        version: The major version.
+        full_version: The version string, such as ``17.2``.
+        database: The name of the connected database.
+        database_oid: Its OID.
+        system_identifier: The cluster's system identifier, or an empty string if the login may not read it.
+        in_recovery: Whether the server is a standby.
+        session_user: The OID of the login.
+        current_user: The OID of the role that statements run as.
+        clock: When the transaction began.
+        process: The process ID of the session.
+        self_grant: The options in ``createrole_self_grant`` (PostgreSQL 16 and later).
+        audit_role: The value of ``pgaudit.role``. Its privileges select what pgaudit logs and grant no access.
+        synchronous: Whether COMMIT waits for standbys, and the login can see which ones are connected.
+        lock_table: The size of the shared lock table.
     """
 
     version: int
@@ -364,26 +319,26 @@ class Server:
     current_user: int
     clock: datetime = EPOCH
     process: int = 0
-    #: The options in createrole_self_grant (PostgreSQL 16): ``inherit`` and ``set``.
     self_grant: frozenset[str] = frozenset()
-    #: What the role in ``pgaudit.role`` is granted gives it no access: it says what the extension pgaudit logs.
     audit_role: str | None = None
-    #: Whether a COMMIT waits for standbys, and the login can see which ones are there.
     synchronous: bool = False
     lock_table: LockTable = field(default_factory=LockTable)
 
     @property
     def checks_ownership(self) -> bool:
-        """Whether REASSIGN OWNED and DROP OWNED check the same rights as statements for single objects."""
-        minor = re.match(r"\d+\.(\d+)", self.full_version)
-        return int(minor.group(1) if minor else 0) >= _CHECKS_OWNERSHIP.get(self.version, 0)
+        """Whether REASSIGN OWNED and DROP OWNED require the same privileges as the statements for single objects."""
+        minor = 0  # Prereleases have no minor version.
+        match = re.match(r"\d+\.(\d+)", self.full_version)
+        if match:
+            minor = int(match.group(1))
+        return minor >= _CHECKS_OWNERSHIP.get(self.version, 0)
 
 
 class Identity(NamedTuple):
-    """Where a connection leads.
+    """The cluster, database and session of a connection.
 
     Attributes:
-        system_identifier: That of the cluster, or an empty string if the login may not read it.
+        system_identifier: The cluster's system identifier, or an empty string if the login may not read it.
         database: The name of the database on the server.
         database_oid: Its OID.
         process: The process ID of the session.
@@ -399,7 +354,7 @@ class Identity(NamedTuple):
 
 @dataclass(frozen=True)
 class PasswordFacts:
-    """What the run knows about passwords.
+    """The stored passwords, and the server settings that determine how new ones are sent.
 
     Attributes:
         fingerprints: See ``Records.fingerprints``.
@@ -431,7 +386,29 @@ class Uninspected:
 
 @dataclass(frozen=True)
 class Snapshot:
-    """What an inspection has read. ``schemas`` has all schemas, ``groups`` only the objects of inspected ones."""
+    """The roles, memberships and ACLs that a run has read, or that it predicts after some of its changes.
+
+    Attributes:
+        server: Facts about the server and the session.
+        roles: All roles, by OID.
+        memberships: All memberships.
+        schemas: All schemas, by OID.
+        databases: The connected database and those that the manifest names, by OID.
+        groups: The objects in the inspected schemas.
+        named: The objects outside schemas that entries name, other than schemas and databases, in one group each.
+        default_acls: The default privileges.
+        triggers: The triggers whose function has a different owner than their table.
+        code_use: Indirect access. It is read only for a nonempty plan or to explain access.
+        column_counts: The number of columns by table OID, only for tables that have or gain a column ACL.
+        passwords: The stored passwords and related settings.
+        settings: The server's parameters by lowercase name, if the manifest declares settings. An unrecognized custom
+            parameter appears, with the context ``custom``, only if SET on it is granted.
+        stray_sessions: The sessions whose role no longer exists.
+        role_dependencies: The dependencies of the roles that the run may drop.
+        other_databases: Snapshots of the other databases in which these roles have dependencies, by name.
+        unreadable_databases: The reason for each such database that could not be read, by name.
+        uninspected: Privileges outside the managed schemas. They are read only if the run reports them.
+    """
 
     server: Server
     roles: Mapping[int, Role]
@@ -439,49 +416,46 @@ class Snapshot:
     schemas: Mapping[int, Schema]
     databases: Mapping[int, Database]
     groups: tuple[ObjectGroup, ...] = ()
-    #: Objects outside schemas that rules name, one group each. Schemas and databases have their own fields.
     named: tuple[ObjectGroup, ...] = ()
     default_acls: tuple[DefaultAcl, ...] = ()
     triggers: tuple[Trigger, ...] = ()
-    #: Only read if a plan changes something, or for an explanation.
     code_use: CodeUse = field(default_factory=CodeUse)
-    #: How many columns tables have, by OID. Only those are here of which a column has or gets an ACL.
     column_counts: Mapping[int, int] = field(default_factory=dict)
     passwords: PasswordFacts = field(default_factory=PasswordFacts)
-    #: The server's parameters by their names in lower case; empty if the manifest declares no settings. Unknown ones
-    #: with a dot in their names are only here if SET on them is granted. Their context is ``custom``.
     settings: Mapping[str, Setting] = field(default_factory=dict)
-    #: Sessions whose role no longer exists.
     stray_sessions: tuple[OpenSession, ...] = ()
-    #: What belongs to the roles that the run may drop.
     role_dependencies: RoleDependencies = field(default_factory=RoleDependencies)
-    #: The states of other databases in which these roles own something, by name; and why others could not be read.
     other_databases: Mapping[str, Snapshot] = field(default_factory=dict)
     unreadable_databases: Mapping[str, str] = field(default_factory=dict)
-    #: Only read if the run reports undeclared privileges outside managed schemas.
     uninspected: Uninspected | None = None
     _names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
     _schema_names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
 
     def role_oid(self, name: str) -> int | None:
-        """Return the OID of a role, or None."""
-        if not self._names and self.roles:
-            self._names.update((role.name, role.oid) for role in self.roles.values())
+        """Return the OID of the role with this name, or None if there is none."""
+        if not self._names:
+            for role in self.roles.values():
+                self._names[role.name] = role.oid
         return self._names.get(name)
 
     def schema_named(self, name: str) -> Schema | None:
-        """Return the schema with this name, or None."""
-        if not self._schema_names and self.schemas:
-            self._schema_names.update((schema.name, schema.oid) for schema in self.schemas.values())
+        """Return the schema with this name, or None if there is none."""
+        if not self._schema_names:
+            for schema in self.schemas.values():
+                self._schema_names[schema.name] = schema.oid
         oid = self._schema_names.get(name)
-        return None if oid is None else self.schemas[oid]
+        if oid is None:
+            return None
+        return self.schemas[oid]
 
     def ref(self, oid: int) -> RoleRef:
-        """Return a role by its OID. If it no longer exists, its name is the OID, as in PostgreSQL's own output."""
+        """Return a reference to a role or PUBLIC. A dropped role is named by its OID, as in PostgreSQL's ACL output."""
         if oid == PUBLIC_OID:
             return PUBLIC_REF
         role = self.roles.get(oid)
-        return role.ref if role else RoleRef(oid, str(oid))
+        if role is None:
+            return RoleRef(oid, str(oid))
+        return role.ref
 
     @property
     def database(self) -> Database:
@@ -490,22 +464,23 @@ class Snapshot:
 
     @property
     def running_as(self) -> frozenset[int]:
-        """The roles that the run acts as: the login, and ``session_role`` if it is set."""
+        """The OIDs of the roles that the run acts as: the login, and ``session_role`` if it is set."""
         return frozenset((self.server.session_user, self.server.current_user))
 
     def with_roles(self, roles: Iterable[Role], memberships: Iterable[Membership] = ()) -> Snapshot:
-        """Return the state with more roles and memberships, or with changed roles."""
-        return replace(
-            self,
-            roles={**self.roles, **{role.oid: role for role in roles}},
-            memberships=(*self.memberships, *memberships),
-            _names={},
-        )
+        """Return a copy in which these roles are added or replaced, and these memberships are added."""
+        all_roles = dict(self.roles)
+        for role in roles:
+            all_roles[role.oid] = role
+        return replace(self, roles=all_roles, memberships=(*self.memberships, *memberships), _names={})
 
     def with_fingerprints(self, fingerprints: Mapping[str, bytes | None]) -> Snapshot:
-        """Return the state with these password fingerprints, by role name."""
+        """Return a copy with these password fingerprints, by role name."""
         return replace(self, passwords=replace(self.passwords, fingerprints=fingerprints))
 
     def with_schemas(self, schemas: Iterable[Schema]) -> Snapshot:
-        """Return the state with more schemas, or with changed ones."""
-        return replace(self, schemas={**self.schemas, **{schema.oid: schema for schema in schemas}}, _schema_names={})
+        """Return a copy in which these schemas are added or replaced."""
+        all_schemas = dict(self.schemas)
+        for schema in schemas:
+            all_schemas[schema.oid] = schema
+        return replace(self, schemas=all_schemas, _schema_names={})

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Hold the statements of a plan, and the roles that run them."""
+"""The SQL statements of a plan, grouped by the role that runs them."""
 
 from __future__ import annotations
 
@@ -15,18 +15,22 @@ from .changes import Change
 from .quoting import to_text
 from .snapshot import RoleRef
 
-#: The changes in one database, by their kind.
+#: The changes in one database, by class.
 ByKind = Mapping[type[Change], list[Any]]
 
-#: How many objects a statement names if it is only there to be read.
+#: The number of objects that an abbreviated statement names.
 SHOWN = 3
 
 
 class Statement(NamedTuple):
-    """A statement of a plan, and the changes that it makes: none if it only sets a role or lends a schema.
+    """One statement of a plan.
 
-    ``text``: as it is sent, but with a mask instead of a password. ``database``: as in the changes. ``whole``: it has
-    ALL ... IN SCHEMA instead of names. ``shortened``: with three names and a count, if it names more objects.
+    Attributes:
+        text: The SQL as it is sent, except that a password is masked.
+        changes: The changes that it makes. Empty if it only switches roles or grants transient USAGE.
+        database: Another database in which it runs, or None for the connected one.
+        all_in_schema: Whether it uses ALL ... IN SCHEMA instead of naming its objects.
+        shortened: An abbreviation with ``SHOWN`` objects and a count, if it names more.
     """
 
     text: str
@@ -37,18 +41,28 @@ class Statement(NamedTuple):
 
     @property
     def brief(self) -> str:
-        """The statement as people read it."""
-        return self.text if self.shortened is None else self.shortened
+        """The abbreviated text if there is one, otherwise the full text."""
+        if self.shortened is None:
+            return self.text
+        return self.shortened
 
     @classmethod
     def of(cls, composed: Any, changes: Sequence[Change] = ()) -> Statement:
-        """Make a statement of composed SQL. Raises UnicodeEncodeError if a name is not valid UTF-8."""
+        """Return a statement for composed SQL.
+
+        Raises:
+            UnicodeEncodeError: A name is not valid UTF-8.
+        """
         return cls(to_text(composed), changes)
 
 
 class Section(NamedTuple):
-    """Statements that run as the same role, None for the admin login. ``schemas``: where the objects are that they
-    name.
+    """Consecutive statements that run as the same role.
+
+    Attributes:
+        run_as: That role, or None for the admin login.
+        statements: The statements.
+        schemas: The schemas of the objects that they name.
     """
 
     run_as: RoleRef | None
@@ -62,5 +76,11 @@ def sort_roles(roles: Iterable[RoleRef]) -> tuple[RoleRef, ...]:
 
 
 def sort_by_role(sections: Iterable[Section]) -> list[Section]:
-    """Return sections in an order that switches to each role once. Those of the admin login come first."""
-    return sorted(sections, key=lambda section: [section.run_as.oid] if section.run_as else [])
+    """Return sections in an order that switches to each role only once, starting with the admin login."""
+
+    def sort_key(section: Section) -> tuple[int, ...]:
+        if section.run_as is None:
+            return ()
+        return (section.run_as.oid,)
+
+    return sorted(sections, key=sort_key)

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Decide whose sessions a plan may terminate."""
+"""Determine which sessions an apply may terminate."""
 
 from __future__ import annotations
 
@@ -32,12 +32,21 @@ class Termination(NamedTuple):
 
 
 def plan_terminations(changes: Sequence[Change], version: int) -> dict[int, Termination]:
-    """Return the sessions to terminate when the changes commit, by role OID. ``version`` is the major version."""
+    """Return the sessions to terminate when the changes commit, by role OID. ``version`` is the major version.
+
+    An open transaction does not notice a REVOKE until it takes a new lock, and SET ROLE outlasts it in any session.
+    """
+    revokes = []
+    can_set_role = set()
+    for change in select(changes, RemoveMember):
+        if not _revokes_temporary_membership(change):
+            continue
+        revokes.append(change)
+        # Before PostgreSQL 16, every member can SET ROLE.
+        if change.settable or version < 16:
+            can_set_role.add(change.member)
+
     terminations = {}
-    revokes = [change for change in select(changes, RemoveMember) if _revokes_temporary_membership(change)]
-    # An open transaction does not notice a REVOKE until it takes a new lock, and SET ROLE outlasts it in any session.
-    # Before PostgreSQL 16, every member can SET ROLE.
-    can_set_role = {change.member for change in revokes if change.settable or version < 16}
     for change in revokes:
         member = change.member
         reason = f'role "{member.name}" could keep using its membership in "{change.group.name}"'
@@ -55,16 +64,15 @@ def find_terminable_blockers(changes: Sequence[Change]) -> dict[int, str]:
 
 
 def _find_disabled_roles(changes: Sequence[Change]) -> dict[int, Termination]:
+    """Return the terminations for roles that lose LOGIN or are dropped, by role OID."""
     terminations = {}
     for change in changes:
-        if isinstance(change, AlterRole) and change.terminate_sessions and change.entry_expired:
-            reason = f'role "{change.role.name}" has expired'
-        elif (isinstance(change, AlterRole) and change.terminate_sessions) or (
-            isinstance(change, DropRole) and change.terminate_sessions
-        ):
-            reason = f'the manifest sets terminate_sessions for role "{change.role.name}"'
-        else:
+        if not isinstance(change, (AlterRole, DropRole)) or not change.terminate_sessions:
             continue
+        if change.entry_expired:
+            reason = f'role "{change.role.name}" has expired'
+        else:
+            reason = f'the manifest sets terminate_sessions for role "{change.role.name}"'
         terminations[change.role.oid] = Termination(change.role, reason)
     return terminations
 

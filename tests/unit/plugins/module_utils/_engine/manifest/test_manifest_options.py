@@ -357,7 +357,7 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
     ),
     (target(type="parameter", name=f"ext.{LONG}"), "grants[0].object.name", "is 64 bytes long"),
     *(
-        (target(type="parameter", name=name), "grants[0].object.name", f"{name!r} is not a parameter's name")
+        (target(type="parameter", name=name), "grants[0].object.name", f"{name!r} is not a valid parameter name")
         for name in ("a b", "a..b", ".a", "a.", "1a", "a-b", "a.$b", 'a"b', "work_mem = 1")
     ),
     *(

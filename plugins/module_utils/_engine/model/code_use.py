@@ -1,0 +1,111 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The part of a snapshot that describes indirect access through views, functions, policies and constraints."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+
+class ViewUse(NamedTuple):
+    """The relations that a view uses.
+
+    Attributes:
+        view: The view's OID.
+        schema: The OID of its schema.
+        security_invoker: Whether it uses them with the privileges of the current user instead of its owner.
+        updatable: The bit masks from ``pg_relation_is_updatable``, without and with triggers.
+        relations: The OID, schema OID and columns of each relation that its query and rules mention.
+        instead: A mask of the commands that an INSTEAD trigger or rule handles.
+        sources: The columns that its query reads, by relation OID.
+    """
+
+    view: int
+    schema: int
+    security_invoker: bool
+    updatable: tuple[int, int]
+    relations: tuple[tuple[int, int, tuple[str, ...]], ...]
+    instead: int = 0
+    sources: Mapping[int, tuple[str, ...]] = {}
+
+
+class Clause(NamedTuple):
+    """The USING or WITH CHECK expression of a row security policy.
+
+    Attributes:
+        always_true: Whether it accepts every row.
+        functions: The OIDs of the functions that it calls.
+        relations: The columns that it reads from other relations, by relation OID.
+    """
+
+    always_true: bool
+    functions: tuple[int, ...]
+    relations: Mapping[int, tuple[str, ...]]
+
+
+class RowPolicy(NamedTuple):
+    """A row of ``pg_policy``. As in PostgreSQL, ``check`` defaults to ``using``."""
+
+    name: str
+    commands: tuple[str, ...]
+    permissive: bool
+    roles: tuple[int, ...]
+    using: Clause | None
+    check: Clause | None
+
+
+class RowSecurity(NamedTuple):
+    """The policies of a table with row security enabled. If ``forced``, they also apply to its owner."""
+
+    forced: bool
+    policies: tuple[RowPolicy, ...]
+
+
+class ForeignKeyCheck(NamedTuple):
+    """The OID of the table that a foreign key queries, and the name of the constraint."""
+
+    queried: int
+    name: str
+
+
+class RelationCall(NamedTuple):
+    """A function that a relation's own definition calls.
+
+    Attributes:
+        function: The OID of the function.
+        caller_type: The type of the calling object, such as ``constraint``, ``index`` or ``partition_key``.
+        caller_name: Its name, or None for a partition key.
+    """
+
+    function: int
+    caller_type: str
+    caller_name: str | None
+
+
+class CodeUse(NamedTuple):
+    """The objects that views, functions and constraints depend on at run time, by OID.
+
+    Attributes:
+        views: All views.
+        trigger_functions: Functions that only triggers call.
+        referenced: Functions and relations that stored expressions use, which needs no USAGE on their schemas.
+        relation_calls: By relation and privilege, the functions that such a statement calls.
+        function_calls: By function, each function that it calls, and whether it does so as its owner.
+        foreign_keys: By table and privilege, the checks that the statement runs.
+        row_security: By table.
+        parents: By table, each table that it inherits from, and whether it is a partition of that table.
+    """
+
+    views: tuple[ViewUse, ...] = ()
+    trigger_functions: frozenset[int] = frozenset()
+    referenced: frozenset[int] = frozenset()
+    relation_calls: Mapping[tuple[int, str], list[RelationCall]] = {}
+    function_calls: Mapping[int, list[tuple[int, bool]]] = {}
+    foreign_keys: Mapping[tuple[int, str], list[ForeignKeyCheck]] = {}
+    row_security: Mapping[int, RowSecurity] = {}
+    parents: Mapping[int, list[tuple[int, bool]]] = {}

@@ -282,15 +282,15 @@ def follow_hints(scene: dict[str, Any], connection: psycopg.Connection[Any], dat
     hints = [problem_summary.extract_statements(problem) for problem in problems]
     if not all(hints):
         return "only a superuser"
-    given = problem_summary.merged([statement for some in hints for statement in some])
-    note(f"hints: {given} {problem_summary.declared(problems)}")
+    given = problem_summary.merge_statements([statement for some in hints for statement in some])
+    note(f"hints: {given} {problem_summary.format_declarations(problems)}")
     connection.execute("RESET ROLE; RESET SESSION AUTHORIZATION")
     for statement in given:
         connection.execute(statement)
     connection.execute(f"SET LOCAL SESSION AUTHORIZATION {EXECUTOR}")
     if session_role:
         connection.execute(f"SET LOCAL ROLE {quote(session_role)}")
-    for section, entries in yaml.safe_load(f"{{{problem_summary.declared(problems)}}}").items():
+    for section, entries in yaml.safe_load(f"{{{problem_summary.format_declarations(problems)}}}").items():
         manifest[section] = [*manifest.get(section, []), *entries]
     _outcome, sql, problems = plan_example(manifest, connection, session_role)
     assert not problems, "the next run asks for more"

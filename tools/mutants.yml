@@ -729,12 +729,12 @@ reconcile/other_databases.py:
 
 store/trust.py:
   - fault: A schema that is renamed away during the trust check is accepted
-    in: check_store
+    in: _check_schema
     replace: if not owners
     with: if False
     tests: tests/server/store/test_store.py::test_schema_swapped_in_during_the_trust_check_is_refused
   - fault: A role that creates the state store first runs code as the admin login
-    in: check_store
+    in: _check_schema
     replace: _check_owners(status) or _check_grants
     with: _check_grants
     tests: tests/server/store/test_store.py::test_forged_store_is_never_used

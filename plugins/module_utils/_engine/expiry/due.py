@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the recorded expiries that are due, and describe their revocation as a policy."""
+"""Find the recorded expiries that are due, and describe their revocation as a desired state."""
 
 from __future__ import annotations
 
@@ -12,18 +12,19 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import Any, Union
+from enum import IntEnum
+from typing import Any, NamedTuple, Union
 
 from ..common.grouping import group_by
 from ..common.privileges import KINDS
 from ..model.desired_state import DesiredState
 from ..model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, GrantEntry
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
-from ..model.snapshot import Snapshot
+from ..model.snapshot import Role, Snapshot
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
 from ..planner.diff.temporary_access import apply_loans
 
-#: Stands in messages where a manifest entry would.
+#: The source location that messages show for a recorded expiry.
 SOURCE = "recorded expiry"
 
 DueRecord = Union[Expiry, TemporaryAccess]
@@ -36,8 +37,8 @@ def find_due(records: Records, cutoff: datetime) -> list[DueRecord]:
     """
     due: list[DueRecord] = []
     for access in records.open_temporary_access:
-        is_over = access.until <= cutoff or access.restored or not access.grantors
-        if is_over and not access.in_flight:
+        is_due = access.until <= cutoff or access.restored or not access.grantors
+        if is_due and not access.in_flight:
             due.append(access)
     for expiry in records.expiries:
         if expiry.until <= cutoff and not expiry.revoked and not expiry.in_flight:
@@ -52,26 +53,45 @@ def get_holder(record: DueRecord) -> str:
     return record.subject.role
 
 
-def _catalog_row(record: DueRecord) -> tuple[int, str, str]:
-    """Return what a revocation has to lock: a role, a membership or an object. They sort in that order."""
+class _LockLevel(IntEnum):
+    """The types of catalog row that a revocation locks, in the order in which they are revoked."""
+
+    ROLE = 1
+    MEMBERSHIP = 2
+    OBJECT = 3
+
+
+class _CatalogRow(NamedTuple):
+    """The role, membership or object that a revocation must lock."""
+
+    level: _LockLevel
+    names: tuple[str, str]
+
+
+def _get_catalog_row(record: DueRecord) -> _CatalogRow:
     if isinstance(record, TemporaryAccess):
-        return 2, record.member, record.group
+        return _CatalogRow(_LockLevel.MEMBERSHIP, (record.member, record.group))
     subject = record.subject
     if subject.kind == ROLE:
-        return 1, subject.role, ""
+        return _CatalogRow(_LockLevel.ROLE, (subject.role, ""))
     if subject.kind == MEMBERSHIP:
-        return 2, subject.role, subject.name
-    return 3, subject.schema, subject.name
+        return _CatalogRow(_LockLevel.MEMBERSHIP, (subject.role, subject.name))
+    return _CatalogRow(_LockLevel.OBJECT, (subject.schema, subject.name))
 
 
 def _halve(batch: Sequence[DueRecord], key: Callable[[DueRecord], Any]) -> list[list[DueRecord]]:
+    """Return two halves of a batch that share no key, or an empty list if all records have the same key."""
     groups = group_by(batch, key)
     if len(groups) < 2:
         return []
-    halves: list[list[DueRecord]] = [[], []]
-    for position, name in enumerate(sorted(groups)):
-        halves[2 * position // len(groups)] += groups[name]
-    return halves
+    first: list[DueRecord] = []
+    second: list[DueRecord] = []
+    for position, group_key in enumerate(sorted(groups)):
+        if position < len(groups) / 2:
+            first += groups[group_key]
+        else:
+            second += groups[group_key]
+    return [first, second]
 
 
 def split_by_holder(batch: Sequence[DueRecord]) -> list[list[DueRecord]]:
@@ -81,55 +101,69 @@ def split_by_holder(batch: Sequence[DueRecord]) -> list[list[DueRecord]]:
 
 def split_by_object(batch: Sequence[DueRecord]) -> list[list[DueRecord]]:
     """Return two halves of a batch that share no role, membership or object, or an empty list if it has only one."""
-    return _halve(batch, _catalog_row)
+    return _halve(batch, _get_catalog_row)
 
 
 def group_by_holders(records: Sequence[DueRecord]) -> list[list[DueRecord]]:
     """Return batches in which the same roles lose access on every object. Expired roles come first."""
     batches: dict[object, list[DueRecord]] = defaultdict(list)
-    by_row = group_by(records, _catalog_row)
+    by_row = group_by(records, _get_catalog_row)
     for row in sorted(by_row):
         holders = frozenset(map(get_holder, by_row[row]))
-        batches[row[0], holders] += by_row[row]
+        batches[row.level, holders] += by_row[row]
     return list(batches.values())
 
 
-def make_revocation_policy(ids: Collection[str], state: Snapshot, records: Records) -> DesiredState:
-    """Return a policy that revokes the access behind the records with these IDs, and manages nothing else."""
+def make_revocation_policy(ids: Collection[str], snapshot: Snapshot, records: Records) -> DesiredState:
+    """Return a desired state that revokes the access behind some records, and manages nothing else.
+
+    Args:
+        ids: The IDs of rows in ``entry_expiry`` and ``temporary_access``. Rows that are no longer open are ignored.
+        snapshot: The cluster's roles and memberships.
+        records: The contents of the store.
+    """
     roles = {}
-    edges = set()
+    memberships = set()
     privileges = []
     for record in records.expiries:
         if record.id not in ids or record.orphaned or record.revoked:
             continue
         subject = record.subject
-        oid = state.role_oid(subject.role)
+        oid = snapshot.role_oid(subject.role)
         if subject.is_privilege:
             privileges.append(subject)
         elif subject.kind == MEMBERSHIP:
-            edges.add((subject.name, subject.role))
+            memberships.add((subject.name, subject.role))
         elif oid is not None:
-            attributes = {name: getattr(state.roles[oid], name) for name in ATTRIBUTE_DEFAULTS}
-            attributes["login"] = False
-            roles[subject.role] = DesiredRole(
-                subject.role, SOURCE, attributes=attributes, expired=True, login_only=True
-            )
-    policy = DesiredState(
+            roles[subject.role] = _make_expired_role(snapshot.roles[oid])
+    desired = DesiredState(
         roles=roles,
         member_of=dict.fromkeys(roles, SOURCE),
-        expired_memberships=frozenset(edges),
-        grants=tuple(_make_rules(privileges)),
+        expired_memberships=frozenset(memberships),
+        grants=tuple(_make_revocation_entries(privileges)),
     )
-    return apply_loans(policy, state, records.open_temporary_access, ids)
+    return apply_loans(desired, snapshot, records.open_temporary_access, ids)
 
 
-def _make_rules(subjects: Sequence[Subject]) -> list[GrantEntry]:
-    names: dict[Subject, set[str]] = defaultdict(set)
+def _make_expired_role(role: Role) -> DesiredRole:
+    """Return an entry that removes a role's LOGIN and keeps its other attributes."""
+    attributes = {name: getattr(role, name) for name in ATTRIBUTE_DEFAULTS}
+    attributes["login"] = False
+    return DesiredRole(role.name, SOURCE, attributes=attributes, expired=True, login_only=True)
+
+
+def _make_revocation_entries(subjects: Sequence[Subject]) -> list[GrantEntry]:
+    """Return entries that revoke these privileges. Subjects that differ only by object within a schema share one."""
+    labels: dict[Subject, set[str]] = defaultdict(set)
     for subject in subjects:
-        shared = subject._replace(name="") if KINDS[subject.kind].in_schema else subject
-        names[shared].add(subject.name)
-    return [
-        GrantEntry(
+        if KINDS[subject.kind].in_schema:
+            labels[subject._replace(name="")].add(subject.name)
+        else:
+            labels[subject].add(subject.name)
+
+    entries = []
+    for subject, objects in labels.items():
+        entry = GrantEntry(
             roles=(subject.role,),
             privileges=frozenset({subject.privilege}),
             kinds=(subject.kind,),
@@ -139,15 +173,19 @@ def _make_rules(subjects: Sequence[Subject]) -> list[GrantEntry]:
             present=False,
             columns=(subject.column,) if subject.column else (),
             expired=True,
-            recorded_objects=frozenset(labels),
+            recorded_objects=frozenset(objects),
         )
-        for subject, labels in names.items()
-    ]
+        entries.append(entry)
+    return entries
 
 
 def assume_closed(records: Records, changes: Sequence[StateChange]) -> Records:
     """Return the records as they will be after the state changes of an expiry plan."""
-    closed = {change.record.id for change in changes if isinstance(change, (CloseExpiry, CloseTemporaryAccess))}
+    closed = set()
+    for change in changes:
+        if isinstance(change, (CloseExpiry, CloseTemporaryAccess)):
+            closed.add(change.record.id)
+
     expiries = []
     for record in records.expiries:
         if record.id not in closed:

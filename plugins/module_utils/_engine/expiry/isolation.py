@@ -12,7 +12,6 @@ from collections.abc import Collection, Sequence
 
 from ..common.driver import Connection
 from ..common.failure import Failure
-from ..common.grouping import group_by
 from ..db.queries import fetch
 from ..model.records import Expiry
 from .due import DueRecord, get_holder, split_by_holder, split_by_object
@@ -43,18 +42,37 @@ def split_failed_batch(batch: Sequence[DueRecord], failure: Failure, busy: Colle
         busy: The result of ``read_busy_relations``.
     """
     if failure.code in ("lock_timeout", "concurrent_update"):
-        by_lock = group_by(batch, lambda record: isinstance(record, Expiry) and record.object_oid in busy)
-        if len(by_lock) == 2:
-            return [by_lock[False], by_lock[True]]
-        if True in by_lock:
-            return []
-        # A lock affects all holders of an object alike.
-        return split_by_object(batch)
+        return _split_by_lock(batch, busy)
+    return _split_by_problem(batch, failure)
 
-    named = {problem.role for problem in failure.problems}
-    by_role = group_by(batch, lambda record: get_holder(record) in named)
-    if len(by_role) == 2:
-        return [by_role[False], by_role[True]]
-    if True in by_role:
+
+def _split_by_lock(batch: Sequence[DueRecord], busy: Collection[int]) -> list[list[DueRecord]]:
+    free: list[DueRecord] = []
+    locked: list[DueRecord] = []
+    for record in batch:
+        if isinstance(record, Expiry) and record.object_oid in busy:
+            locked.append(record)
+        else:
+            free.append(record)
+    if not locked:
+        # The lock is unknown, but it blocks every revocation on its object, whichever role holds the privilege.
         return split_by_object(batch)
-    return split_by_object(batch) or split_by_holder(batch)
+    if not free:
+        return []
+    return [free, locked]
+
+
+def _split_by_problem(batch: Sequence[DueRecord], failure: Failure) -> list[list[DueRecord]]:
+    problem_roles = {problem.role for problem in failure.problems}
+    unaffected = []
+    affected = []
+    for record in batch:
+        if get_holder(record) in problem_roles:
+            affected.append(record)
+        else:
+            unaffected.append(record)
+    if not affected:
+        return split_by_object(batch) or split_by_holder(batch)
+    if not unaffected:
+        return split_by_object(batch)
+    return [unaffected, affected]

@@ -23,10 +23,11 @@ from ..common.privileges import PUBLIC, PUBLIC_OID
 from ..model.acl_lookup import list_shared_groups
 from ..model.changes import AlterRole, Change, Revoke, Target
 from ..model.desired_state import DesiredState
-from ..model.records import MEMBERSHIP, ROLE, Records, Subject
+from ..model.policy import DesiredRole
+from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange
-from ..planner.diff.privileges.bound_entries import Lookups, Wanted, bind
+from ..planner.diff.privileges.bound_entries import BoundRules, Lookups, bind
 from ..planner.diff.privileges.objects import find_columns_without_acl, split_by_rules
 from ..planner.diff.roles.memberships import remove_row
 
@@ -44,25 +45,27 @@ class ExpiryChange(NamedTuple):
 
 
 def plan_expiries(
-    policy: DesiredState, before: Snapshot, after: Snapshot, lookups: Lookups, records: Records
+    desired: DesiredState, before: Snapshot, after: Snapshot, lookups: Lookups, records: Records
 ) -> list[ExpiryChange]:
     """Return the changes that make the recorded expiries match the manifest. Deleted entries keep their records.
 
     Args:
-        policy: The resolved policy, in which entries with a past date have become revocations.
-        before: The state before the plan.
-        after: The state with the plan's roles and schemas, but without its privilege changes.
-        lookups: The server's answers about names in the policy.
+        desired: The desired state, in which entries with a past date have become revocations.
+        before: The snapshot before the plan.
+        after: The snapshot with the plan's roles and schemas, but without its privilege changes.
+        lookups: The OIDs that the server has resolved for names in the manifest.
         records: The contents of the store.
     """
-    if policy.first_expiry is None and not records.expiries and not records.temporary_access:
+    if desired.first_expiry is None and not records.expiries and not records.temporary_access:
         return []
-    comparison = _Comparison(policy, before, after, records)
+    recorded = _RecordedExpiries(desired, records)
+    roles = _RoleComparison(desired, before, recorded, records)
+    privileges = _PrivilegeComparison(desired, before, after, recorded)
     return [
-        *comparison.compare_roles(),
-        *comparison.compare_memberships(),
-        *comparison.compare_temporary_access(),
-        *comparison.compare_privileges(lookups),
+        *roles.compare_roles(),
+        *roles.compare_memberships(),
+        *roles.compare_temporary_access(),
+        *privileges.compare(lookups),
     ]
 
 
@@ -76,218 +79,322 @@ def _latest(times: Iterable[datetime | None]) -> datetime | None:
     return max(finite)
 
 
-def _earliest(times: Iterable[datetime | None]) -> datetime | None:
-    """Return the first of any number of expiries, where None means never."""
-    return min((time for time in times if time is not None), default=None)
+def _limit_to_role(desired: DesiredState, name: str, until: datetime | None) -> datetime | None:
+    """Return the earlier of an entry's expiry and that of its role, where None means never."""
+    role = desired.roles.get(name)
+    if role is None or role.until is None:
+        return until
+    if until is None:
+        return role.until
+    return min(until, role.until)
 
 
-class _Comparison:
-    def __init__(self, policy: DesiredState, before: Snapshot, after: Snapshot, records: Records) -> None:
-        self._policy = policy
+class _RecordedExpiries:
+    """The rows of ``entry_expiry`` whose roles still exist.
+
+    Attributes:
+        by_subject: The rows of each subject.
+    """
+
+    def __init__(self, desired: DesiredState, records: Records) -> None:
+        self._desired = desired
+        self.by_subject: dict[Subject, list[Expiry]] = {}
+        for record in records.expiries:
+            if not record.orphaned:
+                self.by_subject.setdefault(record.subject, []).append(record)
+
+    def get_expiry(self, subject: Subject) -> datetime | None:
+        """Return the earliest recorded expiry of a subject, or None if it has none."""
+        records = self.by_subject.get(subject)
+        if not records:
+            return None
+        return min(record.until for record in records)
+
+    def compare(
+        self, subject: Subject, until: datetime | None, entry: str, *, granting: bool, object_oid: int | None = None
+    ) -> SetExpiry | None:
+        """Return the change that records an expiry, or None if the current rows already do.
+
+        Args:
+            subject: The access that expires.
+            until: Its declared expiry, or None if it is permanent.
+            entry: The source location of the entry that declares it.
+            granting: Whether the plan grants the access. It then always gets a new row, because a concurrent run may
+                delete the current one.
+            object_oid: The OID of the subject's object, if it exists.
+        """
+        before = self.get_expiry(subject)
+        needs_new_row = granting
+        replaces = []
+        for record in self.by_subject.get(subject, ()):
+            replaces.append(record.id)
+            # A row must have both the current names and the current OIDs to survive the next rename or restore.
+            if record.outdated or record.object_oid not in (None, object_oid):
+                needs_new_row = True
+        if until == before and (until is None or not needs_new_row):
+            return None
+        return SetExpiry(subject, until, before, tuple(replaces), entry, object_oid)
+
+    def outlives_role_entry(self, change: SetExpiry) -> bool:
+        """Return whether a change would only lift an expiry that came from a role entry that is now deleted."""
+        name = change.subject.role
+        role = self._desired.roles.get(name)
+        if role is not None and not role.external:
+            return False
+        return change.until is None and change.before == self.get_expiry(Subject(ROLE, name))
+
+
+class _RoleComparison:
+    """Compares the declared and recorded expiries of roles and memberships."""
+
+    def __init__(self, desired: DesiredState, before: Snapshot, recorded: _RecordedExpiries, records: Records) -> None:
+        self._desired = desired
         self._before = before
-        self._after = after
-        usable = [record for record in records.expiries if not record.orphaned]
-        self._recorded = group_by(usable, lambda record: record.subject)
-        active = [record for record in records.open_temporary_access if record.grantors]
-        self._temporary = group_by(active, lambda record: (record.group, record.member))
+        self._recorded = recorded
         self._rows_by_member = group_by(before.memberships, lambda row: row.member)
-        groups = {row.group for row in before.memberships if not (row.automatic or row.self_granted)}
-        self._plain_logins = {role.oid for role in before.roles.values() if role.login} - groups
-        self._entry_expiry = {rule.source: rule.until for rule in policy.grants}
-        self._schema_entries = _index_schema_entries(policy)
+        self._temporary: dict[tuple[str, str], list[TemporaryAccess]] = {}
+        for record in records.open_temporary_access:
+            if record.grantors:
+                self._temporary.setdefault((record.group, record.member), []).append(record)
+
+    def compare_roles(self) -> Iterator[ExpiryChange]:
+        """Yield the changes to the expiries of declared roles."""
+        for name, role in self._desired.roles.items():
+            if role.external or role.expired or name in self._desired.removed_users:
+                continue
+            oid = self._before.role_oid(name)
+            change = self._recorded.compare(Subject(ROLE, name), role.until, role.source, granting=oid is None)
+            if change is None:
+                continue
+            if oid is None:
+                yield ExpiryChange([change])
+                continue
+            if role.until is not None and self._is_reinstated(name, oid):
+                change = replace(change, before=None)
+            if change.shortens:
+                yield ExpiryChange([change], self._list_role_revocations(role, oid))
+            else:
+                yield ExpiryChange([change])
+
+    def compare_memberships(self) -> Iterator[ExpiryChange]:
+        """Yield the changes to the expiries of declared memberships, which supersede temporary ones."""
+        for (group, member), membership in self._desired.memberships.items():
+            subject = Subject(MEMBERSHIP, member, group)
+            temporary = self._temporary.get((group, member), [])
+            until = _limit_to_role(self._desired, member, membership.until)
+            if until is None and subject not in self._recorded.by_subject and not temporary:
+                continue
+            closed = [CloseTemporaryAccess(record, declared=True) for record in temporary]
+            revocations = self._list_membership_revocations(member, group)
+            change = self._recorded.compare(subject, until, membership.source, granting=not revocations)
+            if change is None or self._recorded.outlives_role_entry(change):
+                yield ExpiryChange(closed)
+                continue
+            if temporary:
+                change = replace(change, before=min(record.until for record in temporary))
+            if change.shortens:
+                yield ExpiryChange([change, *closed], revocations)
+            else:
+                yield ExpiryChange([change, *closed])
+
+    def compare_temporary_access(self) -> Iterator[ExpiryChange]:
+        """Yield the changes that shorten temporary memberships to the maximum duration that is now allowed."""
+        for (group, member), records in self._temporary.items():
+            role = self._desired.roles.get(group)
+            if role is None or role.temporary_access is None or (group, member) in self._desired.memberships:
+                continue
+            earliest = min(records, key=lambda record: record.until)
+            limit = role.temporary_access.latest_expiry(earliest.first_granted_at)
+            if self._before.server.clock < limit < earliest.until:
+                revocations = self._list_membership_revocations(member, group)
+                yield ExpiryChange([ShortenTemporaryAccess(earliest, limit)], revocations)
+
+    def _is_reinstated(self, name: str, oid: int) -> bool:
+        """Return whether a role has regained LOGIN or a membership since its expiry was enforced."""
+        records = self._recorded.by_subject.get(Subject(ROLE, name))
+        if not records or not all(record.revoked for record in records):
+            return False
+        return self._before.roles[oid].login or oid in self._rows_by_member
+
+    def _list_role_revocations(self, role: DesiredRole, oid: int) -> list[Change]:
+        """Return the changes that an existing role's expiry will eventually make."""
+        disable_login = AlterRole(
+            self._before.ref(oid),
+            attributes={"login": False},
+            before={"login": True},
+            omitted=frozenset(),
+            source=role.source,
+            entry_expired=True,
+        )
+        return [*self._list_membership_revocations(role.name), disable_login]
+
+    def _list_membership_revocations(self, member: str, group: str | None = None) -> list[Change]:
+        """Return the revocations of a role's current membership in one group or, by default, in all."""
+        oid = self._before.role_oid(member)
+        if oid is None:
+            return []
+        revocations: list[Change] = []
+        for row in self._rows_by_member.get(oid, ()):
+            if group is None or group == self._before.ref(row.group).name:
+                revocations.append(remove_row(row, self._before, entry_expired=True))
+        return revocations
+
+
+class _GrantedPrivilege(NamedTuple):
+    """One privilege of one grantee on objects that have the same ACL and match the same entries.
+
+    Attributes:
+        group: The group that the objects belong to.
+        schema: The name of their schema, or None.
+        objects: The objects.
+        grantee: The grantee's OID.
+        name: The privilege.
+        declared: Whether an entry declares it. Otherwise it is only implied by another privilege.
+        entries: The source locations of the entries that require it.
+    """
+
+    group: ObjectGroup
+    schema: str | None
+    objects: list[Object]
+    grantee: int
+    name: str
+    declared: bool
+    entries: Sequence[str]
+
+
+class _PrivilegeComparison:
+    """Compares the declared and recorded expiries of object privileges."""
+
+    def __init__(self, desired: DesiredState, before: Snapshot, after: Snapshot, recorded: _RecordedExpiries) -> None:
+        self._desired = desired
+        self._after = after
+        self._recorded = recorded
+        self._plain_logins = _find_logins_without_members(before)
+        self._entry_expiries = {entry.source: entry.until for entry in desired.grants}
+        self._schema_entries = _index_schema_entries(desired)
         self._object_counts: Counter[tuple[str, int | None]] = Counter()
         for group in after.groups:
             if group.column is None:
                 self._object_counts[group.kind, group.schema] += group.members.count
 
-    def _recorded_expiry(self, subject: Subject) -> datetime | None:
-        return _earliest(record.until for record in self._recorded.get(subject, ()))
-
-    def _compare(
-        self, subject: Subject, until: datetime | None, entry: str, *, granting: bool, object_oid: int | None = None
-    ) -> SetExpiry | None:
-        """Return the change for one subject, if any.
-
-        Access that the plan is ``granting`` always gets a new row, since a concurrent run may delete the current one.
-        So does access whose row no longer has both the right names and the right OIDs.
-        """
-        records = self._recorded.get(subject, ())
-        before = self._recorded_expiry(subject)
-        outdated = any(record.outdated or record.object_oid not in (None, object_oid) for record in records)
-        needs_new_row = (granting or outdated) and until is not None
-        if until == before and not needs_new_row:
-            return None
-        replaces = tuple(record.id for record in records)
-        return SetExpiry(subject, until, before, replaces, entry, object_oid)
-
-    def _is_reinstated(self, role: str, oid: int) -> bool:
-        """Return whether a role has regained LOGIN or a membership since its expiry was enforced."""
-        records = self._recorded.get(Subject(ROLE, role), ())
-        was_enforced = bool(records) and all(record.revoked for record in records)
-        return was_enforced and (self._before.roles[oid].login or oid in self._rows_by_member)
-
-    def _revoke_memberships(self, member: str, group: str | None = None) -> list[Change]:
-        """Return the revocations of a role's current membership in one group, or in all."""
-        state = self._before
-        revokes: list[Change] = []
-        for row in self._rows_by_member.get(state.role_oid(member) or PUBLIC_OID, ()):
-            if group in (None, state.ref(row.group).name):
-                revokes.append(remove_row(row, state, entry_expired=True))
-        return revokes
-
-    def compare_roles(self) -> Iterator[ExpiryChange]:
-        for name, role in self._policy.roles.items():
-            if role.external or role.expired or name in self._policy.removed_users:
-                continue
-            oid = self._before.role_oid(name)
-            change = self._compare(Subject(ROLE, name), role.until, role.source, granting=oid is None)
-            if change is None:
-                continue
-            if oid is not None and role.until is not None and self._is_reinstated(name, oid):
-                change = replace(change, before=None)
-            revokes: list[Change] = []
-            if change.shortens and oid is not None:
-                revokes += self._revoke_memberships(name)
-                ref = self._before.ref(oid)
-                revokes.append(
-                    AlterRole(ref, {"login": False}, {"login": True}, frozenset(), role.source, entry_expired=True)
-                )
-            yield ExpiryChange([change], revokes)
-
-    def compare_memberships(self) -> Iterator[ExpiryChange]:
-        for (group, member), edge in self._policy.memberships.items():
-            subject = Subject(MEMBERSHIP, member, group)
-            temporary = self._temporary.get((group, member), [])
-            until = self._limit_to_role(member, edge.until)
-            if until is None and subject not in self._recorded and not temporary:
-                continue
-            closed = [CloseTemporaryAccess(record, declared=True) for record in temporary]
-            existing = self._revoke_memberships(member, group)
-            change = self._compare(subject, until, edge.source, granting=not existing)
-            if change is None or self._outlives_role_entry(change):
-                yield ExpiryChange(closed)
-                continue
-            if temporary:
-                change = replace(change, before=min(record.until for record in temporary))
-            yield ExpiryChange([change, *closed], existing if change.shortens else ())
-
-    def compare_temporary_access(self) -> Iterator[ExpiryChange]:
-        """Shorten the temporary memberships that exceed the maximum duration that the manifest now allows."""
-        for (group, member), records in self._temporary.items():
-            role = self._policy.roles.get(group)
-            if role is None or role.temporary_access is None or (group, member) in self._policy.memberships:
-                continue
-            record = min(records, key=lambda record: record.until)
-            limit = role.temporary_access.latest_expiry(record.first_granted_at)
-            if self._before.server.clock < limit < record.until:
-                yield ExpiryChange([ShortenTemporaryAccess(record, limit)], self._revoke_memberships(member, group))
-
-    def compare_privileges(self, lookups: Lookups) -> Iterator[ExpiryChange]:
-        concerned = self._find_concerned_grantees()
-        if not concerned:
+    def compare(self, lookups: Lookups) -> Iterator[ExpiryChange]:
+        """Yield the changes to the expiries of declared and implied privileges."""
+        grantees = self._find_concerned_grantees()
+        if not grantees:
             return
-        state = self._after
-        rules, _problems = bind(self._policy, state, lookups)
-        for group in (*list_shared_groups(state), *state.groups, *find_columns_without_acl(state, rules, lookups)):
-            schema = None if group.schema is None else state.schemas[group.schema].name
-            for part in split_by_rules(group, schema, rules):
-                # Patterns do not reach extension objects, and an owner's privileges are never revoked.
-                grantees = part.named if group.extension else part.grantees
-                for grantee in sorted((grantees.keys() & concerned) - {group.owner}):
-                    wanted = grantees[grantee]
-                    objects = part.objects or group.members.objects()
-                    for privilege in sorted(wanted.given | wanted.needed):
-                        yield from self._compare_privilege(group, schema, objects, grantee, wanted, privilege)
+        snapshot = self._after
+        rules, _problems = bind(self._desired, snapshot, lookups)
+        columns = find_columns_without_acl(snapshot, rules, lookups)
+        for group in (*list_shared_groups(snapshot), *snapshot.groups, *columns):
+            for privilege in self._list_privileges(group, rules, grantees):
+                yield from self._compare_privilege(privilege)
 
     def _find_concerned_grantees(self) -> set[int]:
         """Return the OIDs of the grantees that have a declared or recorded expiry."""
-        names = {subject.role for subject in self._recorded if subject.is_privilege}
-        names.update(name for name, role in self._policy.roles.items() if role.until is not None)
-        for rule in self._policy.grants:
-            if rule.until is not None:
-                names.update(rule.roles)
+        names = {subject.role for subject in self._recorded.by_subject if subject.is_privilege}
+        for role in self._desired.roles.values():
+            if role.until is not None:
+                names.add(role.name)
+        for entry in self._desired.grants:
+            if entry.until is not None:
+                names.update(entry.roles)
         oids = {role.oid for role in self._after.roles.values() if role.name in names}
         if PUBLIC in names:
             oids.add(PUBLIC_OID)
         return oids
 
-    def _compare_privilege(
-        self,
-        group: ObjectGroup,
-        schema: str | None,
-        objects: list[Object],
-        grantee: int,
-        wanted: Wanted,
-        privilege: str,
-    ) -> Iterator[ExpiryChange]:
-        """Compare one privilege of one grantee on objects that share their ACL and their entries."""
-        state = self._after
-        role = PUBLIC if grantee == PUBLIC_OID else state.ref(grantee).name
-        grantors = group.acl.of(grantee).get(privilege, {})
-        entries = list(wanted.rules[privilege])
-        if group.kind == "schema" and privilege == "USAGE":
-            entries += self._schema_entries.get((objects[0].name, role), ())
-        until = self._limit_to_role(role, _latest(self._entry_expiry.get(entry) for entry in entries))
-        # A login without members loses nothing more on a date on which it is already recorded to expire.
-        is_settled = grantee in self._plain_logins and until == self._recorded_expiry(Subject(ROLE, role))
+    def _list_privileges(
+        self, group: ObjectGroup, rules: BoundRules, grantees: set[int]
+    ) -> Iterator[_GrantedPrivilege]:
+        """Yield the privileges that the manifest grants to these grantees on a group's objects."""
+        schema = None
+        if group.schema is not None:
+            schema = self._after.schemas[group.schema].name
+        for part in split_by_rules(group, schema, rules):
+            # Patterns do not match extension objects, and an owner's privileges are never revoked.
+            wanted_by_grantee = part.named if group.extension else part.grantees
+            concerned = (wanted_by_grantee.keys() & grantees) - {group.owner}
+            for grantee in sorted(concerned):
+                wanted = wanted_by_grantee[grantee]
+                objects = part.objects or group.members.objects()
+                for name in sorted(wanted.given | wanted.needed):
+                    declared = name in wanted.given
+                    yield _GrantedPrivilege(group, schema, objects, grantee, name, declared, wanted.rules[name])
 
-        granting = not grantors and privilege in wanted.given
+    def _compare_privilege(self, privilege: _GrantedPrivilege) -> Iterator[ExpiryChange]:
+        """Yield the changes that leave existing access intact, and separately those that cut it short."""
+        group = privilege.group
+        role = PUBLIC if privilege.grantee == PUBLIC_OID else self._after.ref(privilege.grantee).name
+        entries = list(privilege.entries)
+        if group.kind == "schema" and privilege.name == "USAGE":
+            entries += self._schema_entries.get((privilege.objects[0].name, role), ())
+        entry_expiry = _latest(map(self._entry_expiries.get, entries))
+        until = _limit_to_role(self._desired, role, entry_expiry)
+
+        grantors = group.acl.of(privilege.grantee).get(privilege.name, {})
+        granting = privilege.declared and not grantors
+        # A login without members loses nothing more on a date on which it is already recorded to expire.
+        role_expiry = self._recorded.get_expiry(Subject(ROLE, role))
+        expires_with_role = privilege.grantee in self._plain_logins and until == role_expiry
+
         harmless: list[SetExpiry] = []
         shortened: dict[Object, SetExpiry] = {}
-        for item in objects:
-            subject = Subject(group.kind, role, item.label, schema or "", group.column or "", privilege)
+        for item in privilege.objects:
+            subject = Subject(group.kind, role, item.label, privilege.schema or "", group.column or "", privilege.name)
             object_oid = item.oid if item.oid > 0 else None
-            change = self._compare(subject, until, entries[0], granting=granting, object_oid=object_oid)
-            if change is None or self._keeps_record(change, wanted):
+            change = self._recorded.compare(subject, until, entries[0], granting=granting, object_oid=object_oid)
+            if change is None or self._keeps_record(change, privilege):
                 continue
             change = replace(change, objects_in_schema=self._object_counts[group.kind, group.schema])
-            if grantors and change.shortens and not is_settled:
+            if grantors and change.shortens and not expires_with_role:
                 shortened[item] = change
             else:
                 harmless.append(change)
         yield ExpiryChange(harmless)
-
         if shortened:
-            columns = (group.column,) if group.column else ()
-            target = Target(group.kind, schema, tuple(shortened), state.ref(group.owner), columns)
-            revokes = []
-            for grantor in map(state.ref, grantors):
-                privileges = frozenset({privilege})
-                revokes.append(
-                    Revoke(target, state.ref(grantee), privileges, grantor, run_as=grantor, entry_expired=True)
-                )
-            yield ExpiryChange(list(shortened.values()), revokes)
+            revocations = self._list_revocations(privilege, tuple(shortened), grantors)
+            yield ExpiryChange(list(shortened.values()), revocations)
 
-    def _limit_to_role(self, role: str, until: datetime | None) -> datetime | None:
-        """Return the earlier of an entry's expiry and that of its role."""
-        declared = self._policy.roles.get(role)
-        if declared is None:
-            return until
-        return _earliest([until, declared.until])
-
-    def _keeps_record(self, change: SetExpiry, wanted: Wanted) -> bool:
+    def _keeps_record(self, change: SetExpiry, privilege: _GrantedPrivilege) -> bool:
         """Return whether the record of a privilege stays as it is, although the entries imply another expiry."""
         if change.shortens:
-            # Implied USAGE on a schema or sequence may also serve grants that the manifest does not know.
-            return change.subject.privilege not in wanted.given
-        return self._outlives_role_entry(change)
+            # Implied USAGE on a schema or sequence may also serve grants that the manifest does not declare.
+            return not privilege.declared
+        return self._recorded.outlives_role_entry(change)
 
-    def _outlives_role_entry(self, change: SetExpiry) -> bool:
-        """Return whether a change would only lift an expiry that came from a role entry that is now deleted."""
-        role_expiry = self._recorded_expiry(Subject(ROLE, change.subject.role))
-        declared = self._policy.roles.get(change.subject.role)
-        is_undeclared = declared is None or declared.external
-        return is_undeclared and change.until is None and change.before == role_expiry
+    def _list_revocations(
+        self, privilege: _GrantedPrivilege, objects: tuple[Object, ...], grantors: Iterable[int]
+    ) -> list[Change]:
+        """Return the revocations that a privilege's expiry will eventually make on some of its objects."""
+        group = privilege.group
+        columns = (group.column,) if group.column else ()
+        target = Target(group.kind, privilege.schema, objects, self._after.ref(group.owner), columns)
+        grantee = self._after.ref(privilege.grantee)
+        privileges = frozenset({privilege.name})
+        revocations: list[Change] = []
+        for oid in grantors:
+            grantor = self._after.ref(oid)
+            revocations.append(Revoke(target, grantee, privileges, grantor, run_as=grantor, entry_expired=True))
+        return revocations
 
 
-def _index_schema_entries(policy: DesiredState) -> dict[tuple[str | None, str], list[str]]:
-    """Return the entries that imply USAGE on a schema, by schema and role name."""
-    entries: dict[tuple[str | None, str], list[str]] = defaultdict(list)
-    for rule in policy.grants:
-        if rule.present and not rule.without_implied:
-            for role in rule.roles:
-                entries[rule.schema, role].append(rule.source)
-    for default in policy.default_privileges:
+def _find_logins_without_members(snapshot: Snapshot) -> set[int]:
+    """Return the OIDs of the logins that have no members, apart from the memberships of their creators."""
+    logins = {role.oid for role in snapshot.roles.values() if role.login}
+    for row in snapshot.memberships:
+        if not row.automatic and not row.self_granted:
+            logins.discard(row.group)
+    return logins
+
+
+def _index_schema_entries(desired: DesiredState) -> dict[tuple[str | None, str], list[str]]:
+    """Return the source locations of the entries that imply USAGE on a schema, by schema and role name."""
+    sources: dict[tuple[str | None, str], list[str]] = defaultdict(list)
+    for entry in desired.grants:
+        if entry.present and not entry.without_implied:
+            for role in entry.roles:
+                sources[entry.schema, role].append(entry.source)
+    for default in desired.default_privileges:
         if default.present and not default.without_implied:
-            entries[default.schema, default.role].append(default.source)
-    return entries
+            sources[default.schema, default.role].append(default.source)
+    return sources

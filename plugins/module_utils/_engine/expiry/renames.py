@@ -10,11 +10,18 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
+from typing import Optional
 
 from ..common.driver import Connection
 from ..common.privileges import KINDS
 from ..db.queries import fetch
-from ..model.records import Records
+from ..model.records import Expiry, Records
+
+#: The schema and name of objects, by catalog and OID.
+_ObjectNames = dict[tuple[str, Optional[int]], tuple[str, str]]
+
+#: The names of columns, by table OID and ``attnum``.
+_ColumnNames = dict[tuple[Optional[int], int], str]
 
 _NAMES = """
 WITH wanted AS (SELECT unnest(%s::oid[]) AS oid)
@@ -39,13 +46,24 @@ _COLUMNS = (
 )
 
 
-def read_column_names(connection: Connection, tables: Collection[int | None]) -> dict[tuple[int | None, int], str]:
-    """Return the current column names of these tables, by table OID and ``attnum``."""
+def read_column_names(connection: Connection, tables: Collection[int | None]) -> _ColumnNames:
+    """Return the current column names of these tables, by table OID and ``attnum``. None is ignored."""
     oids = [oid for oid in tables if oid is not None]
     if not oids:
         return {}
     (rows,) = fetch(connection, [(_COLUMNS, (oids,))])
-    return {(table, number): name for table, number, name in rows}
+    names: _ColumnNames = {}
+    for table, number, name in rows:
+        names[table, number] = name
+    return names
+
+
+def _read_object_names(connection: Connection, oids: Collection[int]) -> _ObjectNames:
+    (rows,) = fetch(connection, [(_NAMES, (sorted(oids),))])
+    names: _ObjectNames = {}
+    for catalog, oid, schema, name in rows:
+        names[catalog, oid] = (schema, name)
+    return names
 
 
 def follow_renames(connection: Connection, records: Records) -> Records:
@@ -53,20 +71,30 @@ def follow_renames(connection: Connection, records: Records) -> Records:
 
     A record whose OID no longer exists keeps its name, and so applies to an object that was re-created or restored.
     """
-    oids = {record.object_oid for record in records.expiries if record.object_oid is not None}
+    oids = set()
+    tables_with_columns = set()
+    for record in records.expiries:
+        if record.object_oid is not None:
+            oids.add(record.object_oid)
+            if record.column_number:
+                tables_with_columns.add(record.object_oid)
     if not oids:
         return records
-    (rows,) = fetch(connection, [(_NAMES, (sorted(oids),))])
-    names = {(catalog, oid): (schema, name) for catalog, oid, schema, name in rows}
-    columns = read_column_names(connection, {record.object_oid for record in records.expiries if record.column_number})
-    expiries = []
-    for record in records.expiries:
-        subject = record.subject
-        if subject.is_privilege:
-            key = KINDS[subject.kind].catalog, record.object_oid
-            schema, name = names.get(key, (subject.schema, subject.name))
-            column = columns.get((record.object_oid, record.column_number or 0), subject.column)
-            subject = subject._replace(schema=schema, name=name, column=column)
-        outdated = record.outdated or subject != record.subject
-        expiries.append(replace(record, subject=subject, outdated=outdated))
+    objects = _read_object_names(connection, oids)
+    columns = read_column_names(connection, tables_with_columns)
+    expiries = [_rename(record, objects, columns) for record in records.expiries]
     return replace(records, expiries=tuple(expiries))
+
+
+def _rename(record: Expiry, objects: _ObjectNames, columns: _ColumnNames) -> Expiry:
+    """Return the record with the current names of its object and column, marked as outdated if they have changed."""
+    subject = record.subject
+    if not subject.is_privilege:
+        return record
+    catalog = KINDS[subject.kind].catalog
+    schema, name = objects.get((catalog, record.object_oid), (subject.schema, subject.name))
+    column = columns.get((record.object_oid, record.column_number or 0), subject.column)
+    current = subject._replace(schema=schema, name=name, column=column)
+    if current == subject:
+        return record
+    return replace(record, subject=current, outdated=True)

@@ -44,6 +44,7 @@ class Subject(NamedTuple):
 
     @property
     def is_privilege(self) -> bool:
+        """Whether the subject is a privilege, and so belongs to one database."""
         return self.kind not in (ROLE, MEMBERSHIP)
 
 
@@ -200,4 +201,5 @@ class Records:
 
     @property
     def open_temporary_access(self) -> list[TemporaryAccess]:
+        """The rows of ``temporary_access`` that have not been closed."""
         return [record for record in self.temporary_access if record.revoked_at is None]

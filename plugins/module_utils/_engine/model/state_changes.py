@@ -104,7 +104,11 @@ class CloseExpiry(StateChange):
 
 @dataclass(frozen=True)
 class OpenTemporaryAccess(StateChange):
-    """Record a new or renewed temporary membership. ``replaces`` holds the IDs of the rows that it supersedes."""
+    """Record a new or renewed temporary membership.
+
+    Attributes:
+        replaces: The IDs of the rows that it supersedes. See ``TemporaryAccess`` for the other attributes.
+    """
 
     group: str
     member: str
@@ -130,7 +134,11 @@ class ShortenTemporaryAccess(StateChange):
 
 @dataclass(frozen=True)
 class CloseTemporaryAccess(StateChange):
-    """Close the record of a temporary membership that is revoked, or that the manifest now ``declared``."""
+    """Close the record of a temporary membership.
+
+    Attributes:
+        declared: Whether the membership remains because the manifest now declares it. Otherwise it is revoked.
+    """
 
     record: TemporaryAccess
     declared: bool = False
@@ -142,7 +150,11 @@ class CloseTemporaryAccess(StateChange):
 
 @dataclass(frozen=True)
 class AddDirectoryUser(StateChange):
-    """Record a directory user. ``replaces`` holds the row IDs from the user's earlier time in the group."""
+    """Record a directory user.
+
+    Attributes:
+        replaces: The IDs of the rows from the user's previous membership in the group.
+    """
 
     group: str
     member: str

@@ -12,9 +12,8 @@ keeps its records and a new role of the same name gets none. After a restore or 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import replace
-from typing import Any
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import BOOTSTRAP_OID, STORE_SCHEMA
@@ -32,13 +31,19 @@ from ..model.records import (
 )
 from ..model.snapshot import Identity
 
+_Rows = Sequence[Sequence[Any]]
+
 
 def _microseconds(column: str) -> str:
+    """Return an expression for a timestamp column that depends on neither ``TimeZone`` nor ``DateStyle``."""
     return f"(extract(epoch FROM {column}) * 1000000)::int8"
 
 
 def _table(name: str) -> str:
-    """Return a FROM item ``r`` whose column ``local`` says whether its OIDs apply. It takes the system identifier."""
+    """Return a FROM item ``r`` for a state table, with a column ``local`` that says whether the row's OIDs apply.
+
+    The item has one parameter, the cluster's system identifier.
+    """
     # The identifier is empty if the login may not call pg_control_system().
     return f"""(
         SELECT t.*, t.xmin AS written_by, c.same_cluster, c.same_cluster AND t.table_oid = t.tableoid AS local
@@ -53,7 +58,8 @@ def _join_role(alias: str, column: str) -> str:
     return f"LEFT JOIN pg_roles AS {alias} ON {alias}.oid = CASE WHEN r.local THEN r.{column}_oid ELSE {by_name} END"
 
 
-# The store's own transaction got a later ID and has committed, so the snapshot lists the main one while it runs.
+# The store's transaction was assigned a later ID than the main one and has committed, so the current snapshot lists the
+# main transaction for as long as it runs.
 _IN_FLIGHT = """
 (r.local IS NOT FALSE AND r.transaction_id IN (SELECT pg_snapshot_xip(pg_current_snapshot())::text::int8))
 """
@@ -153,10 +159,135 @@ ORDER BY granted_at DESC LIMIT 10000
 """
 
 
+class _ExpiryRow(NamedTuple):
+    """A row of ``_EXPIRIES``."""
+
+    id: str
+    kind: str
+    role: str
+    name: str
+    schema: str
+    column: str
+    privilege: str
+    until: int
+    object_oid: int | None
+    column_number: int | None
+    revoked: bool
+    in_flight: bool
+    orphaned: bool
+    restored: bool
+    recorded_role: str
+    recorded_name: str
+    database: str | None
+    database_oid: int | None
+
+
+class _TemporaryAccessRow(NamedTuple):
+    """A row of ``_TEMPORARY_ACCESS``."""
+
+    id: str
+    group: str
+    member: str
+    first_granted_at: int
+    until: int
+    revoked_at: int | None
+    reason: str | None
+    requested_by: str | None
+    approved_by: str | None
+    row_version: str
+    grantors: list[int]
+    restored: bool
+    in_flight: bool
+
+
+class _RecordBuilder:
+    """Converts query results to records, with roles named as the reconciled database sees them.
+
+    Args:
+        identity: The reconciled database.
+        store_roles: The name and OID of each role, as the store's connection sees them.
+        role_names: The name of each role by OID, as the main connection sees it.
+    """
+
+    def __init__(self, identity: Identity, store_roles: _Rows, role_names: Mapping[int, str]) -> None:
+        self._identity = identity
+        self._names: dict[str, str] = {}
+        for name, oid in store_roles:
+            self._names[name] = role_names.get(oid, name)
+
+    def _translate(self, name: str) -> str:
+        return self._names.get(name, name)
+
+    def build_expiry(self, values: Sequence[Any]) -> Expiry:
+        row = _ExpiryRow(*values)
+        name = row.name
+        if row.kind == MEMBERSHIP:
+            name = self._translate(name)
+        subject = Subject(row.kind, self._translate(row.role), name, row.schema, row.column, row.privilege)
+
+        renamed = subject.role != row.recorded_role or subject.name != row.recorded_name
+        same_database = row.database == self._identity.database and row.database_oid == self._identity.database_oid
+        moved = subject.is_privilege and not same_database
+        return Expiry(
+            id=row.id,
+            subject=subject,
+            until=from_microseconds(row.until),
+            object_oid=row.object_oid,
+            column_number=row.column_number,
+            revoked=row.revoked,
+            in_flight=row.in_flight,
+            orphaned=row.orphaned,
+            outdated=row.restored or renamed or moved,
+        )
+
+    def build_temporary_access(self, values: Sequence[Any]) -> TemporaryAccess:
+        row = _TemporaryAccessRow(*values)
+        revoked_at = None
+        if row.revoked_at is not None:
+            revoked_at = from_microseconds(row.revoked_at)
+        return TemporaryAccess(
+            id=row.id,
+            group=self._translate(row.group),
+            member=self._translate(row.member),
+            first_granted_at=from_microseconds(row.first_granted_at),
+            until=from_microseconds(row.until),
+            revoked_at=revoked_at,
+            reason=row.reason,
+            requested_by=row.requested_by,
+            approved_by=row.approved_by,
+            row_version=row.row_version,
+            grantors=row.grantors,
+            restored=row.restored,
+            in_flight=row.in_flight,
+        )
+
+    def build_directory_user(self, values: Sequence[Any]) -> DirectoryUser:
+        record_id, group, member, removed = values
+        return DirectoryUser(record_id, self._translate(group), self._translate(member), removed)
+
+    def build_fingerprints(self, rows: _Rows) -> tuple[dict[str, bytes | None], dict[int, str]]:
+        """Return the values of ``Records.fingerprints`` and ``Records.orphaned_fingerprints``."""
+        fingerprints = {}
+        orphaned = {}
+        for name, recorded_oid, recorded_name, in_flight, fingerprint in rows:
+            if name is not None:
+                fingerprints[self._translate(name)] = fingerprint
+            elif not in_flight:
+                orphaned[recorded_oid] = recorded_name
+        return fingerprints, orphaned
+
+
 def read_records(
     connection: Connection, identity: Identity, status: StoreStatus, role_names: Mapping[int, str]
 ) -> Records:
-    """Return the records for ``Store.read``, in one round trip."""
+    """Read the records of the cluster and of one database, in one round trip.
+
+    Args:
+        connection: A connection to the store, in the transaction that ran the trust check.
+        identity: The reconciled database.
+        status: The result of the trust check.
+        role_names: The names to use for roles, by OID. Other roles keep the names that ``connection`` sees.
+    """
     cluster = identity.system_identifier
     queries: list[tuple[str, tuple[Any, ...]]] = [
         (_EXPIRIES, (identity.database_oid, cluster, identity.database_oid)),
@@ -168,45 +299,18 @@ def read_records(
     if status.fingerprint_problem is None:
         queries.append((_FINGERPRINTS, (cluster,)))
     expiries, overdue, temporary, users, roles, *optional = fetch(connection, queries)
-    spellings = {name: role_names[oid] for name, oid in roles if oid in role_names}
 
-    def respell(name: str) -> str:
-        return spellings.get(name, name)
-
-    def make_subject(kind: str, role: str, name: str, *rest: str) -> Subject:
-        if kind == MEMBERSHIP:
-            name = respell(name)
-        return Subject(kind, respell(role), name, *rest)
-
-    def make_expiry(row: tuple[Any, ...]) -> Expiry:
-        subject = make_subject(*row[1:7])
-        expiry = Expiry(row[0], subject, from_microseconds(row[7]), *row[8:13])
-        restored, recorded_role, recorded_name, database, database_oid = row[13:]
-        renamed = (subject.role, subject.name) != (recorded_role, recorded_name)
-        moved = subject.is_privilege and (database, database_oid) != (identity.database, identity.database_oid)
-        return replace(expiry, outdated=restored or renamed or moved)
-
-    def make_temporary_access(row: tuple[Any, ...]) -> TemporaryAccess:
-        times = [from_microseconds(row[3]), from_microseconds(row[4])]
-        revoked_at = None if row[5] is None else from_microseconds(row[5])
-        return TemporaryAccess(row[0], respell(row[1]), respell(row[2]), times[0], times[1], revoked_at, *row[6:])
-
-    fingerprints: dict[str, bytes | None] = {}
-    orphaned: dict[int, str] = {}
+    builder = _RecordBuilder(identity, roles, role_names)
     fingerprint_rows = optional[0] if optional else []
-    for name, recorded_oid, recorded_name, in_flight, fingerprint in fingerprint_rows:
-        if name is not None:
-            fingerprints[respell(name)] = fingerprint
-        elif not in_flight:
-            orphaned[recorded_oid] = recorded_name
+    fingerprints, orphaned_fingerprints = builder.build_fingerprints(fingerprint_rows)
     return Records(
         status=status,
-        expiries=tuple(map(make_expiry, expiries)),
+        expiries=tuple(map(builder.build_expiry, expiries)),
         overdue_databases=tuple(name for (name,) in overdue),
-        temporary_access=tuple(map(make_temporary_access, temporary)),
-        directory_users=tuple(DirectoryUser(row[0], respell(row[1]), respell(row[2]), row[3]) for row in users),
+        temporary_access=tuple(map(builder.build_temporary_access, temporary)),
+        directory_users=tuple(map(builder.build_directory_user, users)),
         fingerprints=fingerprints,
-        orphaned_fingerprints=orphaned,
+        orphaned_fingerprints=orphaned_fingerprints,
     )
 
 

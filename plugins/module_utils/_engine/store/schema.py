@@ -37,7 +37,18 @@ class Table(NamedTuple):
     @property
     def columns(self) -> list[str]:
         """The name and type of each column, in order."""
-        return [f"{name} {kind}" for name, kind in {**self.required, **self.optional}.items()]
+        types = {**self.required, **self.optional}
+        return [f"{name} {data_type}" for name, data_type in types.items()]
+
+    def compose_definition(self) -> str:
+        """Return the column and key definitions for CREATE TABLE."""
+        elements = []
+        for name, data_type in self.required.items():
+            elements.append(f"{name} {data_type} NOT NULL")
+        for name, data_type in self.optional.items():
+            elements.append(f"{name} {data_type}")
+        elements.append(f"PRIMARY KEY ({self.key})")
+        return ", ".join(elements)
 
 
 # A restore changes the table's OID, even in a cluster with the same system identifier.
@@ -124,7 +135,7 @@ END
 
 
 def compose_tables() -> list[str]:
-    """Return the statements that fill an empty schema.
+    """Return the statements that create the store's objects in an empty schema.
 
     None of them uses IF NOT EXISTS or OR REPLACE, which would adopt an object that another role has just created.
     """
@@ -133,9 +144,7 @@ def compose_tables() -> list[str]:
         f" SET search_path = pg_catalog, pg_temp AS $${TRIGGER_SOURCE}$$"
     ]
     for name, table in TABLES.items():
-        columns = [f"{column} {kind} NOT NULL" for column, kind in table.required.items()]
-        columns += [f"{column} {kind}" for column, kind in table.optional.items()]
-        statements.append(f"CREATE TABLE {STORE_SCHEMA}.{name} ({', '.join(columns)}, PRIMARY KEY ({table.key}))")
+        statements.append(f"CREATE TABLE {STORE_SCHEMA}.{name} ({table.compose_definition()})")
         statements.append(
             f"CREATE TRIGGER require_grant BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON {STORE_SCHEMA}.{name}"
             f" EXECUTE FUNCTION {TRIGGER_FUNCTION}"

@@ -260,7 +260,7 @@ def _raise_problem(problem: Problem | None) -> None:
 
 def _store_fingerprints(connection: Connection, write: PendingWrite) -> None:
     """Write the fingerprints in a form that neither the server log nor an error message shows."""
-    queries = [(PRELUDE, ()), (_HAS_PLPGSQL, ()), (writes.lock_fingerprints(write), ())]
+    queries = [(PRELUDE, ()), (_HAS_PLPGSQL, ()), (writes.compose_fingerprint_lock(write), ())]
     ((key, _quieted),), has_plpgsql, _locked = fetch(connection, queries)
     hidden = {}
     for number, statement in enumerate(writes.compose_fingerprints(write)):

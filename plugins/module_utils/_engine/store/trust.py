@@ -115,6 +115,8 @@ _SCHEMA_PUBLICATIONS = f" OR oid IN (SELECT pnpubid FROM pg_publication_namespac
 
 
 class _Environment(NamedTuple):
+    """The row of ``_ENVIRONMENT``."""
+
     login: str
     createrole: bool
     trusted: list[str]
@@ -125,6 +127,8 @@ class _Environment(NamedTuple):
 
 
 class _Table(NamedTuple):
+    """A row of ``_TABLES``. ``fault`` says how the table deviates from its definition, if it does."""
+
     name: str
     columns: list[str]
     fault: str | None
@@ -146,7 +150,8 @@ def check_store(connection: Connection, database: str, state_owner: str | None) 
     publication_query = _PUBLICATIONS
     if connection.info.server_version >= 150000:
         publication_query += _SCHEMA_PUBLICATIONS
-    (row,), publications = fetch(connection, [(_ENVIRONMENT, (state_owner or "",)), (publication_query, ())])
+    queries = [(_ENVIRONMENT, (state_owner or "",)), (publication_query, ())]
+    (row,), publications = fetch(connection, queries)
     environment = _Environment(*row)
     status = StoreStatus(
         database=database,
@@ -154,38 +159,50 @@ def check_store(connection: Connection, database: str, state_owner: str | None) 
         publications=tuple(sorted(name for (name,) in publications)),
         shares_database=environment.shares_database,
     )
-    creation_problem = _check_creation(database, environment, state_owner)
-    if not environment.has_schema:
-        return replace(status, write_problem=creation_problem)
+    if environment.has_schema:
+        status = _check_schema(connection, status, environment)
+    if status.exists or status.read_problem is not None:
+        return status
+    return replace(status, write_problem=_check_creation(database, environment, state_owner))
 
-    queries = [(_OWNERS, ()), (_UNSAFE_GRANTS, (list(TABLES),)), (_TABLES, (TRIGGER_SOURCE, list(TABLES)))]
-    owners, grants, table_rows = fetch(connection, queries)
+
+def _check_schema(connection: Connection, status: StoreStatus, environment: _Environment) -> StoreStatus:
+    """Return the status with the findings about an existing schema and the tables in it, if any."""
+    names = list(TABLES)
+    queries = [(_OWNERS, ()), (_UNSAFE_GRANTS, (names,)), (_TABLES, (TRIGGER_SOURCE, names))]
+    owner_rows, grants, table_rows = fetch(connection, queries)
+    owners = frozenset(name for (name,) in owner_rows)
     if not owners:
         # Each query of a writing transaction has its own snapshot. A schema that was renamed away for the first one
         # must not be accepted on the strength of the others.
-        return replace(status, write_problem=creation_problem)
-    tables = {row[0]: _Table(*row) for row in table_rows}
-    status = replace(status, exists=bool(tables), owners=frozenset(name for (name,) in owners))
+        return status
+    tables = {}
+    for row in table_rows:
+        table = _Table(*row)
+        tables[table.name] = table
+    status = replace(status, exists=bool(tables), owners=owners)
+
     problem = _check_owners(status) or _check_grants(status, grants)
     if problem is None and tables:
-        problem = _check_tables(connection, database, tables)
+        problem = _check_tables(connection, status.database, tables)
     if problem is not None:
         return replace(status, read_problem=problem)
     if not tables:
-        return replace(status, write_problem=creation_problem)
+        return status
     return _check_privileges(status, environment, tables)
 
 
-def _untrusted(database: str, reason: str, hint: str) -> Problem:
+def _report_untrusted(database: str, reason: str, hint: str) -> Problem:
     message = f'the state store (schema {STORE_SCHEMA} in database "{database}") is not trusted: {reason}'
     return Problem(message=message, hint=hint, code=UNUSABLE)
 
 
-def _run_hint(database: str, statement: str, *names: str) -> str:
+def _suggest_statement(database: str, statement: str, *names: str) -> str:
     return f'In database "{database}", run: {to_text(compose(statement, *names))}'
 
 
 def _check_owners(status: StoreStatus) -> Problem | None:
+    """Return a problem if an untrusted role owns the schema or any object in it."""
     untrusted = sorted(status.owners - status.trusted)
     if not untrusted:
         return None
@@ -194,30 +211,36 @@ def _check_owners(status: StoreStatus) -> Problem | None:
         f'If "{owner}" is your admin login, set state_owner: {owner}. '
         "Otherwise, have a superuser inspect the schema. Dropping it discards any recorded expiries."
     )
-    return _untrusted(status.database, f'role "{owner}" owns the schema or an object in it', hint)
+    return _report_untrusted(status.database, f'role "{owner}" owns the schema or an object in it', hint)
 
 
 def _check_grants(status: StoreStatus, grants: list[tuple[str, ...]]) -> Problem | None:
+    """Return a problem for the first row of ``_UNSAFE_GRANTS`` whose grantee is not trusted."""
     for grantee, privilege, target in grants:
         if grantee in status.trusted:
             continue
         revoke = f"REVOKE {privilege} ON {target} {STORE_SCHEMA} FROM"
         if grantee is None:
-            hint = _run_hint(status.database, f"{revoke} PUBLIC")
-            return _untrusted(status.database, f"PUBLIC has the {privilege} privilege", hint)
-        hint = _run_hint(status.database, revoke + " {}", grantee)
-        return _untrusted(status.database, f'role "{grantee}" has the {privilege} privilege', hint)
+            hint = _suggest_statement(status.database, f"{revoke} PUBLIC")
+            return _report_untrusted(status.database, f"PUBLIC has the {privilege} privilege", hint)
+        hint = _suggest_statement(status.database, revoke + " {}", grantee)
+        return _report_untrusted(status.database, f'role "{grantee}" has the {privilege} privilege', hint)
     return None
 
 
 def _check_tables(connection: Connection, database: str, tables: dict[str, _Table]) -> Problem | None:
+    """Return a problem if the store has another version, or if a table deviates from its definition."""
     # The version comes first, because another release may define the remaining tables differently.
     problem = _check_definition(database, VERSION_TABLE, tables)
     if problem is None and tables[VERSION_TABLE].readable:
         problem = _check_version(connection, database)
+    if problem is not None:
+        return problem
     for name in TABLES:
-        problem = problem or _check_definition(database, name, tables)
-    return problem
+        problem = _check_definition(database, name, tables)
+        if problem is not None:
+            return problem
+    return None
 
 
 def _check_definition(database: str, name: str, tables: dict[str, _Table]) -> Problem | None:
@@ -230,7 +253,9 @@ def _check_definition(database: str, name: str, tables: dict[str, _Table]) -> Pr
         fault = "has unexpected columns"
     else:
         return None
-    return _untrusted(database, f"table {name} {fault}", "Undo that change, or restore the schema from a backup.")
+    return _report_untrusted(
+        database, f"table {name} {fault}", "Undo that change, or restore the schema from a backup."
+    )
 
 
 def _check_version(connection: Connection, database: str) -> Problem | None:
@@ -243,6 +268,7 @@ def _check_version(connection: Connection, database: str) -> Problem | None:
 
 
 def _check_creation(database: str, environment: _Environment, state_owner: str | None) -> Problem | None:
+    """Return a problem if the admin login cannot create the store."""
     if state_owner and state_owner not in environment.trusted:
         message = f'role "{state_owner}" does not exist'
         return Problem(path="state_owner", message=message, hint="Correct the name.", code="object_missing")
@@ -254,30 +280,33 @@ def _check_creation(database: str, environment: _Environment, state_owner: str |
         statement = f"ALTER SCHEMA {STORE_SCHEMA} OWNER TO {{}}"
     else:
         statement = f"CREATE SCHEMA {STORE_SCHEMA} AUTHORIZATION {{}}"
-    return _denied(database, environment.login, "create", statement)
+    return _report_denied(database, environment.login, "create", statement)
 
 
 def _check_privileges(status: StoreStatus, environment: _Environment, tables: dict[str, _Table]) -> StoreStatus:
-    database, login = status.database, environment.login
+    """Return the status with a problem for each privilege on the tables that the admin login lacks."""
+    database = status.database
+    login = environment.login
     grant_write = f"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {STORE_SCHEMA} TO {{0}}"
     if not all(table.writable for table in tables.values()):
-        status = replace(status, write_problem=_denied(database, login, "write to", grant_write))
+        status = replace(status, write_problem=_report_denied(database, login, "write to", grant_write))
     if not tables[FINGERPRINT_TABLE].readable:
-        problem = _denied(database, login, "read the password fingerprints in", grant_write)
+        problem = _report_denied(database, login, "read the password fingerprints in", grant_write)
         status = replace(status, fingerprint_problem=problem)
 
     reviewable = [name for name in TABLES if name != FINGERPRINT_TABLE]
     if all(tables[name].readable for name in reviewable):
         return status
+    # A login without CREATEROLE is assumed to be a reviewer, who needs only read access.
     if environment.createrole:
         grant = grant_write
     else:
         qualified = ", ".join(f"{STORE_SCHEMA}.{name}" for name in reviewable)
         grant = f"GRANT SELECT ON {qualified} TO {{0}}"
     statements = f"GRANT USAGE ON SCHEMA {STORE_SCHEMA} TO {{0}}; {grant}"
-    return replace(status, read_problem=_denied(database, login, "read", statements))
+    return replace(status, read_problem=_report_denied(database, login, "read", statements))
 
 
-def _denied(database: str, login: str, action: str, statement: str) -> Problem:
+def _report_denied(database: str, login: str, action: str, statement: str) -> Problem:
     message = f'role "{login}" cannot {action} the state store in database "{database}"'
-    return Problem(message=message, hint=_run_hint(database, statement, login), code=INSUFFICIENT_PRIVILEGE)
+    return Problem(message=message, hint=_suggest_statement(database, statement, login), code=INSUFFICIENT_PRIVILEGE)

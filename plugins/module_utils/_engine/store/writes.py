@@ -74,18 +74,8 @@ class PendingWrite:
 
 def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
     """Return the statements that must commit before the main transaction. None of them prolongs access."""
-    expiries = []
-    for expiry in select(write.changes, SetExpiry):
-        if expiry.until is not None:
-            expiries.append(_expiry_row(expiry, expiry.until, write, identity))
-    users = [_membership_row(user, write, identity) for user in select(write.changes, AddDirectoryUser)]
-    grants = [_temporary_row(grant, write, identity) for grant in select(write.changes, OpenTemporaryAccess)]
-    statements = [
-        *_insert("entry_expiry", expiries),
-        *_insert("directory_user", users),
-        *_insert("temporary_access", grants),
-        *_invalidate_fingerprints(write, identity),
-    ]
+    statements = _insert_records(write, identity)
+    statements += _invalidate_fingerprints(write, identity)
     for shortened in select(write.changes, ShortenTemporaryAccess):
         update = f"UPDATE {STORE_SCHEMA}.temporary_access SET until = least(until, {{}}) WHERE id = {{}}"
         statements.append(_with_values(update, format_timestamp(shortened.until), shortened.record.id))
@@ -96,7 +86,8 @@ def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
 
 def compose_confirm(write: PendingWrite) -> list[str]:
     """Return the statements to run after the main commit, following those of ``compose_fingerprints``."""
-    statements = [*_confirm_expiries(write.changes), *_confirm_directory_users(write.changes)]
+    statements = _confirm_expiries(write.changes)
+    statements += _confirm_directory_users(write.changes)
 
     closed = [change.record.id for change in select(write.changes, CloseTemporaryAccess)]
     for grant in select(write.changes, OpenTemporaryAccess):
@@ -113,7 +104,7 @@ def compose_confirm(write: PendingWrite) -> list[str]:
     return statements
 
 
-def lock_fingerprints(write: PendingWrite) -> str:
+def compose_fingerprint_lock(write: PendingWrite) -> str:
     """Return a statement that locks the run's fingerprint rows, so that no lock wait logs a secret statement."""
     return f"SELECT FROM {_FINGERPRINTS} WHERE transaction_id = {write.transaction_id} FOR UPDATE"
 
@@ -133,7 +124,26 @@ def compose_fingerprints(write: PendingWrite) -> list[str]:
     return statements
 
 
-def _new_row(role: str, write: PendingWrite, identity: Identity) -> dict[str, Any]:
+def _insert_records(write: PendingWrite, identity: Identity) -> list[str]:
+    """Return the statements that insert new expiries, directory users and temporary memberships."""
+    expiries = []
+    users = []
+    grants = []
+    for change in write.changes:
+        if isinstance(change, SetExpiry) and change.until is not None:
+            expiries.append(_build_expiry_row(change, change.until, write, identity))
+        elif isinstance(change, AddDirectoryUser):
+            users.append(_build_membership_row(change, write, identity))
+        elif isinstance(change, OpenTemporaryAccess):
+            grants.append(_build_temporary_access_row(change, write, identity))
+    statements = _insert("entry_expiry", expiries)
+    statements += _insert("directory_user", users)
+    statements += _insert("temporary_access", grants)
+    return statements
+
+
+def _build_row(role: str, write: PendingWrite, identity: Identity) -> dict[str, Any]:
+    """Return the columns that every new record has."""
     return {
         "id": str(uuid.uuid4()),
         "system_identifier": identity.system_identifier,
@@ -144,33 +154,41 @@ def _new_row(role: str, write: PendingWrite, identity: Identity) -> dict[str, An
     }
 
 
-def _expiry_row(change: SetExpiry, until: datetime, write: PendingWrite, identity: Identity) -> dict[str, Any]:
+def _build_expiry_row(change: SetExpiry, until: datetime, write: PendingWrite, identity: Identity) -> dict[str, Any]:
     subject = change.subject
-    row = _new_row(subject.role, write, identity)
+    row = _build_row(subject.role, write, identity)
     row.update(kind=subject.kind, until=format_timestamp(until), entry=change.entry)
     if subject.kind == MEMBERSHIP:
         row.update(object=subject.name, object_oid=write.role_oids[subject.name])
     elif subject.is_privilege:
-        row.update(database=identity.database, database_oid=identity.database_oid)
-        row.update(schema=subject.schema or None, object=subject.name, object_oid=change.object_oid)
-        row.update(column_name=subject.column or None, privilege=subject.privilege)
-        row.update(column_number=write.column_numbers.get((change.object_oid, subject.column)))
-        if subject.kind == "schema" and change.object_oid is None:
-            row.update(object_oid=write.schema_oids.get(subject.name))
+        object_oid = change.object_oid
+        if object_oid is None and subject.kind == "schema":
+            # The main transaction has just created it.
+            object_oid = write.schema_oids.get(subject.name)
+        row.update(
+            database=identity.database,
+            database_oid=identity.database_oid,
+            schema=subject.schema or None,
+            object=subject.name,
+            object_oid=object_oid,
+            column_name=subject.column or None,
+            privilege=subject.privilege,
+            column_number=write.column_numbers.get((change.object_oid, subject.column)),
+        )
     return row
 
 
-def _membership_row(
+def _build_membership_row(
     change: AddDirectoryUser | OpenTemporaryAccess, write: PendingWrite, identity: Identity
 ) -> dict[str, Any]:
-    row = _new_row(change.group, write, identity)
+    row = _build_row(change.group, write, identity)
     row.update(member=change.member, member_oid=write.role_oids[change.member])
     return row
 
 
-def _temporary_row(change: OpenTemporaryAccess, write: PendingWrite, identity: Identity) -> dict[str, Any]:
+def _build_temporary_access_row(change: OpenTemporaryAccess, write: PendingWrite, identity: Identity) -> dict[str, Any]:
     return {
-        **_membership_row(change, write, identity),
+        **_build_membership_row(change, write, identity),
         "row_version": write.row_versions[change.group, change.member],
         "grantor_oid": write.grantors.get((change.group, change.member)),
         "granted_at": "now",
@@ -183,28 +201,38 @@ def _temporary_row(change: OpenTemporaryAccess, write: PendingWrite, identity: I
 
 
 def _invalidate_fingerprints(write: PendingWrite, identity: Identity) -> list[str]:
-    """Replace the affected fingerprints with the run's token.
+    """Return the statements that replace the affected fingerprints with the run's token.
 
-    The main transaction already holds the lock on each role, so concurrent runs get here in the order of their commits.
+    The main transaction already holds a lock on each role, so concurrent runs get here in the order of their commits.
     """
-    names = {change.role_oid: change.role for change in select(write.changes, DeleteFingerprint)}
-    for change in select(write.changes, SetFingerprint):
-        names[write.role_oids[change.role]] = change.role
+    names = {}
+    for deleted in select(write.changes, DeleteFingerprint):
+        names[deleted.role_oid] = deleted.role
+    for updated in select(write.changes, SetFingerprint):
+        names[write.role_oids[updated.role]] = updated.role
     if not names:
         return []
-    token = {"system_identifier": identity.system_identifier, "transaction_id": write.transaction_id}
-    rows = [{**token, "role": name, "role_oid": oid} for oid, name in sorted(names.items())]
-    # The name in an orphaned row may now belong to another role, whose row must stay.
-    current = [name for oid, name in names.items() if write.role_oids.get(name) == oid]
+
+    # A restored row has the role's name but another OID. The name in an orphaned row is excluded, because it may now
+    # belong to another role, whose row must stay.
+    current_names = []
+    for oid, name in names.items():
+        if write.role_oids.get(name) == oid:
+            current_names.append(name)
     delete_restored = f"DELETE FROM {_FINGERPRINTS} WHERE role = ANY({{}}::text[]) AND role_oid <> ALL({{}}::oid[])"
+    statements = [_with_values(delete_restored, current_names, list(names))]
+
+    token = {"system_identifier": identity.system_identifier, "transaction_id": write.transaction_id}
+    rows = []
+    for oid, name in sorted(names.items()):
+        rows.append({**token, "role": name, "role_oid": oid})
     upsert = _on_conflict("role_oid", "role", "system_identifier", "table_oid", "transaction_id", "fingerprint")
-    return [
-        _with_values(delete_restored, current, list(names)),
-        *_insert("password_fingerprint", rows, upsert),
-    ]
+    statements += _insert("password_fingerprint", rows, upsert)
+    return statements
 
 
 def _record_usage(snapshot: UsageSnapshot, identity: Identity) -> list[str]:
+    """Return the statements that merge a usage snapshot into the records of its database."""
     now = format_timestamp(from_microseconds(snapshot.recorded_at))
     rows = []
     for seen in snapshot.seen:
@@ -224,14 +252,15 @@ def _record_usage(snapshot: UsageSnapshot, identity: Identity) -> list[str]:
         " WHERE database = {} AND role <> '' AND role NOT IN (SELECT rolname FROM pg_roles)"
     )
     upsert = _on_conflict("database, role, privilege, schema, object", "statements", "last_seen")
-    return [
-        *_insert("privilege_usage", rows, upsert),
-        _with_values(delete_dropped_roles, identity.database),
-        *_insert("privilege_usage_run", [{**run, "database": identity.database}], _on_conflict("database", *run)),
-    ]
+    statements = _insert("privilege_usage", rows, upsert)
+    statements.append(_with_values(delete_dropped_roles, identity.database))
+    run_row = {**run, "database": identity.database}
+    statements += _insert("privilege_usage_run", [run_row], _on_conflict("database", *run))
+    return statements
 
 
 def _confirm_expiries(changes: Sequence[StateChange]) -> list[str]:
+    """Return the statements that retire the expiries that were replaced or enforced."""
     deleted: list[str] = []
     closed: list[str] = []
     for expiry in select(changes, SetExpiry):
@@ -242,10 +271,11 @@ def _confirm_expiries(changes: Sequence[StateChange]) -> list[str]:
             closed.append(change.record.id)
         else:
             deleted.append(change.record.id)
-    return [*_delete("entry_expiry", deleted), *_close("entry_expiry", closed)]
+    return _delete("entry_expiry", deleted) + _close("entry_expiry", closed)
 
 
 def _confirm_directory_users(changes: Sequence[StateChange]) -> list[str]:
+    """Return the statements that retire the records of users who left or rejoined a group."""
     deleted: list[str] = []
     closed: list[str] = []
     for added in select(changes, AddDirectoryUser):
@@ -255,11 +285,11 @@ def _confirm_directory_users(changes: Sequence[StateChange]) -> list[str]:
             closed.append(removed.record.id)
         else:
             deleted.append(removed.record.id)
-    return [*_delete("directory_user", deleted), *_close("directory_user", closed)]
+    return _delete("directory_user", deleted) + _close("directory_user", closed)
 
 
 def _insert(table: str, rows: Sequence[Mapping[str, Any]], on_conflict: str = "") -> list[str]:
-    """Insert any number of rows with one statement. Keys that are not columns of the table are ignored."""
+    """Return one statement that inserts all rows, or none if there are no rows. Unknown keys are ignored."""
     if not rows:
         return []
     name = f"{STORE_SCHEMA}.{table}"
@@ -287,4 +317,5 @@ def _close(table: str, ids: list[str]) -> list[str]:
 
 
 def _with_values(statement: str, *values: Any) -> str:
+    """Return a statement with each ``{}`` replaced by a literal."""
     return to_text(compose(statement, *map(sql.Literal, values)))

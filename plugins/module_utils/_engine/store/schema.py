@@ -8,9 +8,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from ..common.privileges import STORE_SCHEMA
+from ..model.quoting import compose, to_text
+from ..model.snapshot import RoleRef
 
 #: The value in ``schema_version``. A store with any other version is refused.
 VERSION = 1
@@ -153,7 +156,27 @@ def compose_tables() -> list[str]:
     return statements
 
 
-def list_objects() -> list[str]:
-    """Return the objects that ``compose_tables`` creates, as ALTER and REVOKE name them."""
-    tables = [f"TABLE {STORE_SCHEMA}.{name}" for name in TABLES]
-    return [*tables, f"FUNCTION {TRIGGER_FUNCTION}"]
+def compose_store(*, create_schema: bool, owner: str | None, default_grantees: Sequence[RoleRef]) -> list[str]:
+    """Return the statements that create the store.
+
+    Args:
+        create_schema: Whether to create the schema too. That fails if another role has created it in the meantime.
+        owner: The role to transfer the new objects to, or None to leave them with the current user.
+        default_grantees: The roles to which default privileges would grant access to the new objects.
+    """
+    statements = []
+    objects = []
+    if create_schema:
+        statements.append(f"CREATE SCHEMA {STORE_SCHEMA}")
+        objects.append(f"SCHEMA {STORE_SCHEMA}")
+    statements += compose_tables()
+    for name in TABLES:
+        objects.append(f"TABLE {STORE_SCHEMA}.{name}")
+    objects.append(f"FUNCTION {TRIGGER_FUNCTION}")
+
+    for target in objects:
+        if default_grantees:
+            statements.append(to_text(compose(f"REVOKE ALL ON {target} FROM {{}}", default_grantees)))
+        if owner is not None:
+            statements.append(to_text(compose(f"ALTER {target} OWNER TO {{}}", owner)))
+    return statements

@@ -26,7 +26,6 @@ from ..db.sealed import PRELUDE, seal
 from ..db.send import COLLISION, send
 from ..db.transaction import as_failures, begin, ending
 from ..model.options import RunOptions
-from ..model.quoting import compose, to_text
 from ..model.records import Records, StoreStatus, UsageSnapshot
 from ..model.snapshot import Identity, RoleRef, Snapshot
 from ..model.state_changes import CreateStore
@@ -108,7 +107,11 @@ class Store:
         return self._last_status or self.read().status
 
     def read_usage(self) -> UsageSnapshot | None:
-        """Return the database's recorded usage, or None if there is none. Raises Failure if the store is unusable."""
+        """Return the database's recorded usage, or None if there is none.
+
+        Raises:
+            Failure: The store is unusable.
+        """
         with self._transaction(writing=False) as (connection, status):
             _raise_problem(status.read_problem)
             if not status.exists:
@@ -116,10 +119,14 @@ class Store:
             return reads.read_usage(connection, self._identity)
 
     def read_history(self) -> list[tuple[Any, ...]]:
-        """Return the latest 10,000 temporary memberships, newest first. Raises Failure if the store is unusable.
+        """Return the latest 10,000 temporary memberships, newest first.
 
-        Each has the group, the member, the times of grant, expiry and revocation as UTC strings, the reason, the
-        requester and the approver.
+        Returns:
+            Rows with the group, the member, the times of grant, expiry and revocation as UTC strings, the reason, the
+            requester and the approver.
+
+        Raises:
+            Failure: The store is unusable.
         """
         with self._transaction(writing=False) as (connection, status):
             _raise_problem(status.read_problem)
@@ -229,20 +236,12 @@ class Store:
         return None
 
     def _create(self, connection: Connection, status: StoreStatus) -> None:
+        """Create the store in the open transaction, and repeat the trust check on the result."""
         queries = [(_NEW_OWNER, (self._options.state_owner or "",)), (_DEFAULT_GRANTEES, ())]
         ((owner,),), grantee_rows = fetch(connection, queries)
-        statements = schema.compose_tables()
-        created = schema.list_objects()
-        if not status.owners:
-            # This fails if another role has created the schema since the trust check found none.
-            statements.insert(0, f"CREATE SCHEMA {STORE_SCHEMA}")
-            created.insert(0, f"SCHEMA {STORE_SCHEMA}")
         grantees = [RoleRef(*row) for row in grantee_rows]
-        for target in created:
-            if grantees:
-                statements.append(to_text(compose(f"REVOKE ALL ON {target} FROM {{}}", grantees)))
-            if owner is not None:
-                statements.append(to_text(compose(f"ALTER {target} OWNER TO {{}}", owner)))
+        # Every schema has an owner, so none means that the trust check found no schema.
+        statements = schema.compose_store(create_schema=not status.owners, owner=owner, default_grantees=grantees)
         try:
             send(connection, statements)
         except Failure as failure:
@@ -265,5 +264,8 @@ def _store_fingerprints(connection: Connection, write: PendingWrite) -> None:
     hidden = {}
     for number, statement in enumerate(writes.compose_fingerprints(write)):
         label = f"UPDATE {STORE_SCHEMA}.{schema.FINGERPRINT_TABLE} /* batch {number} */"
-        hidden[label] = seal(key, number, statement, "NULL") if has_plpgsql else statement
+        if has_plpgsql:
+            hidden[label] = seal(key, number, statement, "NULL")
+        else:
+            hidden[label] = statement
     send(connection, list(hidden), replaced=hidden)

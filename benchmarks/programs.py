@@ -85,6 +85,7 @@ class Program:
         )
 
     def run(self, limit: float) -> Run:
+        self.folder.mkdir(parents=True, exist_ok=True)
         return run(self.arguments, self.environment, self.folder, given=self.given, limit=limit, codes=self.codes)
 
 

@@ -55,8 +55,8 @@ def test_a_pattern_means_a_name_that_a_manifest_cannot_hold(name: str, pattern: 
         ("two\nlines", "column", True),
     ],
 )
-def test_what_a_manifest_can_hold(name: str, judge: str, fit: bool) -> None:
-    assert is_valid_in_manifest(name, judge) is fit
+def test_what_a_manifest_can_hold(name: str, check: str, fit: bool) -> None:
+    assert is_valid_in_manifest(name, check) is fit
 
 
 @pytest.mark.parametrize(

@@ -589,11 +589,11 @@ result/result.py:
     with: + 1
     tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
 
-explain/inheritance.py:
+explain/chains.py:
   - fault: An explanation forgets what PUBLIC can do
-    in: Ways.of
-    replace: "return {**ways, PUBLIC_OID: MembershipChain((PUBLIC_OID,))}"
-    with: "return ways"
+    in: ChainFinder.find_holders
+    replace: "return {**chains, PUBLIC_OID: MembershipChain((PUBLIC_OID,))}"
+    with: "return chains"
     tests: tests/unit/plugins/module_utils/_engine/explain/test_explain.py::test_what_is_both_direct_and_public_is_there_twice
 
 result/report/access.py:

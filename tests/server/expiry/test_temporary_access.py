@@ -308,7 +308,7 @@ def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) ->
         for item in result.explain
         if item["object"]["type"] == "role" and item["object"]["name"] == "shop_editor"
     }
-    assert line[0] == "lent"
+    assert line[0] == "temporary"
     assert "lent until " in (tmp_path / f"{shop.name}-review.csv").read_text(encoding="utf-8")
     lend(shop, 0)
     reconcile(shop, output_dir=str(tmp_path))

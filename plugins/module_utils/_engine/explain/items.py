@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""List explanations as they are in the result."""
+"""Convert explanations to the items of a module's result."""
 
 from __future__ import annotations
 
@@ -17,43 +17,42 @@ from ..model.statement import SHOWN
 from .model import EVERYTHING, Explanation
 
 
-def build_items(explained: Iterable[Explanation], *, brief: bool) -> list[dict[str, Any]]:
-    """Return one item for each way to a privilege on objects that are alike. ``brief``: with the names of three
-    objects.
-    """
-    return [
-        {
-            **describe_privilege(item, brief=brief),
-            "unusable": [reason._asdict() for reason in item.unusable],
-            "parent_of": item.child,
-        }
-        for item in explained
-    ]
+def build_items(explanations: Iterable[Explanation], *, brief: bool) -> list[dict[str, Any]]:
+    """Return one item for each explanation. With ``brief``, each item lists only its first few objects."""
+    items = []
+    for explanation in explanations:
+        item = describe_privilege(explanation, brief=brief)
+        item["unusable"] = [reason._asdict() for reason in explanation.unusable]
+        item["parent_of"] = explanation.child
+        items.append(item)
+    return items
 
 
-def describe_privilege(item: Explanation, *, brief: bool) -> dict[str, Any]:
-    """Return the keys that ``explain`` and the HTML report share."""
-    answer = item.held
-    labels = [one.label for one in item.objects]
-    shown = labels[:SHOWN] if brief else labels
+def describe_privilege(explanation: Explanation, *, brief: bool) -> dict[str, Any]:
+    """Return the keys that the module's result and the HTML report share. See ``build_items`` for ``brief``."""
+    held = explanation.held
+    labels = [item.label for item in explanation.objects]
+    name = "*"
+    if not explanation.whole and held.kind != EVERYTHING:
+        name = join_names(labels, most=SHOWN)
+
+    listed = labels
+    if explanation.whole:
+        listed = []
+    elif brief:
+        listed = labels[:SHOWN]
     return {
-        "role": answer.role,
-        "object": describe_object(answer.kind, answer.schema, _name(item, labels), item.columns),
-        "objects": [] if item.whole else shown,
+        "role": held.role,
+        "object": describe_object(held.kind, held.schema, name, explanation.columns),
+        "objects": listed,
         "count": len(labels),
-        "privilege": answer.privilege,
-        "grant_option": answer.grant_option,
-        "grantor": answer.grantor,
-        "source": answer.source,
-        "via": list(answer.via),
-        "set_role": answer.set_role,
-        "status": answer.status,
-        "entry": answer.entry,
-        "plan": answer.plan,
+        "privilege": held.privilege,
+        "grant_option": held.grant_option,
+        "grantor": held.grantor,
+        "source": held.source,
+        "via": list(held.via),
+        "set_role": held.set_role,
+        "status": held.status,
+        "entry": held.entry,
+        "plan": held.plan,
     }
-
-
-def _name(item: Explanation, labels: list[str]) -> str:
-    if item.whole or item.held.kind == EVERYTHING:
-        return "*"
-    return join_names(labels, most=SHOWN)

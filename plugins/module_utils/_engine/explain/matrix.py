@@ -4,83 +4,124 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The matrix of roles and schemas: who can do what where, before and after a plan."""
+"""Build the access matrix: the roles that have each privilege in each schema, before and after a plan."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from typing import NamedTuple
 
 from ..access.effective import EffectiveAccess
-from ..access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet
-from ..common.privileges import KINDS
+from ..access.grants import AccessGroup, GroupKey
+from ..access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleGraph, RoleSet, Users
+from ..common.privileges import ALL, KINDS
 from ..planner.projection.access import PlannedAccess
+from .model import EVERYTHING
 
-#: Whether a role has a privilege on all objects of a kind in a place, on some, or only after SET ROLE.
-EXTENTS = ALL_OBJECTS, SOME_OBJECTS, NEEDS_SET_ROLE = "all", "some", "set_role"
+#: The names of the fields of ``RolesByExtent`` in report data.
+ALL_OBJECTS = "all"
+SOME_OBJECTS = "some"
+NEEDS_SET_ROLE = "set_role"
+EXTENTS = (ALL_OBJECTS, SOME_OBJECTS, NEEDS_SET_ROLE)
 
-#: The place of what lies in no schema. What superusers can do is of no kind.
-NO_SCHEMA = EVERYTHING = "*"
+#: The matrix column for objects outside schemas.
+NO_SCHEMA = "*"
+
+
+class RolesByExtent(NamedTuple):
+    """Disjoint sets of the roles that have a privilege on all objects, on some objects, or only after SET ROLE."""
+
+    all_objects: RoleSet = 0
+    some_objects: RoleSet = 0
+    needs_set_role: RoleSet = 0
 
 
 class MatrixCell(NamedTuple):
-    """Who has a privilege on objects of a kind in a place: sets of roles, one for each of REACHES."""
+    """The roles that have a privilege on the objects of one kind in one schema, before and after the plan."""
 
-    place: str
+    schema: str
     kind: str
     privilege: str
-    before: tuple[RoleSet, RoleSet, RoleSet]
-    after: tuple[RoleSet, RoleSet, RoleSet]
+    before: RolesByExtent
+    after: RolesByExtent
 
 
-_Place = tuple[str, str, str]
+class _Position(NamedTuple):
+    schema: str
+    kind: str
+    privilege: str
 
 
-def read_matrix(access: PlannedAccess) -> tuple[MatrixCell, ...]:
-    """Return all cells in which there is a role. Only PUBLIC has what everybody has, and superusers have one cell."""
-    sides = [_read(side) for side in (access.before, access.after)]
-    empty = (0, 0, 0)
-    return tuple(
-        MatrixCell(*place, *(side.get(place, empty) for side in sides)) for place in sorted({*sides[0], *sides[1]})
-    )
+@dataclass
+class _Tally:
+    """Accumulates the users of a privilege over groups of objects. ``on_all`` is None until there is a whole object."""
+
+    on_all: RoleSet | None = None
+    on_any: RoleSet = 0
+    after_set_role: RoleSet = 0
+
+    def add(self, users: Users, *, is_column: bool) -> None:
+        self.on_any |= users.immediate
+        self.after_set_role |= users.after_set_role
+        if is_column:
+            return
+        if self.on_all is None:
+            self.on_all = users.immediate
+        else:
+            self.on_all &= users.immediate
+
+    def split_by_extent(self) -> RolesByExtent:
+        on_all = self.on_all or 0
+        return RolesByExtent(on_all, self.on_any & ~on_all, self.after_set_role & ~self.on_any)
 
 
-def _read(access: EffectiveAccess) -> Mapping[_Place, tuple[RoleSet, RoleSet, RoleSet]]:
-    found: dict[_Place, list[tuple[RoleSet, RoleSet, bool]]] = defaultdict(list)
-    for place, has, able, whole in _list_holders(access):
-        found[place].append((has, able, whole))
-    supers = access.roles.superusers
-    cells = {(NO_SCHEMA, EVERYTHING, "ALL"): (supers[IMMEDIATE], 0, supers[AFTER_SET_ROLE] & ~supers[IMMEDIATE])}
-    for place, parts in found.items():
-        everywhere, some, later = -1, 0, 0
-        for has, able, whole in parts:
-            everywhere &= has if whole else -1
-            some, later = some | has, later | able
-        everywhere &= some if any(whole for _has, _able, whole in parts) else 0
-        if later:
-            cells[place] = everywhere, some & ~everywhere, later & ~some
-    return {place: sets for place, sets in cells.items() if any(sets)}
+def build_matrix(access: PlannedAccess) -> tuple[MatrixCell, ...]:
+    """Return the nonempty cells, sorted.
+
+    The privileges of PUBLIC are not repeated for other roles, and superusers appear in a single cell.
+    """
+    before = _build_side(access.before)
+    after = _build_side(access.after)
+    empty = RolesByExtent()
+    cells = []
+    for position in sorted(before.keys() | after.keys()):
+        cell = MatrixCell(*position, before.get(position, empty), after.get(position, empty))
+        if cell.before != empty or cell.after != empty:
+            cells.append(cell)
+    return tuple(cells)
 
 
-def _list_holders(access: EffectiveAccess) -> Iterator[tuple[_Place, RoleSet, RoleSet, bool]]:
-    """Return who has each privilege on groups of objects, at once and after SET ROLE; False for single columns."""
-    roles = access.roles
-    unseen = roles.superusers[AFTER_SET_ROLE]
-    for (kind, schema, column), groups in access.objects.items():
-        for alike in groups:
-            name = alike.members.objects()[0].name if kind in ("schema", "database") else ""
-            if kind == "database" and name != access.state.server.database:
+def _build_side(access: EffectiveAccess) -> dict[_Position, RolesByExtent]:
+    superusers = access.roles.superusers
+    tallies: dict[_Position, _Tally] = defaultdict(_Tally)
+    superuser_access = Users(superusers[IMMEDIATE], superusers[AFTER_SET_ROLE])
+    tallies[_Position(NO_SCHEMA, EVERYTHING, ALL)].add(superuser_access, is_column=False)
+
+    for key, groups in access.objects.items():
+        for group in groups:
+            if key.kind == "database" and _get_name(group) != access.state.server.database:
                 continue
-            for privilege in KINDS[kind].privileges:
-                holders = alike.holders.get(privilege, 0)
-                has, able = (
-                    roles.reach(level, holders & ~PUBLIC_BIT) & ~unseen for level in (IMMEDIATE, AFTER_SET_ROLE)
-                )
-                public = holders & PUBLIC_BIT
-                yield (
-                    (schema or (name if kind == "schema" else NO_SCHEMA), kind, privilege),
-                    has | public,
-                    able | public,
-                    not column,
-                )
+            schema = _get_schema(key, group)
+            for privilege in KINDS[key.kind].privileges:
+                users = _find_shown_users(access.roles, group.holders.get(privilege, 0))
+                tallies[_Position(schema, key.kind, privilege)].add(users, is_column=bool(key.column))
+    return {position: tally.split_by_extent() for position, tally in tallies.items()}
+
+
+def _find_shown_users(roles: RoleGraph, holders: RoleSet) -> Users:
+    """Return the users of a privilege other than superusers, without expanding PUBLIC to all roles."""
+    public = holders & PUBLIC_BIT
+    members = roles.find_users(holders & ~PUBLIC_BIT).restrict(~roles.superusers[AFTER_SET_ROLE])
+    return members.union(Users(public, public))
+
+
+def _get_schema(key: GroupKey, group: AccessGroup) -> str:
+    if key.kind == "schema":
+        return _get_name(group)
+    return key.schema or NO_SCHEMA
+
+
+def _get_name(group: AccessGroup) -> str:
+    """Return the name of a schema or database, which is the only object in its group."""
+    return group.members.objects()[0].name

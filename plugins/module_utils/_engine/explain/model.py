@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Define what an explanation consists of: who has a privilege, how, why, and what the plan does to it."""
+"""The parts of an explanation: which role has a privilege, its source, its status, and the plan's effect on it."""
 
 from __future__ import annotations
 
@@ -12,31 +12,74 @@ from typing import NamedTuple
 
 from ..model.snapshot import Object
 
-#: Where a privilege comes from.
-DIRECT, GROUP, OWNER, BY_PUBLIC, SUPERUSER, PREDEFINED = "direct", "group", "owner", "public", "superuser", "predefined"
+#: The sources of a privilege.
+DIRECT = "direct"
+GROUP = "group"
+OWNER = "owner"
+BY_PUBLIC = "public"
+SUPERUSER = "superuser"
+PREDEFINED = "predefined"
 
-#: What stands behind it. The last four: why the plan takes it.
-DECLARED, PERMITTED, SUPPRESSED, SKIPPED, UNMANAGED = "declared", "permitted", "suppressed", "skipped", "unmanaged"
-TEMPORARY = "lent"
-ABSENT, UNDECLARED, RETIRED, MEMBERSHIP = "absent", "undeclared", "retired", "membership"
+#: The statuses of a privilege that exists after the plan. OWNER and PREDEFINED also serve as statuses.
+DECLARED = "declared"
+PERMITTED = "permitted"
+SUPPRESSED = "suppressed"
+SKIPPED = "skipped"
+UNMANAGED = "unmanaged"
+TEMPORARY = "temporary"
 
-#: What the plan does about it.
-UNCHANGED, GAINED, LOST = "unchanged", "gained", "lost"
+#: The statuses of a privilege that the plan removes.
+ABSENT = "absent"
+UNDECLARED = "undeclared"
+RETIRED = "retired"
+MEMBERSHIP = "membership"
 
-#: What an owner is, beside the privileges that it holds: it may change and drop the object, and give itself any
-#: privilege on it again.
+#: The effects of the plan on a privilege.
+UNCHANGED = "unchanged"
+GAINED = "gained"
+LOST = "lost"
+
+#: The pseudo-privilege of ownership, which allows altering and dropping an object and granting privileges on it.
 OWNS = "OWNER"
 
-#: The kind of a membership's group, and that of what a superuser may.
-ROLE, EVERYTHING = "role", "*"
+#: The object kind of a membership, whose object is the group.
+ROLE = "role"
+
+#: The object kind of a superuser's access.
+EVERYTHING = "*"
+
+
+class ComparedRole(NamedTuple):
+    """A role on both sides of a plan.
+
+    Attributes:
+        name: Its name, or "PUBLIC".
+        before: Its OID before the plan, or None if the plan creates it.
+        after: Its OID after the plan, or None if the plan drops it.
+    """
+
+    name: str
+    before: int | None
+    after: int | None
 
 
 class HeldPrivilege(NamedTuple):
-    """One way in which a role has one privilege. Roles are names.
+    """One privilege that a role has through one membership chain. Roles are given by name.
 
-    ``via``: the groups on the way, the one that holds the privilege last. ``set_role``: the group that has to be set
-    first, or None. ``rule``: the places in the manifest, or the reason. ``grantor``: None if the privilege is in no
-    ACL.
+    Attributes:
+        role: The role.
+        kind: The kind of the objects, ROLE or EVERYTHING.
+        schema: The schema of the objects, if any.
+        column: The column, if the privilege is on one.
+        privilege: A privilege, OWNS or a membership option.
+        grant_option: Whether the role can grant the privilege.
+        grantor: The grantor, or None if the privilege is not in an ACL.
+        source: One of the sources above.
+        via: The groups in the membership chain, ending with the holder of the privilege.
+        set_role: The group to which a session must first SET ROLE, if any.
+        status: One of the statuses above.
+        entry: The locations of the responsible manifest entries, or the reason for the status.
+        plan: UNCHANGED, GAINED or LOST.
     """
 
     role: str
@@ -62,10 +105,15 @@ class Unusable(NamedTuple):
 
 
 class Explanation(NamedTuple):
-    """The same answer for objects that are alike. ``columns`` has the columns, and ``answer.column`` is None.
+    """A privilege that a role holds in the same manner on several objects.
 
-    ``whole``: these are all objects of their kind in the schema, and more than one. Without objects: all of the kind
-    anywhere. ``child``: the partition or inheritance child that was asked for, if the object is an ancestor of it.
+    Attributes:
+        held: The privilege. Its ``column`` is always None.
+        objects: The objects. It is empty if the privilege applies to all objects of the kind in the database.
+        columns: The columns, if the privilege is on columns.
+        whole: Whether these are all objects of the kind in the database, or all of at least two in the schema.
+        unusable: The reasons why the role cannot use the privilege.
+        child: The requested partition or inheritance child, if the object is one of its ancestors.
     """
 
     held: HeldPrivilege
@@ -74,3 +122,30 @@ class Explanation(NamedTuple):
     whole: bool = False
     unusable: tuple[Unusable, ...] = ()
     child: str | None = None
+
+
+class RoleChain(NamedTuple):
+    """A membership chain through which a role has another role's privileges.
+
+    Attributes:
+        role: The member's name.
+        via: The groups in the chain, ending with the other role.
+        set_role: The group to which a session must first SET ROLE, if any.
+        plan: UNCHANGED, GAINED or LOST.
+    """
+
+    role: str
+    via: tuple[str, ...]
+    set_role: str | None
+    plan: str
+
+
+class MembershipOption(NamedTuple):
+    """One option of a direct membership. ``status``, ``entry`` and ``plan`` are as in ``HeldPrivilege``."""
+
+    group: str
+    member: str
+    option: str
+    status: str
+    entry: str | None
+    plan: str

@@ -4,14 +4,13 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the reason for a privilege or a membership: a rule of the manifest, why the run leaves it alone, or nothing."""
+"""Find the status of a privilege or membership, and the manifest entry that is responsible for it."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Optional
+from typing import NamedTuple
 
-from ..common.grouping import select
 from ..common.problems import join_names
 from ..model.acl import Acl, Entry
 from ..model.changes import AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
@@ -21,6 +20,8 @@ from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from ..planner.diff.privileges.bound_entries import BoundRules, Grantees, Lookups, Wanted, bind
 from ..planner.diff.privileges.defaults import bind_defaults, find_allowed
 from ..planner.diff.privileges.objects import split_by_rules
+from .chains import Edge
+from .compared_objects import ComparedObjects, OmittedRevoke
 from .model import (
     ABSENT,
     DECLARED,
@@ -34,153 +35,207 @@ from .model import (
     UNDECLARED,
     UNMANAGED,
 )
-from .objects import ComparedObjects
 
-#: Why, and the places or the reason in words.
-Reason = tuple[str, Optional[str]]
+_NOTHING_WANTED = Wanted()
 
-_NOTHING = Wanted()
-_MOST_PLACES = 3
+#: The maximum number of manifest entries that one reason names.
+_MAX_LOCATIONS = 3
 
 
-def listed(places: Iterable[str]) -> str | None:
-    """Return the first places in one text."""
-    found = list(dict.fromkeys(place for place in places if place))
-    return join_names(found, most=_MOST_PLACES) or None
+class Reason(NamedTuple):
+    """The ``status`` and ``entry`` of a ``HeldPrivilege``."""
+
+    status: str
+    entry: str | None = None
 
 
-class Reasons:
-    """Finds reasons. ``after``: the state with the plan's roles and schemas."""
+class ReasonFinder:
+    """Finds the reasons why privileges and memberships exist after a plan, or why the plan removes them.
+
+    Args:
+        policy: The desired state.
+        after: The catalog, including the roles and schemas that the plan creates.
+        plan: The plan.
+        lookups: The resolved names of the manifest's objects.
+    """
 
     def __init__(self, policy: DesiredState, after: Snapshot, plan: Plan, lookups: Lookups) -> None:
         self._policy = policy
         self._after = after
-        self._rules: BoundRules = bind(policy, after, lookups)[0]
+        self._grants: BoundRules = bind(policy, after, lookups)[0]
         self._defaults = bind_defaults(policy, after)[0]
-        self._dropped = {change.role.oid: change.source for change in plan.changes if isinstance(change, DropRole)}
-        self._moved = {change.name: change.source for change in plan.changes if isinstance(change, AlterSchemaOwner)}
-        self._removed = select(plan.changes, RemoveMember)
-        self._lent = {(loan.group, loan.member): str(loan) for loan in policy.temporary_memberships.values()}
-        self._left: dict[tuple[int, int], str] = {}
-        for item in plan.skipped:
-            if isinstance(item.change, RemoveMember):
-                self._left.setdefault((item.change.group.oid, item.change.member.oid), item.reason)
+
+        # The locations of the entries that cause changes, by role OID and by schema name.
+        self._retirements: dict[int, str] = {}
+        self._owner_changes: dict[str, str] = {}
+        self._removals: list[RemoveMember] = []
+        for change in plan.changes:
+            if isinstance(change, DropRole):
+                self._retirements[change.role.oid] = change.source
+            elif isinstance(change, AlterSchemaOwner):
+                self._owner_changes[change.name] = change.source
+            elif isinstance(change, RemoveMember):
+                self._removals.append(change)
+
+        self._skipped_removals: dict[Edge, str] = {}
+        for skipped in plan.skipped:
+            if isinstance(skipped.change, RemoveMember):
+                edge = (skipped.change.group.oid, skipped.change.member.oid)
+                self._skipped_removals.setdefault(edge, skipped.reason)
+
+        self._temporary: dict[tuple[str, str], str] = {}
+        for membership in policy.temporary_memberships.values():
+            self._temporary[membership.group, membership.member] = str(membership)
 
     # ---- privileges
 
-    def parts(self, compared: ComparedObjects, column: str | None) -> Iterator[tuple[Sequence[Object], Grantees]]:
-        """Split alike objects by the rules about them. Return each part with what its rules grant."""
-        owner = compared.heir if compared.heir is not None else compared.owner
-        group = ObjectGroup(
-            compared.kind,
-            None,
-            owner or 0,
-            Acl(),
-            ObjectList.of(compared.objects),
-            extension=compared.extension,
-            column=column,
-        )
-        for objects, grantees, named, _exclusive in split_by_rules(group, compared.schema, self._rules):
-            # Wildcards leave out what belongs to an extension.
-            yield objects or compared.objects, named if compared.extension else grantees
+    def split_by_entries(
+        self, compared: ComparedObjects, column: str | None
+    ) -> Iterator[tuple[Sequence[Object], Grantees]]:
+        """Split objects by the manifest entries that cover them, and yield each part with its declared privileges."""
+        owner = compared.old_owner if compared.new_owner is None else compared.new_owner
+        members = ObjectList.of(compared.objects)
+        group = ObjectGroup(compared.kind, None, owner or 0, Acl(), members, compared.extension, column)
+        for objects, by_any_entry, by_name, _exclusive in split_by_rules(group, compared.schema, self._grants):
+            # Wildcards do not cover the members of an extension.
+            declared = by_name if compared.extension else by_any_entry
+            yield objects or compared.objects, declared
 
-    def of_entry(self, row: Entry, compared: ComparedObjects, column: str | None, grantees: Grantees) -> Reason:
-        """Return why an entry is in the ACL after the plan."""
-        grantee, privilege, _grantor = row
-        wanted = grantees.get(grantee, _NOTHING)
-        if privilege in wanted.given | wanted.needed:
-            return DECLARED, listed(wanted.sources((privilege,)))
-        for change, reason in compared.held:
-            if _is_about(change, row, column):
-                if reason is not None:
-                    return SKIPPED, reason
-                role = self._policy.roles.get(change.grantee.name)
-                place = f"{role.source}." if role is not None else ""
-                return SUPPRESSED, f"{place}privilege_reconciliation: additive"
-        if column is None and compared.heir is not None:
-            layers = find_allowed(self._defaults, compared.heir, compared.schema, compared.kind)
-            places = [place for layer in layers for place in layer.get(grantee, _NOTHING).rules.get(privilege, ())]
-            if places:
-                return PERMITTED, listed(places)
-        return (OWNER if grantee == compared.heir else UNMANAGED), None
-
-    def of_loss(
-        self, row: Entry, compared: ComparedObjects, column: str | None, lost: Iterable[tuple[int, int]]
+    def explain_privilege(
+        self, entry: Entry, compared: ComparedObjects, column: str | None, declared: Grantees
     ) -> Reason:
-        """Return why an entry, or the way to it, is gone. ``lost``: the memberships that the way consisted of."""
+        """Return why an ACL entry exists after the plan. ``declared`` comes from ``split_by_entries``."""
+        wanted = declared.get(entry.grantee, _NOTHING_WANTED)
+        if entry.privilege in wanted.given | wanted.needed:
+            return Reason(DECLARED, _join_locations(wanted.sources((entry.privilege,))))
+        for omitted in compared.omitted_revokes:
+            if _revokes(omitted.revoke, entry, column):
+                return self._explain_omitted_revoke(omitted)
+        if column is None:
+            locations = self._find_default_entries(entry, compared)
+            if locations:
+                return Reason(PERMITTED, _join_locations(locations))
+        if entry.grantee == compared.new_owner:
+            return Reason(OWNER)
+        return Reason(UNMANAGED)
+
+    def explain_lost_privilege(
+        self, entry: Entry, compared: ComparedObjects, column: str | None, edges: Iterable[Edge]
+    ) -> Reason:
+        """Return why the plan removes an ACL entry, or the membership chain ``edges`` that leads to it."""
         for change in compared.changes:
-            if isinstance(change, Revoke) and _is_about(change, row, column):
-                # Of what makes the object managed the first is enough.
-                return (ABSENT, listed(change.sources)) if change.explicit else (UNDECLARED, listed(change.sources[:1]))
-        found = self._of_lost_way(lost)
-        if found is not None:
-            return found
-        gone = (oid for oid in (row[0], row[2], compared.owner) if oid is not None)
-        dropped = [self._dropped[oid] for oid in gone if oid in self._dropped]
-        return (RETIRED, listed(dropped)) if dropped else (OWNER, self._owner_of(compared))
+            if not isinstance(change, Revoke) or not _revokes(change, entry, column):
+                continue
+            if change.explicit:
+                return Reason(ABSENT, _join_locations(change.sources))
+            # One of the entries that make the object managed is enough.
+            return Reason(UNDECLARED, _join_locations(change.sources[:1]))
 
-    def of_ownership(self, compared: ComparedObjects) -> Reason:
-        """Return why the owner owns the objects after the plan."""
-        return OWNER, self._owner_of(compared)
+        reason = self._explain_broken_chain(edges)
+        if reason is not None:
+            return reason
+        retirements = []
+        for role in (entry.grantee, entry.grantor, compared.old_owner):
+            if role is not None and role in self._retirements:
+                retirements.append(self._retirements[role])
+        if retirements:
+            return Reason(RETIRED, _join_locations(retirements))
+        return self.explain_ownership(compared)
 
-    def of_lost_ownership(self, compared: ComparedObjects, lost: Iterable[tuple[int, int]]) -> Reason:
-        """Return why a role no longer owns the objects, or is no longer a member of the owner."""
-        found = self._of_lost_way(lost)
-        if found is not None:
-            return found
-        dropped = None if compared.owner is None else self._dropped.get(compared.owner)
-        return (RETIRED, dropped) if dropped is not None else (OWNER, self._owner_of(compared))
-
-    def _owner_of(self, compared: ComparedObjects) -> str | None:
+    def explain_ownership(self, compared: ComparedObjects) -> Reason:
+        """Return why objects have their owner after the plan. A manifest declares owners only for schemas."""
         if compared.kind != "schema":
-            return None
+            return Reason(OWNER)
         name = compared.objects[0].name
+        if name in self._owner_changes:
+            return Reason(OWNER, self._owner_changes[name])
         desired = self._policy.schemas.get(name)
-        declared = desired.source if desired is not None and (desired.owner or compared.owner is None) else None
-        return self._moved.get(name, declared)
+        is_created = compared.old_owner is None
+        if desired is not None and (desired.owner or is_created):
+            return Reason(OWNER, desired.source)
+        return Reason(OWNER)
 
-    # ---- memberships
+    def explain_lost_ownership(self, compared: ComparedObjects, edges: Iterable[Edge]) -> Reason:
+        """Return why a role no longer owns objects, or is no longer a member of their owner through ``edges``."""
+        reason = self._explain_broken_chain(edges)
+        if reason is not None:
+            return reason
+        if compared.old_owner is not None and compared.old_owner in self._retirements:
+            return Reason(RETIRED, self._retirements[compared.old_owner])
+        return self.explain_ownership(compared)
 
-    def of_edge(self, edge: tuple[int, int]) -> Reason:
-        """Return why a membership is there after the plan."""
-        group, member = (self._after.ref(oid).name for oid in edge)
-        if group == DATABASE_OWNER:
-            return OWNER, None  # the owner of the database is its member without a row
-        desired = self._policy.memberships.get((group, member))
-        if desired is not None:
-            return DECLARED, desired.source
-        if (group, member) in self._lent:
-            return TEMPORARY, self._lent[group, member]
-        reason = self._left.get(edge)
-        return (SKIPPED, reason) if reason is not None else (UNMANAGED, None)
+    def _explain_omitted_revoke(self, omitted: OmittedRevoke) -> Reason:
+        if omitted.reason is not None:
+            return Reason(SKIPPED, omitted.reason)
+        override = "privilege_reconciliation: additive"
+        role = self._policy.roles.get(omitted.revoke.grantee.name)
+        if role is None:
+            return Reason(SUPPRESSED, override)
+        return Reason(SUPPRESSED, f"{role.source}.{override}")
 
-    def of_lost_edge(self, edges: Iterable[tuple[int, int]]) -> Reason:
-        """Return why a way through these memberships is gone."""
-        return self._of_lost_way(edges) or (MEMBERSHIP, None)
+    def _find_default_entries(self, entry: Entry, compared: ComparedObjects) -> list[str]:
+        """Return the locations of the declared default privileges that permit an ACL entry on existing objects."""
+        if compared.new_owner is None:
+            return []
+        locations: list[str] = []
+        for defaults in find_allowed(self._defaults, compared.new_owner, compared.schema, compared.kind):
+            wanted = defaults.get(entry.grantee, _NOTHING_WANTED)
+            locations.extend(wanted.rules.get(entry.privilege, ()))
+        return locations
 
-    def _of_lost_way(self, edges: Iterable[tuple[int, int]]) -> Reason | None:
-        way = set(edges)
-        for change in self._removed:
-            if (change.group.oid, change.member.oid) in way and not change.replaced:
-                return MEMBERSHIP, change.source or None
-        for edge in sorted(way):
-            for oid in edge:
-                if oid in self._dropped:
-                    return RETIRED, self._dropped[oid]
-        return None
+    # ---- roles and memberships
 
-    def of_role(self, name: str) -> Reason:
+    def explain_superuser(self, name: str) -> Reason:
         """Return why a role is a superuser."""
         desired = self._policy.roles.get(name)
         if desired is not None and desired.attributes.get("superuser"):
-            return DECLARED, desired.source
-        return UNMANAGED, None
+            return Reason(DECLARED, desired.source)
+        return Reason(UNMANAGED)
+
+    def explain_membership(self, edge: Edge) -> Reason:
+        """Return why a direct membership exists after the plan."""
+        group_oid, member_oid = edge
+        group = self._after.ref(group_oid).name
+        member = self._after.ref(member_oid).name
+        if group == DATABASE_OWNER:
+            # The database's owner is an implicit member.
+            return Reason(OWNER)
+        if (group, member) in self._policy.memberships:
+            return Reason(DECLARED, self._policy.memberships[group, member].source)
+        if (group, member) in self._temporary:
+            return Reason(TEMPORARY, self._temporary[group, member])
+        if edge in self._skipped_removals:
+            return Reason(SKIPPED, self._skipped_removals[edge])
+        return Reason(UNMANAGED)
+
+    def explain_lost_membership(self, edges: Iterable[Edge]) -> Reason:
+        """Return why the plan removes the membership chain that consists of ``edges``."""
+        return self._explain_broken_chain(edges) or Reason(MEMBERSHIP)
+
+    def _explain_broken_chain(self, edges: Iterable[Edge]) -> Reason | None:
+        """Return the reason if the plan revokes a membership in a chain or drops one of its roles."""
+        chain = set(edges)
+        for removal in self._removals:
+            if (removal.group.oid, removal.member.oid) in chain and not removal.replaced:
+                return Reason(MEMBERSHIP, removal.source or None)
+        for edge in sorted(chain):
+            for role in edge:
+                if role in self._retirements:
+                    return Reason(RETIRED, self._retirements[role])
+        return None
 
 
-def _is_about(change: Revoke, row: Entry, column: str | None) -> bool:
-    grantee, privilege, grantor = row
-    if change.option_only or change.grantee.oid != grantee or privilege not in change.privileges:
+def _join_locations(locations: Iterable[str]) -> str | None:
+    """Return the first few distinct locations as one string, or None if there are none."""
+    distinct = [location for location in dict.fromkeys(locations) if location]
+    return join_names(distinct, most=_MAX_LOCATIONS) or None
+
+
+def _revokes(revoke: Revoke, entry: Entry, column: str | None) -> bool:
+    """Return whether a revoke removes an ACL entry of an object or of one of its columns."""
+    if revoke.option_only or entry.privilege not in revoke.privileges:
         return False
-    # What is revoked on a relation goes from its columns, too.
-    here = column in change.target.columns if change.target.columns else True
-    return here and change.grantor.oid == grantor
+    if revoke.grantee.oid != entry.grantee or revoke.grantor.oid != entry.grantor:
+        return False
+    # A revoke on a relation also applies to its columns.
+    return not revoke.target.columns or column in revoke.target.columns

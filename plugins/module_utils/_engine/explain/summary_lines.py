@@ -4,89 +4,151 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Put the answers to ``explain`` into lines for people: who can do what, and how."""
+"""Format explanations as text tables, one for each requested role or object."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..common.problems import escape_invisible, join_names
+from .model import BY_PUBLIC, DIRECT, EVERYTHING, GAINED, LOST, OWNER, OWNS, SUPERUSER, UNCHANGED
 
-#: The most lines about one question.
-MOST_LINES = 100
+_MAX_ROWS = 100
 
-#: A column is no wider.
-_WIDEST = 50
+#: Longer values are not cut off, but they do not widen their column.
+_MAX_COLUMN_WIDTH = 50
 
-_MARKS = {"unchanged": " ", "gained": "+", "lost": "-"}
-_HOW = {"owner": "owner", "superuser": "superuser", "public": "everybody (PUBLIC)", "direct": "granted directly"}
+_MARKS = {UNCHANGED: " ", GAINED: "+", LOST: "-"}
+
+_Item = Mapping[str, Any]
 
 
-def format_explanations(items: Sequence[Mapping[str, Any]], questions: Sequence[str], *, reasons: bool) -> list[str]:
-    """Return the lines, by role or by object as the questions are. Answers that differ only in the privilege share one.
+class _Row(NamedTuple):
+    """A table row without its privileges. Items that differ only in the privilege share a row."""
 
-    ``reasons``: whether to name the lines of the manifest.
+    subject: str
+    source: str
+    unusable: str
+
+
+def format_explanations(items: Sequence[_Item], questions: Sequence[str], *, reasons: bool) -> list[str]:
+    """Return the summary lines for explanations.
+
+    Args:
+        items: The result of ``build_items``.
+        questions: The requested roles and objects.
+        reasons: Whether to show each privilege's status and manifest entry.
     """
-    roles = {text.lower() for text in questions}
-    supers = [item["role"] for item in items if item["source"] == "superuser" and item["role"].lower() not in roles]
-    found: dict[tuple[str, ...], list[str]] = {}
+    requested = {text.lower() for text in questions}
+    # Superusers would appear in the table of every object, so they are listed once at the end.
+    superusers = []
     for item in items:
-        about_role = item["role"].lower() in roles and not item["parent_of"]
-        if item["role"] in supers:
+        if item["source"] == SUPERUSER and item["role"].lower() not in requested:
+            superusers.append(item["role"])
+
+    tables: dict[str, dict[_Row, list[str]]] = defaultdict(dict)
+    for item in items:
+        if item["role"] in superusers:
             continue
-        title, name = (item["role"], _name_object(item)) if about_role else (_name_object(item), item["role"])
-        how = _describe_way(item)
+        title, subject = _choose_title(item, role_requested=item["role"].lower() in requested)
+        source = _describe_source(item)
         if reasons:
-            how += f": {item['status']}" + (f" ({item['entry']})" if item["entry"] else "")
-        privilege = item["privilege"] + (
-            " with grant option" if item["grant_option"] and item["source"] != "owner" else ""
-        )
-        if item["parent_of"]:
-            title += f" (includes the rows of {item['parent_of']})"
-        found.setdefault((title, _MARKS[item["plan"]], name, how, _describe_unusable(item)), []).append(privilege)
-    rows: dict[str, list[tuple[str, ...]]] = defaultdict(list)
-    for (title, mark, name, how, unusable), privileges in found.items():
-        privileges = ["everything"] if "OWNER" in privileges else list(dict.fromkeys(privileges))
-        rows[title].append(
-            (
-                f"{mark} {escape_invisible(name)}",
-                escape_invisible(how),
-                ", ".join(privileges) + escape_invisible(unusable),
-            )
-        )
-    lines: list[str] = []
-    for title, table in rows.items():
-        widths = [min(_WIDEST, max(len(row[number]) for row in table)) for number in range(2)]
+            source += f": {_describe_status(item)}"
+        row = _Row(f"{_MARKS[item['plan']]} {subject}", source, _describe_unusable(item))
+        tables[title].setdefault(row, []).append(_describe_privilege(item))
+
+    lines = []
+    for title, table in tables.items():
         lines.append(escape_invisible(title))
-        lines += [f"{row[0]:{widths[0]}}  {row[1]:{widths[1]}}  {row[2]}" for row in table[:MOST_LINES]]
-        if len(table) > MOST_LINES:
-            lines.append(f"  and {len(table) - MOST_LINES} more, see explain in the result")
-    return [*lines, *([f"Superusers can do everything: {escape_invisible(join_names(supers))}"] if supers else [])]
+        lines.extend(_format_table(table))
+    if superusers:
+        lines.append(f"Superusers bypass all privilege checks: {escape_invisible(join_names(superusers))}")
+    return lines
 
 
-def _describe_unusable(item: Mapping[str, Any]) -> str:
-    # Every owner holds the privileges that have no effect, which is not worth a line.
-    reasons = [one for one in item["unusable"] if (item["source"], one["reason"]) != ("owner", "no_effect")]
-    if not reasons:
-        return ""
-    return f"  [unusable: {'; '.join(one['message'] for one in reasons)}]"
+def _choose_title(item: _Item, *, role_requested: bool) -> tuple[str, str]:
+    """Return the title of an item's table, and the subject of its row."""
+    target = _describe_object(item)
+    if item["parent_of"]:
+        return f"{target} (includes the rows of {item['parent_of']})", item["role"]
+    if role_requested:
+        return item["role"], target
+    return target, item["role"]
 
 
-def _name_object(item: Mapping[str, Any]) -> str:
-    """Return an object as a question names it, such as ``table shop.orders``."""
+def _format_table(table: Mapping[_Row, Sequence[str]]) -> list[str]:
+    rows = [_Row(*map(escape_invisible, row)) for row in table]
+    subject_width = min(_MAX_COLUMN_WIDTH, max(len(row.subject) for row in rows))
+    source_width = min(_MAX_COLUMN_WIDTH, max(len(row.source) for row in rows))
+    lines = []
+    for row, privileges in zip(rows[:_MAX_ROWS], table.values()):
+        listed = _join_privileges(privileges)
+        lines.append(f"{row.subject:{subject_width}}  {row.source:{source_width}}  {listed}{row.unusable}")
+    if len(rows) > _MAX_ROWS:
+        lines.append(f"  and {len(rows) - _MAX_ROWS} more (see the task's result)")
+    return lines
+
+
+def _join_privileges(privileges: Sequence[str]) -> str:
+    # An owner can always grant itself any privilege.
+    if OWNS in privileges:
+        return "ALL PRIVILEGES"
+    return ", ".join(dict.fromkeys(privileges))
+
+
+def _describe_privilege(item: _Item) -> str:
+    if item["grant_option"] and item["source"] != OWNER:
+        return f"{item['privilege']} WITH GRANT OPTION"
+    return str(item["privilege"])
+
+
+def _describe_object(item: _Item) -> str:
+    """Return an item's objects in the syntax of a question, such as ``table shop.orders``."""
     target = item["object"]
-    if target["type"] == "*":
-        return "everything"
-    schema = f"{target['schema']}." if target["schema"] else ""
-    columns = f" ({', '.join(target['columns'])})" if target.get("columns") else ""
-    count = f" ({item['count']})" if item["count"] > 1 else ""
-    return f"{target['type'].replace('_', ' ')} {schema}{target['name']}{columns}{count}"
+    if target["type"] == EVERYTHING:
+        return "all objects"
+    name = target["name"]
+    if target["schema"]:
+        name = f"{target['schema']}.{name}"
+    description = f"{target['type'].replace('_', ' ')} {name}"
+    if target.get("columns"):
+        description += f" ({', '.join(target['columns'])})"
+    if item["count"] > 1:
+        description += f" ({item['count']})"
+    return description
 
 
-def _describe_way(item: Mapping[str, Any]) -> str:
-    via = f"member of {' > '.join(item['via'])}" if item["via"] and item["source"] != "public" else ""
-    how = _HOW.get(item["source"], "")
-    after = f"after SET ROLE {item['set_role']}" if item["set_role"] is not None else ""
-    return ", ".join(text for text in (via, how if how != _HOW["direct"] or not via else "", after) if text)
+def _describe_source(item: _Item) -> str:
+    source = item["source"]
+    parts = []
+    if source == BY_PUBLIC:
+        parts.append("granted to PUBLIC")
+    elif item["via"]:
+        parts.append(f"member of {' > '.join(item['via'])}")
+    elif source == DIRECT:
+        parts.append("granted directly")
+    if source in (OWNER, SUPERUSER):
+        parts.append(source)
+    if item["set_role"] is not None:
+        parts.append(f"after SET ROLE {item['set_role']}")
+    return ", ".join(parts)
+
+
+def _describe_status(item: _Item) -> str:
+    if item["entry"]:
+        return f"{item['status']} ({item['entry']})"
+    return str(item["status"])
+
+
+def _describe_unusable(item: _Item) -> str:
+    messages = []
+    for unusable in item["unusable"]:
+        # Every owner holds the privileges that have no effect, which is not worth a row.
+        if item["source"] == OWNER and unusable["reason"] == "no_effect":
+            continue
+        messages.append(unusable["message"])
+    if not messages:
+        return ""
+    return f"  [unusable: {'; '.join(messages)}]"

@@ -596,11 +596,11 @@ explain/chains.py:
     with: "return chains"
     tests: tests/unit/plugins/module_utils/_engine/explain/test_explain.py::test_what_is_both_direct_and_public_is_there_twice
 
-result/report/access.py:
-  - fault: The report file shows a secret
-    in: without_leaks
-    replace: MASK if isinstance(data, str) and leaks(data) else data
-    with: data
+result/report/build.py:
+  - fault: The report shows a secret
+    in: _mask
+    replace: return MASK
+    with: return value
     tests: tests/server/output/test_report_data.py::test_report_contains_no_password
 
 usage/report.py:
@@ -884,12 +884,12 @@ plugin_utils/plans.py:
     with: name == host
     tests: tests/unit/plugins/plugin_utils/test_plans.py::test_names_that_awx_made_numbers_of_are_found
 
-plugin_utils/_rendering/html/text.py:
-  - fault: A role's name runs as script in the report page
-    in: named
-    replace: escaped(name)
-    with: escape_invisible(name)
-    tests: tests/unit/plugins/module_utils/_engine/rendering/test_html_report.py::test_no_name_becomes_markup
+plugin_utils/_rendering/templating.py:
+  - fault: A role's name runs as script in the HTML report
+    in: _create_environment
+    replace: default=True
+    with: default=False
+    tests: tests/unit/plugins/plugin_utils/_rendering/test_html_report.py::test_no_name_becomes_markup
 
 planner/checks/permissions/hints.py:
   - fault: A hint grants what the next run revokes

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Open report pages in a headless Chromium."""
+"""Open HTML reports in a headless Chromium."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from pathlib import Path
 
 import companions
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.page import page
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.document import render_html
 
 from tests.support.browser import Chromium
 from tests.support.downloads import fetch_or_skip
@@ -26,13 +26,11 @@ def chromium() -> Iterator[Chromium]:
 
 @pytest.fixture(scope="session")
 def pages(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
-    """Write the pages of all samples, and return their paths."""
+    """Write the report of each sample, and return their paths."""
     folder = tmp_path_factory.mktemp("pages")
-    shop, hostile = reports.text_of(reports.shop()), reports.text_of(reports.hostile())
-    texts = {"shop": [shop], "hostile": [hostile], "two": [shop, hostile], "large": [reports.text_of(reports.large())]}
-    texts["chain"] = [reports.text_of(reports.chain())]
     paths = {}
-    for name, contents in texts.items():
-        paths[name] = folder / f"{name}.html"
-        paths[name].write_text(page(contents), encoding="utf-8")
+    for sample in (reports.shop, reports.hostile, reports.large, reports.chain):
+        path = folder / f"{sample.__name__}.html"
+        path.write_text(render_html(sample()), encoding="utf-8")
+        paths[sample.__name__] = path
     return paths

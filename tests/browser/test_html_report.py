@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Use the page at every width, in light and dark, with the keyboard, without scripts and on paper.
+"""Use the HTML report at every width, in light and dark, with the keyboard, without scripts and on paper.
 
 If ``SCREENSHOTS`` names a folder, the tests save pictures of the pages there.
 """
@@ -70,13 +70,13 @@ TOO_WIDE = """
 
 @pytest.mark.parametrize("dark", [False, True], ids=["light", "dark"])
 @pytest.mark.parametrize("width", [NARROW, MIDDLE, WIDE])
-@pytest.mark.parametrize("name", ["shop", "hostile", "two"])
-def test_page_fits_and_is_readable(
+@pytest.mark.parametrize("name", ["shop", "hostile"])
+def test_report_fits_and_is_readable(
     chromium: Chromium, pages: dict[str, Path], name: str, width: int, dark: bool
 ) -> None:
     tab = Tab(chromium, pages[name], width=width, dark=dark, touch=width == NARROW)
     _save_picture(tab, f"{name}-{width}-{'dark' if dark else 'light'}")
-    for _turn in range(2):
+    for _state in range(2):
         assert (
             tab.evaluate("document.documentElement.scrollWidth")
             == tab.evaluate("document.documentElement.clientWidth")
@@ -101,7 +101,7 @@ def _save_picture(tab: Tab, name: str) -> None:
 def test_hostile_names_cannot_run_scripts_or_send_requests(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["hostile"])
     assert tab.evaluate("document.scripts.length") == 1
-    assert tab.evaluate("document.querySelector('#d0-h').textContent") == "<script>alert(1)</script>"
+    assert tab.evaluate("document.querySelector('h1 bdi').textContent") == "<script>alert(1)</script>"
     # Even code that gets into the page could not run or send requests.
     assert tab.evaluate("fetch('https://example.com/').then(() => 'sent', () => 'refused')") == "refused"
     added = "const it = document.createElement('script'); it.textContent = 'window.ran = 1'; document.body.append(it)"
@@ -165,14 +165,17 @@ def test_filter_applies_to_every_list(chromium: Chromium, pages: dict[str, Path]
     lines = "[...document.querySelectorAll('.changes li')].filter((item) => item.checkVisibility()).map((item) => item.textContent)"
     shown = tab.evaluate(lines)
     assert shown and all("anna" in line for line in shown), shown
-    assert tab.evaluate(seen.format("'[aria-label=Memberships] tbody tr'")) == ["anna"]
+    assert tab.evaluate(seen.format("'[aria-label=\"Membership table\"] tbody tr'")) == ["anna"]
     # Lists of other roles are hidden.
-    assert tab.evaluate("document.querySelector('[aria-label^=\"What pgloader\"]').checkVisibility()") is False
-    tab.evaluate("document.getElementById('d0-r').scrollIntoView(); 1")
+    assert (
+        tab.evaluate("document.querySelector('[aria-label^=\"Undeclared privileges of pgloader\"]').checkVisibility()")
+        is False
+    )
+    tab.evaluate("document.getElementById('roles').scrollIntoView(); 1")
     top = tab.evaluate("document.getElementById('filter').getBoundingClientRect().top")
     assert 0 <= top < 40
     assert tab.evaluate(
-        "document.getElementById('d0-r').getBoundingClientRect().top >= document.querySelector('.filter').getBoundingClientRect().bottom"
+        "document.getElementById('roles').getBoundingClientRect().top >= document.querySelector('.filter').getBoundingClientRect().bottom"
     )
     filter_roles(tab, "no such role")
     assert tab.evaluate(lines) == [] and tab.evaluate("document.getElementById('filtered').textContent").startswith(
@@ -181,12 +184,12 @@ def test_filter_applies_to_every_list(chromium: Chromium, pages: dict[str, Path]
 
 
 LIT = """
-[...document.querySelectorAll(".graph [data-place]")].filter((item) => getComputedStyle(item).opacity === "1")
+[...document.querySelectorAll(".graph [data-node]")].filter((item) => getComputedStyle(item).opacity === "1")
   .map((item) => item.dataset.names)
 """
 
 
-def test_picture_highlights_the_memberships_of_the_filtered_role(chromium: Chromium, pages: dict[str, Path]) -> None:
+def test_graph_highlights_the_memberships_of_the_filtered_role(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["shop"])
     all_roles = tab.evaluate(LIT)
     assert len(all_roles) == 13
@@ -207,13 +210,13 @@ def test_picture_highlights_the_memberships_of_the_filtered_role(chromium: Chrom
     assert sorted(tab.evaluate(LIT)) == ["carla", "inventory_editor", "stock_team"]
 
 
-def test_picture_scrolls_to_the_filtered_role(chromium: Chromium, pages: dict[str, Path]) -> None:
+def test_graph_scrolls_to_the_filtered_role(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["chain"], width=NARROW, height=500)
     filter_roles(tab, "level_7")
     inside = """
     (() => {
       const place = document.querySelector("[data-names=level_7]").getBoundingClientRect();
-      const around = document.querySelector("[aria-label='Graph of roles']").getBoundingClientRect();
+      const around = document.querySelector("[aria-label='Membership graph']").getBoundingClientRect();
       return place.left >= around.left && place.right <= around.right && place.bottom <= around.bottom;
     })()
     """
@@ -228,16 +231,16 @@ def test_link_target_is_not_behind_the_filter(
     tab = Tab(chromium, pages["shop"], width=width)
     tab.evaluate(f"document.documentElement.style.fontSize = '{grown}%'; 1")
     filter_roles(tab, "anna")
-    tab.evaluate("document.querySelector('a[href=\"#d0-r\"]').click(); 1")
-    head = tab.evaluate("document.getElementById('d0-r').getBoundingClientRect().top")
+    tab.evaluate("document.querySelector('a[href=\"#roles\"]').click(); 1")
+    head = tab.evaluate("document.getElementById('roles').getBoundingClientRect().top")
     assert head >= tab.evaluate("document.querySelector('.filter').getBoundingClientRect().bottom")
 
 
 @pytest.mark.parametrize("name", ["shop", "hostile", "chain"])
-def test_texts_in_the_picture_fit_their_boxes(chromium: Chromium, pages: dict[str, Path], name: str) -> None:
+def test_texts_in_the_graph_fit_their_boxes(chromium: Chromium, pages: dict[str, Path], name: str) -> None:
     tab = Tab(chromium, pages[name])
     out = """
-    [...document.querySelectorAll(".graph [data-place]")].flatMap((place) => {
+    [...document.querySelectorAll(".graph [data-node]")].flatMap((place) => {
       const box = place.querySelector("rect").getBoundingClientRect();
       return [...place.querySelectorAll("text")].filter((text) => text.getBoundingClientRect().right > box.right - 4);
     }).map((text) => text.textContent)
@@ -271,7 +274,7 @@ def test_texts_scale_with_the_browser_font_size(chromium: Chromium, pages: dict[
     assert tab.evaluate("document.documentElement.scrollWidth") == WIDE and tab.evaluate(TOO_WIDE) == []
 
 
-def test_picture_uses_only_system_colours_if_forced(chromium: Chromium, pages: dict[str, Path]) -> None:
+def test_graph_uses_only_system_colors_if_forced(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["shop"])
     features = [{"name": "forced-colors", "value": "active"}, {"name": "prefers-color-scheme", "value": "dark"}]
     tab.call("Emulation.setEmulatedMedia", features=features)
@@ -309,7 +312,7 @@ def test_keyboard_reaches_everything(chromium: Chromium, pages: dict[str, Path])
     assert tab.evaluate("document.activeElement.parentElement.open") is True
 
 
-def test_page_is_complete_without_scripts(chromium: Chromium, pages: dict[str, Path]) -> None:
+def test_report_is_complete_without_scripts(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["shop"], scripts=False)
     # The filter needs scripts, so it is hidden. The browser still evaluates our expressions.
     assert tab.evaluate("document.querySelector('.filter').checkVisibility()") is False
@@ -352,14 +355,14 @@ def test_everything_is_open_on_paper_without_scripts(chromium: Chromium, pages: 
         assert heads > 100, name
 
 
-def test_pictures_have_accessible_names(chromium: Chromium, pages: dict[str, Path]) -> None:
+def test_regions_and_controls_have_accessible_names(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["shop"])
     tab.call("Accessibility.enable")
     nodes = tab.call("Accessibility.getFullAXTree")["nodes"]
     names = {(node["role"]["value"], node.get("name", {}).get("value")) for node in nodes if not node["ignored"]}
-    assert ("region", "Graph of roles") in names and ("region", "Access matrix") in names
-    assert any(name == "Roles and the groups that they are members of" for _role, name in names)
-    assert ("searchbox", "Only roles with") in names
+    assert ("region", "Membership graph") in names and ("region", "Access matrix") in names
+    assert any(name == "Groups and their members" for _role, name in names)
+    assert ("searchbox", "Filter by role") in names
     heads = {name for role, name in names if role in ("columnheader", "rowheader")}
     assert {"anna", "sales"} <= heads
     nameless = [role for role, name in names if role in ("link", "button", "searchbox", "region") and not name]
@@ -375,7 +378,7 @@ def read_busy_seconds(tab: Tab) -> float:
 
 
 @pytest.mark.parametrize("width", [NARROW, WIDE])
-def test_large_page_stays_usable(chromium: Chromium, pages: dict[str, Path], width: int) -> None:
+def test_large_report_stays_usable(chromium: Chromium, pages: dict[str, Path], width: int) -> None:
     assert pages["large"].stat().st_size < 10_000_000
     tab = Tab(chromium, pages["shop"], width=width)
     # The page's own processor time, so that other programs on the machine do not matter.

@@ -309,7 +309,7 @@ def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) ->
         if item["object"]["type"] == "role" and item["object"]["name"] == "shop_editor"
     }
     assert line[0] == "temporary"
-    assert "lent until " in (tmp_path / f"{shop.name}-review.csv").read_text(encoding="utf-8")
+    assert "temporary until " in (tmp_path / f"{shop.name}-review.csv").read_text(encoding="utf-8")
     lend(shop, 0)
     reconcile(shop, output_dir=str(tmp_path))
     history = (tmp_path / f"{shop.name}-temporary-access.csv").read_text(encoding="utf-8-sig").splitlines()

@@ -2,20 +2,21 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare the report page with PostgreSQL before and after a plan: its matrix, and the reasons for each role's access."""
+"""Compare the HTML report with PostgreSQL before and after a plan: its matrix, and the reasons for each role's access."""
 
 from __future__ import annotations
 
-import json
 import random
 from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.model import Access
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.page import page
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.access import AccessReport
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.document import render_html
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.matrix import read_cells
 
-from tests.support.harness import Database
+from tests.support.harness import Database, Result
+from tests.support.report_data import reconcile_with_report
 from tests.support.strategies import quote
 
 SCHEMAS, TABLES = ("s0", "s1", "Ärger & <b>"), ("t0", "t1", "t2")
@@ -23,7 +24,7 @@ GROUPS, LOGINS = [f"g{number}" for number in range(6)], [f"u{number}" for number
 WORDS = ("SELECT", "INSERT", "UPDATE", "DELETE")
 
 #: Privileges of each role on each table, and groups that a role inherits or can act as.
-RIGHTS = """
+PRIVILEGES = """
 SELECT r.rolname::text, n.nspname::text, c.relname::text, p
 FROM pg_roles r, pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace, unnest(%s::text[]) p
 WHERE r.rolname = ANY (%s) AND n.nspname = ANY (%s) AND c.relkind = 'r' AND has_table_privilege(r.oid, c.oid, p)
@@ -89,16 +90,18 @@ def draw_manifest(db: Database, chance: random.Random) -> dict[str, Any]:
     }
 
 
-def read_report(path: Path) -> Access:
-    text = path.read_text(encoding="utf-8")
-    assert page([text]).startswith("<!DOCTYPE html>")
-    return Access(json.loads(text))
+def run_with_report(
+    db: Database, directory: Path, manifest: dict[str, Any], **options: Any
+) -> tuple[Result, AccessReport]:
+    result, data = reconcile_with_report(db, directory, manifest, **options)
+    assert render_html(data).startswith("<!DOCTYPE html>")
+    return result, AccessReport(data)
 
 
-class ServerRights:
+class ServerPrivileges:
     def __init__(self, db: Database) -> None:
         names = ["owner", *GROUPS, *LOGINS]
-        self.rights = set(db.query(RIGHTS, list(WORDS), names, list(SCHEMAS)))
+        self.privileges = set(db.query(PRIVILEGES, list(WORDS), names, list(SCHEMAS)))
         self.inherits = set(db.query(REACHES, names, names, "USAGE"))
         self.sets = set(db.query(REACHES, names, names, "SET" if db.version >= 16 else "MEMBER"))
         public = db.query(
@@ -109,15 +112,15 @@ class ServerRights:
         self.public = set(public)
 
 
-def check_matrix(access: Access, truth: ServerRights, *, before: bool) -> None:
+def check_matrix(access: AccessReport, truth: ServerPrivileges, *, before: bool) -> None:
     """Check that each cell of the matrix is correct, and that none is missing."""
-    cells = access.cells(before=before)
+    cells = read_cells(access, before=before)
     checked = 0
     for role in ("owner", *GROUPS, *LOGINS):
         for schema in SCHEMAS:
             words = cells.get(role, {}).get(schema, {}).get("table", {})
             for word in WORDS:
-                granted = {table for table in TABLES if (role, schema, table, word) in truth.rights}
+                granted = {table for table in TABLES if (role, schema, table, word) in truth.privileges}
                 held_alone = {table for table in granted if (schema, table, word) not in truth.public}
                 reach = words.get(word)
                 cell = (role, schema, word, reach, granted)
@@ -132,12 +135,14 @@ def check_matrix(access: Access, truth: ServerRights, *, before: bool) -> None:
     assert checked == 15 * len(SCHEMAS) * len(WORDS)
 
 
-def check_reasons(access: Access, truth: ServerRights, *, before: bool) -> None:
+def check_reasons(access: AccessReport, truth: ServerPrivileges, *, before: bool) -> None:
     """Check the rows for each role: its own privileges, those through groups and PUBLIC, and its memberships."""
     never = "gained" if before else "lost"
     for role in ("owner", *GROUPS, *LOGINS):
-        rows = [*access.own(role), *access.own("PUBLIC")]
-        rows += [row for way in access.ways[role] if way.set_role is None for row in access.through(way)]
+        rows = [*access.get_own_rows(role), *access.get_own_rows("PUBLIC")]
+        rows += [
+            row for chain in access.chains[role] if chain.set_role is None for row in access.list_chain_rows(chain)
+        ]
         shown = {
             (role, schema, name, word)
             for row in rows
@@ -147,11 +152,11 @@ def check_reasons(access: Access, truth: ServerRights, *, before: bool) -> None:
             for word in row.item["privileges"]
             if schema in SCHEMAS and word in WORDS
         }
-        assert shown == {right for right in truth.rights if right[0] == role}, role
+        assert shown == {right for right in truth.privileges if right[0] == role}, role
         for option, expected in (("INHERIT", truth.inherits), ("SET", truth.sets)):
             groups = {
                 membership["objects"][0]
-                for membership in access.memberships[role]
+                for membership in access.groups[role]
                 if option in membership["privileges"] and membership["plan"] != never
             }
             assert groups & {"owner", *GROUPS} == {group for member, group in expected if member == role}, (
@@ -162,30 +167,29 @@ def check_reasons(access: Access, truth: ServerRights, *, before: bool) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
-def test_page_equals_the_servers_answers(roles_and_tables: Database, tmp_path: Path, seed: int) -> None:
+def test_report_equals_the_servers_answers(roles_and_tables: Database, tmp_path: Path, seed: int) -> None:
     chance = random.Random(seed)  # noqa: S311
     add_undeclared_access(roles_and_tables, chance)
     manifest = draw_manifest(roles_and_tables, chance)
-    path = tmp_path / "access.json"
-    planned = roles_and_tables.reconcile(manifest, check=True, report_file=str(path))
+    planned, access = run_with_report(roles_and_tables, tmp_path, manifest, check=True)
     assert len(planned.sql) > 10, planned
-    access, before = read_report(path), ServerRights(roles_and_tables)
+    before = ServerPrivileges(roles_and_tables)
     check_matrix(access, before, before=True)
     check_reasons(access, before, before=True)
     roles_and_tables.converge(manifest, max_member_removals=100)
-    after = ServerRights(roles_and_tables)
-    assert after.rights != before.rights
+    after = ServerPrivileges(roles_and_tables)
+    assert after.privileges != before.privileges
     check_matrix(access, after, before=False)
     check_reasons(access, after, before=False)
     # A run that changes nothing shows the same access without markers.
-    assert not roles_and_tables.reconcile(manifest, report_file=str(path)).changed
-    again = read_report(path)
-    assert again.cells() == again.cells(before=True) == access.cells()
+    result, again = run_with_report(roles_and_tables, tmp_path, manifest)
+    assert not result.changed
+    assert read_cells(again) == read_cells(again, before=True) == read_cells(access)
     check_reasons(again, after, before=False)
 
 
 def test_privileges_from_several_rules_can_cover_a_whole_schema(roles_and_tables: Database, tmp_path: Path) -> None:
-    """Some are new, and some come from another rule. Check mode shows the same as the page after the run."""
+    """Some are new, and some come from another rule. Check mode shows the same as the report after the run."""
     roles_and_tables.sql(
         "GRANT SELECT ON s0.t0 TO u0; GRANT SELECT ON s0.t0, s0.t1 TO u1; GRANT SELECT ON ALL TABLES IN SCHEMA s0 TO u2"
     )
@@ -202,14 +206,12 @@ def test_privileges_from_several_rules_can_cover_a_whole_schema(roles_and_tables
             *each,
         ],
     }
-    path = tmp_path / "access.json"
     for check, was in ((True, True), (False, True), (False, False)):
-        result = roles_and_tables.reconcile(manifest, check=check, report_file=str(path))
+        result, access = run_with_report(roles_and_tables, tmp_path, manifest, check=check)
         assert not result.failed and result.changed == was, result.text
-        access = read_report(path)
-        assert read_table_access(access.cells(), "s0") == {"u0": "all", "u2": "some", "u3": "all"}
+        assert read_table_access(read_cells(access), "s0") == {"u0": "all", "u2": "some", "u3": "all"}
         if was:
-            assert read_table_access(access.cells(before=True), "s0") == {"u0": "some", "u1": "some", "u2": "all"}
+            assert read_table_access(read_cells(access, before=True), "s0") == {"u0": "some", "u1": "some", "u2": "all"}
 
 
 def read_table_access(cells: dict[str, Any], schema: str) -> dict[str, str]:
@@ -236,11 +238,12 @@ def test_unchanged_access_from_another_grantor_is_not_marked(roles_and_tables: D
         ],
         "retirements": [{"role": "leaver", "reassign_owned_to": "owner", "drop_owned": True}],
     }  # fmt: skip
-    path = tmp_path / "access.json"
-    roles_and_tables.reconcile(manifest, check=True, reconciliation_mode="authoritative", report_file=str(path))
-    texts = [text for _sign, text in read_report(path).data["plan_lines"]]
+    _result, access = run_with_report(
+        roles_and_tables, tmp_path, manifest, check=True, reconciliation_mode="authoritative"
+    )
+    texts = [row["text"] for row in access.data["summary"]]
     assert {"u2 will lose SELECT on s0.theirs", "owner will gain owner privileges on s0.theirs"} <= {*texts}
     roles_and_tables.converge(manifest, reconciliation_mode="authoritative")
     assert roles_and_tables.value("SELECT has_table_privilege('u0', 's0.theirs', 'SELECT WITH GRANT OPTION')")
-    roles_and_tables.reconcile(manifest, reconciliation_mode="authoritative", report_file=str(path))
-    assert {sign for sign, _text in read_report(path).data["plan_lines"]} <= {"="}
+    _result, access = run_with_report(roles_and_tables, tmp_path, manifest, reconciliation_mode="authoritative")
+    assert {row["sign"] for row in access.data["summary"]} <= {"="}

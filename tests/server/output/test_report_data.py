@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare the data in `report_file` with the answers of `explain`."""
+"""Compare the data for the HTML report with the answers of `explain`."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ import pytest
 from tests.support.harness import Database
 from tests.support.inventory_manifest import WITH_LEGACY
 from tests.support.playbooks import play
+from tests.support.report_data import reconcile_with_report
 
 
 @pytest.fixture
@@ -25,11 +26,6 @@ def inventory(db: Database) -> Database:
     db.sql("CREATE TABLE inventory.orders (id int, note text); ALTER TABLE inventory.orders OWNER TO owner")
     db.sql("GRANT SELECT, DELETE ON inventory.orders TO legacy; GRANT SELECT ON inventory.orders TO intern")
     return db
-
-
-def read_report(path: Path) -> dict[str, Any]:
-    data: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
-    return data
 
 
 def flatten(entries: list[dict[str, Any]]) -> set[tuple[Any, ...]]:
@@ -52,25 +48,27 @@ def _reason(entry: dict[str, Any]) -> tuple[Any, ...]:
 
 def combine_access(data: dict[str, Any], role: str) -> set[tuple[Any, ...]]:
     """Return everything that a role has after the plan: directly, from PUBLIC and through groups."""
-    own = [entry for entry in data["held"] if entry["role"] == role]
-    paths = [([*path[1]], path[2]) for path in data["ways"] if path[0] == role and path[3] != "lost"]
+    own = [entry for entry in data["privileges"] if entry["role"] == role]
+    paths = [
+        (chain["via"], chain["set_role"])
+        for chain in data["chains"]
+        if chain["role"] == role and chain["plan"] != "lost"
+    ]
     if role != "PUBLIC":
         paths.append((["PUBLIC"], None))
     through = [
         {**entry, "role": role, "via": via, "set_role": set_role}
         for via, set_role in paths
-        for entry in data["held"]
+        for entry in data["privileges"]
         if entry["role"] == via[-1] and entry["object"]["type"] not in ("role", "*")
     ]
     return flatten([entry for entry in own + through if entry["plan"] != "lost"])
 
 
 def test_report_contains_the_same_access_as_explain(inventory: Database, tmp_path: Path) -> None:
-    path = tmp_path / "access.json"
     inventory.sql("GRANT owner TO intern; GRANT pg_read_all_data TO legacy; GRANT intern TO legacy")
-    for _turn in range(2):
-        inventory.reconcile(WITH_LEGACY, report_file=str(path))
-        data = read_report(path)
+    for _run in range(2):
+        _result, data = reconcile_with_report(inventory, tmp_path, WITH_LEGACY)
         names = [role["name"] for role in data["roles"]]
         assert {"PUBLIC", "app", "inventory_editor", "intern", "legacy", "owner", "team"} <= set(names)
         asked = [name for name in names if not name.startswith("pg_")]
@@ -96,7 +94,7 @@ UNION SELECT 'pg_database_owner', pg_get_userbyid(datdba)::text FROM pg_database
 
 
 @pytest.mark.slow
-def test_page_has_every_membership_of_the_catalog(db: Database, tmp_path: Path) -> None:
+def test_report_has_every_membership_of_the_catalog(db: Database, tmp_path: Path) -> None:
     """This uses the role, in check mode and two runs. `explain` combines groups with equal access."""
     db.sql(ALIKE)
     manifest = {"schemas": [{"name": "public"}], "roles": [{"name": "guest", "external": True, "member_of": []}]}
@@ -135,8 +133,8 @@ def test_page_has_every_membership_of_the_catalog(db: Database, tmp_path: Path) 
 
 def read_memberships(page: str) -> dict[tuple[str, str], bool]:
     """Return the table of memberships, and whether each is removed. The diagram must have the same number of lines."""
-    table = page[page.index('aria-label="Memberships"') :].partition("</table>")[0]
-    row = r'<tr( class="lost")?[^>]*><td>.*?<bdi>(.*?)</bdi>.*?</td><td>.*?<bdi>(.*?)</bdi>'
+    table = page[page.index('aria-label="Membership table"') :].partition("</table>")[0]
+    row = r'<tr( class="lost")?[^>]*>\s*<td>.*?<bdi>(.*?)</bdi>.*?</td>\s*<td>.*?<bdi>(.*?)</bdi>'
     memberships_ = {(group, member): bool(removed) for removed, member, group in re.findall(row, table)}
     assert f"<summary>{len(memberships_)} memberships as a table" in page
     lines = re.findall(r'<path class="\w+ (\w+)"', page[page.index("<svg") : page.index("</svg>")])
@@ -145,40 +143,39 @@ def read_memberships(page: str) -> dict[tuple[str, str], bool]:
 
 
 def test_report_contains_access_and_its_changes(inventory: Database, tmp_path: Path) -> None:
-    path = tmp_path / "access.json"
-    result = inventory.reconcile(WITH_LEGACY, check=True, report_file=str(path))
-    data = read_report(path)
+    result, data = reconcile_with_report(inventory, tmp_path, WITH_LEGACY, check=True)
     roles = {role["name"]: role for role in data["roles"]}
     assert roles["inventory_editor"]["profile"] == "editor" and roles["inventory_editor"]["schema"] == "inventory"
     assert roles["inventory_editor"]["plan"] == "gained" and roles["legacy"]["additive"] is True
-    assert ["app", ["team", "inventory_editor"], None, "gained"] in data["ways"]
-    assert data["backlog"] == {"legacy": 2} and data["check_mode"] is True
-    assert [text for text, _behind in data["statements"]] == result.sql
-    behind = dict(data["statements"])
-    assert any("profiles.editor.grants[0]" in reason for reasons in behind.values() for reason in reasons)
-    lost = [entry for entry in data["held"] if entry["role"] == "intern" and entry["plan"] == "lost"]
+    assert {"role": "app", "via": ["team", "inventory_editor"], "set_role": None, "plan": "gained"} in data["chains"]
+    assert data["backlog_counts"] == [["legacy", 2]] and data["check_mode"] is True
+    assert [statement["sql"] for statement in data["statements"]] == result.sql
+    assert any(
+        "profiles.editor.grants[0]" in reason for statement in data["statements"] for reason in statement["reasons"]
+    )
+    lost = [entry for entry in data["privileges"] if entry["role"] == "intern" and entry["plan"] == "lost"]
     assert [(entry["privileges"], entry["status"]) for entry in lost] == [(["SELECT"], "undeclared")]
 
 
-def test_report_file_is_private_and_reproducible(inventory: Database, tmp_path: Path) -> None:
+def test_report_is_private_and_reproducible(inventory: Database, tmp_path: Path) -> None:
     inventory.converge(WITH_LEGACY)
-    path = tmp_path / "access.json"
-    first = inventory.reconcile(WITH_LEGACY, report_file=str(path))
+    path = tmp_path / f"{inventory.name}.html"
+    first = inventory.reconcile(WITH_LEGACY, output_dir=str(tmp_path))
     before = path.read_bytes()
-    second = inventory.reconcile(WITH_LEGACY, report_file=str(path))
+    second = inventory.reconcile(WITH_LEGACY, output_dir=str(tmp_path))
     assert not first.changed and not second.changed and path.read_bytes() == before
     assert first.plan_digest == inventory.reconcile(WITH_LEGACY).plan_digest
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
 
 
 def test_report_contains_no_password(inventory: Database, tmp_path: Path) -> None:
-    path = tmp_path / "access.json"
     secret = "correct-horse-battery"
     manifest = WITH_LEGACY.replace("name: app, login: true", f"name: app, login: true, password: {secret}, comment: x")
-    inventory.reconcile(manifest, update_password="always", report_file=str(path))
-    assert secret not in path.read_text(encoding="utf-8")
-    assert any("PASSWORD" in text and "********" in text for text, _behind in read_report(path)["statements"])
+    _result, data = reconcile_with_report(inventory, tmp_path, manifest, update_password="always")
+    assert secret not in json.dumps(data)
+    assert any("PASSWORD" in statement["sql"] and "********" in statement["sql"] for statement in data["statements"])
     # The run does not expect the password in a comment from the catalog.
     inventory.sql(f"COMMENT ON ROLE legacy IS 'its password is {secret}'")
-    inventory.reconcile(manifest, update_password="always", report_file=str(path))
-    assert secret not in path.read_text(encoding="utf-8")
+    inventory.reconcile(manifest, update_password="always", output_dir=str(tmp_path))
+    for path in tmp_path.iterdir():
+        assert secret not in path.read_text(encoding="utf-8"), path.name

@@ -41,7 +41,7 @@ def test_traps_work(db: Database) -> None:
 def test_plan_and_apply_avoid_the_traps(hostile: Database, tmp_path: Path) -> None:
     plan = FaultPlan(hostile)
     plan.reset()
-    files = {name: str(tmp_path / name) for name in ("plan_file", "undo_file", "report_file")}
+    files = {name: str(tmp_path / name) for name in ("plan_file", "undo_file")}
     options = {**files, "explain": ["app"], "state_db": hostile.name}
     planned = hostile.reconcile(plan.options, check=True, **options)
     assert planned.changed, planned

@@ -344,7 +344,7 @@ def fill_in(table: Path, **decisions: str) -> None:
     """Decide on lines by what they are about, as a spreadsheet of another country saves it."""
     rows = list(csv.DictReader(io.StringIO(table.read_text(encoding="utf-8-sig"))))
     for row in rows:
-        row["decision"] = decisions.get(f"{row['who']} {row['can']} {row['on']}", "")
+        row["decision"] = decisions.get(f"{row['role']} {row['privileges']} {row['object']}", "")
         row["reviewer"] = "anna" if row["decision"] else ""
     with table.open("w", encoding="cp1252", newline="") as stream:
         writer = csv.DictWriter(stream, rows[0], delimiter=";")
@@ -382,12 +382,14 @@ def test_a_review_ends_in_the_applied_plan(observed: Database, tmp_path: Path) -
     # Used since the review.
     use(observed, "INSERT INTO shop.t VALUES (1)")
     result = observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
-    assert f"  * {table.name} has 6 decisions, and 1 unclear: see {answer.name}" in result.summary
+    assert f"  {table.name} has 6 decisions and 1 problem (see {answer.name})" in result.summary
     text = answer.read_text()
     decided = yaml.safe_load(text)
     assert "app may have used INSERT on table shop.t since the review" in text
-    assert "grants[0]: delete SELECT on table shop.u for mid" in text and "maybe is not keep, revoke or a day" in text
-    assert "own has OWNER on schema shop as owner" in text
+    assert (
+        "grants[0]: remove SELECT on table shop.u for mid" in text and '"maybe" is not keep, revoke or a date' in text
+    )
+    assert "own has OWNER on schema shop (source: owner)" in text
     # The only line so far is the one to delete.
     manifest["grants"] = decided["grants"]
     manifest["memberships"] = decided["memberships"]
@@ -397,7 +399,7 @@ def test_a_review_ends_in_the_applied_plan(observed: Database, tmp_path: Path) -
     assert not observed.members("mid")
     # What is already so is left out.
     observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
-    assert "Copy" not in answer.read_text() and "Change" not in answer.read_text()
+    assert "Add these" not in answer.read_text() and "Edit these" not in answer.read_text()
 
 
 def test_decisions_cannot_do_more_than_they_say(observed: Database, tmp_path: Path) -> None:
@@ -421,7 +423,7 @@ def test_decisions_cannot_do_more_than_they_say(observed: Database, tmp_path: Pa
     with table.open("w", encoding="utf-8", newline="") as stream:
         csv.writer(stream, delimiter="\t").writerows([rows[0], *reversed(rows[1:])])
     result = observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
-    assert not result.failed and "unclear" not in " ".join(result.summary), result.summary
+    assert not result.failed and "problem" not in " ".join(result.summary), result.summary
     decided = yaml.safe_load(answer.read_text(encoding="utf-8"))
     assert decided["memberships"] == [{"role": "mid", "members": [{"name": "app", "admin": True}], "exclusive": True}]
     written = {name for line in decided["grants"] for name in listed(line["object"]["name"])}
@@ -446,7 +448,7 @@ def test_a_changed_table_is_never_replaced(observed: Database, tmp_path: Path) -
     table.write_text(text, encoding="utf-8")
     result = observed.reconcile({}, check=True, output_dir=str(tmp_path))
     assert table.read_text(encoding="utf-8") == text
-    assert any("0 decisions, and 1 unclear" in line for line in result.summary), result.summary
+    assert any("0 decisions and 1 problem" in line for line in result.summary), result.summary
 
 
 def test_the_data_of_a_review_fit_their_schema(observed: Database, tmp_path: Path) -> None:
@@ -456,7 +458,7 @@ def test_the_data_of_a_review_fit_their_schema(observed: Database, tmp_path: Pat
     data = json.loads((tmp_path / f"{observed.name}-review.json").read_text(encoding="utf-8"))
     schema = json.loads((CHECKOUT / "docs/review.schema.json").read_text(encoding="utf-8"))
     jsonschema.Draft202012Validator(schema).validate(data)
-    assert {line["way"] for line in data["lines"]} >= {"granted", "owner", "member", "attribute", "default privilege"}
+    assert {row["source"] for row in data["rows"]} >= {"granted", "owner", "member", "attribute", "default privilege"}
 
 
 def test_names_do_not_become_formulas(observed: Database, tmp_path: Path) -> None:

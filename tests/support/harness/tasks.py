@@ -20,7 +20,6 @@ from ansible.module_utils.common.parameters import PASS_VARS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
 
-from tests.support import report_data
 from tests.support.harness.catalog import Catalog
 from tests.support.harness.cluster import Cluster
 from tests.support.harness.invariants import check_shape
@@ -126,17 +125,14 @@ class TaskDatabase(Catalog):
         ``process`` runs it as a program of its own. Libraries in ``blocked`` are missing. ``prelude``: see
         `Runner.start_process`. ``patch`` runs after the module is imported, for this run only.
         ``started`` is called with the process ID. ``plan_file`` and ``undo_file`` are copies of what the run writes into
-        `output_dir`, ``report_file`` that of the data for the page.
+        `output_dir`.
         """
-        if options.get("report_file"):
-            assert patch is None
-            patch = report_data.write_data_instead_of_html
         with self._copy_output(options):
             return self._run_module(manifest, process, environment, blocked, prelude, patch, timeout, started, options)
 
     @contextmanager
     def _copy_output(self, options: dict[str, Any]) -> Iterator[None]:
-        names = {"plan_file": "{}.sql", "undo_file": "{}-undo-*.sql", "report_file": "{}.html"}
+        names = {"plan_file": "{}.sql", "undo_file": "{}-undo-*.sql"}
         database = options.get("login_db") or self.name
         copies = {names[name].format(database): Path(options.pop(name)) for name in names if options.get(name)}
         if not copies:

@@ -2,12 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Build report data for simulated servers, using the whole engine except the connection."""
+"""Sample reports: simulated servers and manifests, passed through the planner without a connection."""
 
 from __future__ import annotations
 
-import json
-from typing import Any
+from typing import Any, Callable
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.overview import build_overview
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
@@ -21,14 +20,14 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report.access import collect_report
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report.build import build_report
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.summary import collect_lines
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import assess_impact
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.output import render
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
 
-#: Names that try to be more than names: markup, quotes, text that turns direction, symbols, and as long as can be.
+#: Hostile names: markup, quotes, a direction override, symbols, and the maximum length.
 MARKUP = "<script>alert(1)</script>"
 QUOTES = "\"'`&amp;--><!--"
 TURNING = "\u202egnp.exe"
@@ -38,10 +37,12 @@ LONGEST = "w" * 63
 HOSTILE = (MARKUP, QUOTES, TURNING, HEBREW, EMOJI, LONGEST, "{{ 7 * 7 }}", "two\nlines", "</title></style>")
 
 
-def data_of(world: World, raw: dict[str, Any], *, database: str = "", **options: Any) -> dict[str, Any]:
-    """Return the report data for a server and a manifest, in check mode."""
+def report_of(
+    world: World, raw: dict[str, Any], *, database: str = "", leaks: Callable[[str], bool] = lambda _text: False
+) -> dict[str, Any]:
+    """Return the result of ``build_report`` for a server and a manifest, in check mode."""
     policy = world.policy(raw)
-    chosen = PolicyOptions(**options)
+    chosen = PolicyOptions()
     state = world.state
     outcome = make_plan(policy, state, world.scope(policy), Lookups(), chosen)
     assert not outcome.problems, [problem.text for problem in outcome.problems]
@@ -62,15 +63,18 @@ def data_of(world: World, raw: dict[str, Any], *, database: str = "", **options:
     )
     name = database or state.server.database
     rows = render(collect_lines([run]), (), applied=False).changes
-    data: dict[str, Any] = collect_report(
-        run, chosen, policy, rows, check_mode=True, where=f"{name}@db.example.com:5432"
+    address = f"{name}@db.example.com:5432"
+    report = build_report(
+        run, policy, mode=chosen.mode, check_mode=True, address=address, leaks=leaks, summary_rows=rows
     )
-    data["server"]["database"] = name
+    report["access"]["database"] = name
+    return report
+
+
+def data_of(world: World, raw: dict[str, Any], *, database: str = "") -> dict[str, Any]:
+    """Return the data for the HTML report."""
+    data: dict[str, Any] = report_of(world, raw, database=database)["access"]
     return data
-
-
-def text_of(data: dict[str, Any]) -> str:
-    return json.dumps(data)
 
 
 def shop() -> dict[str, Any]:

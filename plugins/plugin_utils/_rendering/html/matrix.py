@@ -4,131 +4,174 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The matrix of roles and schemas: who may do what where, and what of it comes and goes with the plan."""
+"""Prepare the access matrix: each role's privileges in each schema, before and after the plan."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from dataclasses import dataclass
+from typing import Optional
 
+from ....module_utils._engine.access.role_sets import list_bits
 from ....module_utils._engine.common.privileges import KINDS, LETTERS, is_system_schema
-from ....module_utils._engine.explain.matrix import ALL_OBJECTS, NEEDS_SET_ROLE, NO_SCHEMA, SOME_OBJECTS
-from ....module_utils._engine.explain.model import EVERYTHING
-from .model import Access, Cell
-from .text import counted, escaped, more, named
+from ....module_utils._engine.explain.model import EVERYTHING, GAINED, LOST, UNCHANGED
+from .access import AccessReport
 
-#: The most roles, the most schemas of one table (what a wide screen and a sheet of paper have room for), and of tables.
-MOST_ROLES, COLUMNS, MOST_TABLES = 300, 10, 20
+_MAX_ROWS = 300
+_MAX_TABLES = 20
 
+#: As many columns as fit on a wide screen or a sheet of paper.
+_MAX_COLUMNS = 10
 
-class Both(NamedTuple):
-    """A cell before and after the plan."""
+#: The notation for privileges on all objects of a kind, on some of them, and only after SET ROLE.
+_EXTENT_FORMATS = {"all": "{}", "some": "({})", "set_role": "[{}]"}
 
-    before: Cell
-    after: Cell
+_KIND_ORDER = (EVERYTHING, *KINDS)
 
+#: The extent of each privilege, by kind of object.
+Cell = dict[str, dict[str, str]]
 
-Cells = Mapping[str, Mapping[str, Both]]
-
-
-def _both(before: Mapping[str, Mapping[str, Cell]], after: Mapping[str, Mapping[str, Cell]]) -> Cells:
-    """The cells in which there is something before the plan or after it."""
-    found: dict[str, dict[str, Both]] = {}
-    for name in dict.fromkeys((*before, *after)):
-        old, new = before.get(name, {}), after.get(name, {})
-        found[name] = {schema: Both(old.get(schema, {}), new.get(schema, {})) for schema in dict.fromkeys((*old, *new))}
-    return found
+#: The cells by role and schema. The schema is None for objects outside schemas.
+Cells = dict[str, dict[Optional[str], Cell]]
 
 
-def matrix(access: Access, ident: str, links: Mapping[str, str]) -> str:
-    """The section's content. ``ident`` begins the ids in it; ``links``: where each role is told of."""
-    cells = _both(access.cells(before=True), access.cells())
-    roles = [role["name"] for role in access.roles if role["name"] in cells]
-    if not roles:
-        return '<p class="soft">Only PostgreSQL\'s own roles have a privilege here.</p>'
-    found = {schema for places in cells.values() for schema in places}
-    schemas = sorted(found, key=lambda name: (name != NO_SCHEMA, is_system_schema(name), name))
-    parts = [_legend(cells)]
-    tables = [schemas[start : start + COLUMNS] for start in range(0, len(schemas), COLUMNS)]
-    for number, columns in enumerate(tables[:MOST_TABLES]):
-        shown = [name for name in roles if not set(columns).isdisjoint(cells[name])]
-        label = f"Access matrix, {_span(columns)}" if len(tables) > 1 else "Access matrix"
-        table = _table(columns, shown[:MOST_ROLES], cells, label, links)
-        table += more(len(shown) - MOST_ROLES, "role")
-        if len(tables) > 1:
-            opened = " open" if number == 0 else ""
-            count = counted(len(columns), "column")
-            words = f'{escaped(_span(columns))} <span class="soft">({count})</span>'
-            table = f'<details{opened} id="{ident}-m{number}"><summary>{words}</summary>{table}</details>'
-        parts.append(table)
-    parts.append(more(sum(len(columns) for columns in tables[MOST_TABLES:]), "schema"))
-    return "\n".join(part for part in parts if part)
+@dataclass(frozen=True)
+class Letters:
+    """Privileges in the notation of an ACL, such as ``(rw)``, and whether they are GAINED, LOST or UNCHANGED."""
+
+    text: str
+    plan: str
 
 
-def _span(columns: Sequence[str]) -> str:
-    names = [_heading(name) for name in columns]
-    return f"{names[0]} to {names[-1]}" if len(names) > 1 else names[0]
+@dataclass(frozen=True)
+class MatrixTable:
+    """The part of the matrix for a range of schemas.
+
+    Attributes:
+        schemas: The columns. None stands for objects outside schemas.
+        rows: Each role's cells, one for each column. A cell has the letters by kind of object.
+        omitted_roles: The number of further roles with privileges in these schemas.
+    """
+
+    schemas: Sequence[str | None]
+    rows: dict[str, list[dict[str, list[Letters]]]]
+    omitted_roles: int
 
 
-def _heading(schema: str) -> str:
-    return "outside schemas" if schema == NO_SCHEMA else schema
+@dataclass(frozen=True)
+class Matrix:
+    """The access matrix, split into tables that fit on a screen.
+
+    Attributes:
+        tables: The tables. Empty if only predefined roles have privileges.
+        omitted_schemas: The number of schemas that did not fit into these tables.
+        legend: The letter for each privilege that occurs.
+        changed: Whether the plan changes any cell.
+    """
+
+    tables: list[MatrixTable]
+    omitted_schemas: int
+    legend: dict[str, str]
+    changed: bool
 
 
-def _table(columns: Sequence[str], roles: Sequence[str], cells: Cells, label: str, links: Mapping[str, str]) -> str:
-    head = "".join(f'<th scope="col">{named(name) if name != NO_SCHEMA else _heading(name)}</th>' for name in columns)
-    lines = [
-        f'<div class="scroll" tabindex="0" role="region" aria-label="{escaped(label)}"><table class="matrix">',
-        f'<thead><tr><th scope="col">role</th>{head}</tr></thead><tbody>',
-    ]
-    for name in roles:
-        places = cells[name]
-        row = "".join(f"<td>{_cell(places[schema])}</td>" if schema in places else "<td></td>" for schema in columns)
-        link = f'<a href="#{links[name]}">{named(name)}</a>'
-        lines.append(f'<tr data-name="{escaped(name.lower())}"><th scope="row">{link}</th>{row}</tr>')
-    lines.append("</tbody></table></div>")
-    return "\n".join(lines)
+def build_matrix(report: AccessReport) -> Matrix:
+    """Return the access matrix of a report."""
+    before = read_cells(report, before=True)
+    after = read_cells(report)
+
+    schemas_by_role: dict[str, set[str | None]] = {}
+    for role in report.roles:
+        name = role["name"]
+        schemas_by_role[name] = before.get(name, {}).keys() | after.get(name, {}).keys()
+    schemas = sorted(set().union(*schemas_by_role.values()), key=_rank_schema)
+    shown_schemas = schemas[: _MAX_TABLES * _MAX_COLUMNS]
+
+    tables = []
+    for start in range(0, len(shown_schemas), _MAX_COLUMNS):
+        columns = shown_schemas[start : start + _MAX_COLUMNS]
+        roles = [name for name, used in schemas_by_role.items() if not used.isdisjoint(columns)]
+        tables.append(_build_table(columns, roles, before, after))
+
+    privileges = _find_privileges(before) | _find_privileges(after)
+    legend = {privilege: letter for privilege, letter in LETTERS.items() if privilege in privileges}
+    return Matrix(tables, len(schemas) - len(shown_schemas), legend, changed=before != after)
 
 
-def _cell(cell: Both) -> str:
-    order = (EVERYTHING, *KINDS)
-    kinds = sorted({**cell.before, **cell.after}, key=lambda kind: order.index(kind) if kind in order else len(order))
-    return "".join(
-        f"<span>{'everything' if kind == EVERYTHING else escaped(kind.replace('_', ' '))}"
-        f' <span class="letters">{_letters(cell.before.get(kind, {}), cell.after.get(kind, {}))}</span></span>'
-        for kind in kinds
-    )
+def read_cells(report: AccessReport, *, before: bool = False) -> Cells:
+    """Return the nonempty cells after the plan, or before it. Privileges of PUBLIC appear only in its own row."""
+    key = "role_sets_before" if before else "role_sets_after"
+    shown_roles = {role["name"] for role in report.roles}
+    names = report.data["matrix_roles"]
+    cells: Cells = defaultdict(lambda: defaultdict(lambda: defaultdict(dict)))
+    for item in report.data["matrix"]:
+        for extent in _EXTENT_FORMATS:
+            for number in list_bits(int(item[key][extent], 16)):
+                role = names[number]
+                if role in shown_roles:
+                    cells[role][item["schema"]][item["kind"]][item["privilege"]] = extent
+    return cells
 
 
-def _letters(before: Mapping[str, str], after: Mapping[str, str]) -> str:
-    """The privileges on one kind of objects: those that stay, those that come, and those that go."""
-    texts: list[str] = []
-    words = [word for word in (*LETTERS, *after, *before) if word in before or word in after]
-    for reach, around in ((ALL_OBJECTS, "{}"), (SOME_OBJECTS, "({})"), (NEEDS_SET_ROLE, "[{}]")):
-        sorts: tuple[list[str], list[str], list[str]] = ([], [], [])
-        for word in dict.fromkeys(words):
-            there = (before.get(word) == reach, after.get(word) == reach)
-            if any(there):
-                sorts[0 if all(there) else 1 if there[1] else 2].append(LETTERS.get(word, escaped(word)))
-        for letters, mark in zip(sorts, ("{}", "<ins>{}</ins>", "<del>{}</del>")):
-            if letters:
-                texts.append(mark.format(around.format("".join(letters))))
-    return " ".join(texts)
+def _rank_schema(name: str | None) -> tuple[int, str]:
+    """Start with the objects outside schemas, and end with the system schemas."""
+    if name is None:
+        return 0, ""
+    if is_system_schema(name):
+        return 2, name
+    return 1, name
 
 
-def _legend(cells: Cells) -> str:
-    every = [cell for places in cells.values() for cell in places.values()]
-    used = {word for cell in every for side in cell for words in side.values() for word in words}
-    letters = ", ".join(
-        f'<span class="letters">{letter}</span> {word}' for word, letter in LETTERS.items() if word in used
-    )
-    marks = ""
-    if any(cell.before != cell.after for cell in every):
-        marks = (
-            ' <ins class="letters">r</ins>, underlined, comes with the plan, and <del class="letters">r</del>, struck'
-            " through, goes with it."
-        )
-    return (
-        f'<p class="small">{letters}. <span class="letters">r</span> is on all objects of the kind,'
-        ' <span class="letters">(r)</span> on some, and <span class="letters">[r]</span> needs SET ROLE before.'
-        f"{marks} What PUBLIC has everybody has; it stands in its own row only.</p>"
-    )
+def _rank_kind(kind: str) -> int:
+    if kind in _KIND_ORDER:
+        return _KIND_ORDER.index(kind)
+    return len(_KIND_ORDER)
+
+
+def _find_privileges(cells: Cells) -> set[str]:
+    privileges: set[str] = set()
+    for row in cells.values():
+        for cell in row.values():
+            privileges.update(*cell.values())
+    return privileges
+
+
+def _build_table(schemas: Sequence[str | None], roles: Sequence[str], before: Cells, after: Cells) -> MatrixTable:
+    rows = {}
+    for role in roles[:_MAX_ROWS]:
+        old_row = before.get(role, {})
+        new_row = after.get(role, {})
+        rows[role] = [_compare_cells(old_row.get(schema, {}), new_row.get(schema, {})) for schema in schemas]
+    return MatrixTable(schemas, rows, omitted_roles=max(len(roles) - _MAX_ROWS, 0))
+
+
+def _compare_cells(before: Cell, after: Cell) -> dict[str, list[Letters]]:
+    letters = {}
+    for kind in sorted({**before, **after}, key=_rank_kind):
+        letters[kind] = _list_letters(before.get(kind, {}), after.get(kind, {}))
+    return letters
+
+
+def _list_letters(before: Mapping[str, str], after: Mapping[str, str]) -> list[Letters]:
+    """Abbreviate the privileges on one kind of object, given the extent of each before and after the plan."""
+    texts: dict[tuple[str, str], str] = defaultdict(str)
+    # Privileges without a letter, such as a superuser's ALL, are spelled out after the others.
+    for privilege in {**LETTERS, **after, **before}:
+        letter = LETTERS.get(privilege, privilege)
+        old_extent = before.get(privilege)
+        new_extent = after.get(privilege)
+        if new_extent is not None and new_extent == old_extent:
+            texts[new_extent, UNCHANGED] += letter
+            continue
+        if new_extent is not None:
+            texts[new_extent, GAINED] += letter
+        if old_extent is not None:
+            texts[old_extent, LOST] += letter
+
+    letters = []
+    for extent, notation in _EXTENT_FORMATS.items():
+        for plan in (UNCHANGED, GAINED, LOST):
+            if (extent, plan) in texts:
+                letters.append(Letters(notation.format(texts[extent, plan]), plan))
+    return letters

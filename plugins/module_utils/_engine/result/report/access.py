@@ -4,167 +4,256 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Write the data for the page about everybody's access. It has what a result has no room for."""
+"""Collect the content of the HTML report: every role's access, the statements and the remaining differences."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Callable
+from typing import Any
 
-from ...common.problems import truncate_text
-from ...common.secrets import MASK
-from ...explain.items import describe_privilege
-from ...explain.model import GAINED, LOST, ROLE, UNCHANGED, Explanation
-from ...explain.overview import MAX_CHAINS, AccessOverview, ComparedRole, RoleChain
-from ...model.options import PolicyOptions
+from ...common.grouping import group_by
+from ...common.names import describe_object
+from ...common.problems import join_names, truncate_text
+from ...explain.matrix import EXTENTS, NO_SCHEMA, MatrixCell
+from ...explain.model import EVERYTHING, GAINED, LOST, ROLE, UNCHANGED, Explanation
+from ...explain.overview import MAX_CHAINS, AccessOverview, ComparedRole
 from ...model.policy import Policy
-from ...model.snapshot import Role
-from ...summary.output import Row
-from ..backlog import list_backlog
+from ...model.snapshot import Role, Snapshot
+from ...model.statement import SHOWN
 from ..reasons import list_reasons
-from ..result import count_suppressed, list_warnings, summary
+from ..result import count_suppressed
 from ..run_result import RunResult
 from ..skipped_changes import list_skipped_changes
 
-#: What the filter on the controller has to know. Counts up when older data can no longer be read.
-FORMAT = 4
-
-#: The most items of each list; how many more there are is told. A page for people shows far less.
-MOST = {
-    "held": MAX_CHAINS,
-    "ways": MAX_CHAINS,
+#: The maximum length of each list in the data. The report says how many items were omitted.
+LIMITS = {
+    "privileges": MAX_CHAINS,
+    "chains": MAX_CHAINS,
     "memberships": 60_000,
     "statements": 5_000,
-    "kept": 5_000,
-    "withheld": 5_000,
+    "backlog": 5_000,
+    "skipped_changes": 5_000,
 }
 
-#: The most characters of a statement: it may name 500 objects.
-LONGEST_STATEMENT = 1_000
+#: The keys of a matrix cell that hold sets of roles.
+ROLE_SET_KEYS = ("role_sets_before", "role_sets_after")
 
-#: What a page looks up by name: no name of these is left out.
-_NAMED = ("schema", "database")
+#: In characters. A single statement can name 500 objects.
+_MAX_STATEMENT_LENGTH = 1_000
 
-_WORDS = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login")
+#: The kinds of objects whose names are all listed.
+_FULLY_NAMED_KINDS = ("schema", "database")
+
+_ATTRIBUTES = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login")
 
 Item = dict[str, Any]
 
 
-def collect_report(
-    run: RunResult, options: PolicyOptions, policy: Policy, rows: Sequence[Row], *, check_mode: bool, where: str
+def collect_access(
+    run: RunResult, overview: AccessOverview, policy: Policy, backlog: Sequence[Mapping[str, Any]]
 ) -> dict[str, Any]:
-    """Return everything that a report says, in a stable order and without the time. ``run`` has a survey."""
-    survey, plan, server = run.survey, run.plan, run.server
-    if survey is None:
-        raise ValueError("the run has no survey")
-    held, number = _held(survey.privileges)
-    kept = list_backlog(plan.suppressed, run.after or run.state, run.usage, brief=True)
-    withheld = list_skipped_changes(plan.skipped, brief=True)
-    lists: dict[str, list[Any]] = {
-        "held": held,
-        "ways": [list(way) for way in _ways(survey.chains)],
-        "memberships": [list(edge) for edge in survey.memberships],
-        "statements": _statements(run),
-        "kept": kept,
-        "withheld": [_plain(item) for item in withheld.first(MOST["withheld"])],
-    }
-    counts = {name: len(items) + survey.omitted.get(name, 0) for name, items in lists.items()}
-    counts["held"] += number - len(held)
-    counts["withheld"] = len(withheld)
+    """Return the data for the HTML report. It has a stable order and no timestamp, so the report is reproducible.
+
+    Args:
+        run: The main transaction.
+        overview: The access of all roles before and after its plan.
+        policy: The compiled manifest.
+        backlog: The complete entries from ``list_backlog``.
+
+    Returns:
+        JSON data. For each list in ``LIMITS``, ``counts`` has its length before it was cut.
+    """
+    privileges = _group_privileges(overview.privileges)
+    skipped = list_skipped_changes(run.plan.skipped, brief=True)
+    chains = list(overview.chains)
+    if len(chains) > LIMITS["chains"]:
+        chains.sort(key=lambda chain: len(chain.via))
+
     return {
-        "format": FORMAT,
-        "where": where,
-        "server": {
-            "version": server.full_version,
-            "database": server.database,
-            "executor": run.state.ref(server.current_user).name,
+        "database": run.server.database,
+        "version": run.server.full_version,
+        "executor": run.state.ref(run.server.current_user).name,
+        "roles": [_describe_role(role, run.state, overview.after, policy) for role in overview.roles],
+        "privileges": list(map(_describe_privileges, privileges[: LIMITS["privileges"]])),
+        "chains": [chain._asdict() for chain in chains[: LIMITS["chains"]]],
+        "memberships": [option._asdict() for option in overview.memberships[: LIMITS["memberships"]]],
+        "matrix": list(map(_describe_cell, overview.matrix)),
+        "matrix_roles": list(overview.names),
+        "statements": _list_statements(run),
+        "backlog": list(map(_describe_backlog_entry, backlog[: LIMITS["backlog"]])),
+        "backlog_counts": list(count_suppressed(run.plan.suppressed).items()),
+        "skipped_changes": list(map(_describe_skipped_change, skipped.first(LIMITS["skipped_changes"]))),
+        "counts": {
+            "privileges": len(privileges) + overview.omitted["held"],
+            "chains": len(chains) + overview.omitted["ways"],
+            "memberships": len(overview.memberships),
+            "statements": len(run.sql),
+            "backlog": len(backlog),
+            "skipped_changes": len(skipped),
         },
-        "check_mode": check_mode,
-        "options": {"mode": options.mode},
-        "summary": {name: value for name, value in summary(plan).items() if name != "managed"},
-        "backlog": count_suppressed(plan.suppressed),
-        "warnings": list_warnings(run, where),
-        "plan_lines": [list(row) for row in rows],
-        "roles": [_role(asked, run, survey, policy) for asked in survey.roles],
-        # Sets of roles as hexadecimal numbers, with a bit for each name.
-        "names": list(survey.names),
-        "matrix": [[*cells[:3], *([f"{roles:x}" for roles in side] for side in cells[3:])] for cells in survey.matrix],
-        **{name: items[: MOST[name]] for name, items in lists.items()},
-        "counts": counts,
     }
 
 
-def _role(asked: ComparedRole, run: RunResult, survey: AccessOverview, policy: Policy) -> Item:
-    """Describe a role as the plan leaves it, or a dropped one as it was."""
-    role: Role | None = None
-    for state, oid in ((survey.after, asked.after), (run.state, asked.before)):
-        if role is None and oid is not None:
-            role = state.roles.get(oid)
-    plan = UNCHANGED
-    if asked.after is None:
-        plan = LOST
-    elif asked.before is None:
-        plan = GAINED
-    desired = policy.roles.get(asked.name)
-    item: Item = {"name": asked.name, "plan": plan}
+def _describe_role(compared: ComparedRole, before: Snapshot, after: Snapshot, policy: Policy) -> Item:
+    item: Item = {
+        "name": compared.name,
+        "plan": UNCHANGED,
+        "attributes": [],
+        "comment": None,
+        "entry": None,
+        "profile": None,
+        "schema": None,
+        "external": False,
+        "additive": False,
+    }
+    if compared.after is None:
+        item["plan"] = LOST
+    elif compared.before is None:
+        item["plan"] = GAINED
+
+    role = _find_role(compared, before, after)
     if role is not None:
-        item["attributes"] = [word.upper() for word in _WORDS if getattr(role, word)]
+        item["attributes"] = [name.upper() for name in _ATTRIBUTES if getattr(role, name)]
         item["comment"] = role.comment
-    if desired is not None:
-        item["entry"] = desired.source
-        if desired.profile is not None:
-            item.update(profile=desired.profile, schema=desired.schema)
-        item.update({name: True for name in ("external", "additive") if getattr(desired, name)})
+
+    declared = policy.roles.get(compared.name)
+    if declared is not None:
+        item.update(entry=declared.source, profile=declared.profile, schema=declared.schema)
+        item.update(external=declared.external, additive=declared.additive)
     return item
 
 
-def _held(held: Iterable[Explanation]) -> tuple[list[Item], int]:
-    """Return what roles hold, and the number of items. Items that differ only in the privilege are one. If there are
-    too many, memberships in the farthest groups are left out first.
+def _find_role(compared: ComparedRole, before: Snapshot, after: Snapshot) -> Role | None:
+    """Return a role as the plan leaves it, or as it was if the plan drops it. PUBLIC has no such row."""
+    if compared.after is not None and compared.after in after.roles:
+        return after.roles[compared.after]
+    if compared.before is not None:
+        return before.roles.get(compared.before)
+    return None
+
+
+def _group_privileges(explanations: Iterable[Explanation]) -> list[list[Explanation]]:
+    """Group the explanations that differ only in the privilege.
+
+    If there are too many groups, the most indirect memberships come last, so that they are omitted first.
     """
-    found: dict[tuple[Any, ...], tuple[Explanation, list[str]]] = {}
-    for one in _apart(held):
-        key = (one.held._replace(privilege=""), *one[1:])
-        found.setdefault(key, (one, []))[1].append(one.held.privilege)
-    together = list(found.values())
-    if len(together) > MOST["held"]:
-        together.sort(key=lambda item: len(item[0].held.via) if item[0].held.kind == ROLE else -1)
-    items = []
-    for one, privileges in together[: MOST["held"]]:
-        item = describe_privilege(one, brief=one.held.kind not in _NAMED)
-        del item["privilege"]
-        items.append({**item, "privileges": privileges})
-    return items, len(together)
+    groups = list(group_by(_split_memberships(explanations), _without_privilege).values())
+    if len(groups) > LIMITS["privileges"]:
+        groups.sort(key=lambda group: _measure_indirection(group[0]))
+    return groups
 
 
-def _ways(ways: Sequence[RoleChain]) -> list[RoleChain]:
-    """Return the ways. If there are too many, the longest come last."""
-    return sorted(ways, key=lambda way: len(way.via)) if len(ways) > MOST["ways"] else list(ways)
+def _split_memberships(explanations: Iterable[Explanation]) -> Iterator[Explanation]:
+    """Yield the explanations, with a separate one for each group that a role is a member of."""
+    for explanation in explanations:
+        if explanation.held.kind != ROLE:
+            yield explanation
+            continue
+        for group in explanation.objects:
+            yield explanation._replace(objects=(group,))
 
 
-def _apart(held: Iterable[Explanation]) -> Iterator[Explanation]:
-    """Return what is held, with one item for each group, because each is a line of the page."""
-    for one in held:
-        if one.held.kind == ROLE:
-            yield from (one._replace(objects=(group,)) for group in one.objects)
-        else:
-            yield one
+def _without_privilege(explanation: Explanation) -> Explanation:
+    return explanation._replace(held=explanation.held._replace(privilege=""))
 
 
-def _statements(run: RunResult) -> list[tuple[str | None, list[str]]]:
-    """Return the statements with the reasons for each."""
-    behind: Mapping[str, list[str]] = {item.text: list(list_reasons(item.changes)) for item in run.behind}
-    return [(truncate_text(text, LONGEST_STATEMENT), behind.get(text, [])) for text in run.sql]
+def _measure_indirection(explanation: Explanation) -> int:
+    if explanation.held.kind == ROLE:
+        return len(explanation.held.via)
+    return -1
 
 
-def _plain(item: Mapping[str, Any]) -> Item:
-    return {**item, "sql": truncate_text(item["sql"], LONGEST_STATEMENT)}
+def _describe_privileges(group: Sequence[Explanation]) -> Item:
+    """Describe explanations that differ only in the privilege."""
+    first = group[0]
+    held = first.held
+    names = [item.label for item in first.objects]
+    label = join_names(names, most=SHOWN)
+    if first.whole or held.kind == EVERYTHING:
+        label = "*"
+        names = []
+    elif held.kind not in _FULLY_NAMED_KINDS:
+        names = names[:SHOWN]
+    return {
+        "role": held.role,
+        "object": describe_object(held.kind, held.schema, label, first.columns),
+        "objects": names,
+        "count": len(first.objects),
+        "privileges": [explanation.held.privilege for explanation in group],
+        "grant_option": held.grant_option,
+        "grantor": held.grantor,
+        "source": held.source,
+        "via": list(held.via),
+        "set_role": held.set_role,
+        "status": held.status,
+        "entry": held.entry,
+        "plan": held.plan,
+    }
 
 
-def without_leaks(data: Any, leaks: Callable[[str], bool]) -> Any:
-    """Return data with a mask for each text that contains a secret."""
-    if isinstance(data, dict):
-        return {without_leaks(name, leaks): without_leaks(value, leaks) for name, value in data.items()}
-    if isinstance(data, (list, tuple)):
-        return [without_leaks(item, leaks) for item in data]
-    return MASK if isinstance(data, str) and leaks(data) else data
+def _describe_cell(cell: MatrixCell) -> Item:
+    """Describe a cell of the access matrix. Each set of roles is a hexadecimal bitmap over ``matrix_roles``."""
+    item: Item = {"schema": None, "kind": cell.kind, "privilege": cell.privilege}
+    if cell.place != NO_SCHEMA:
+        item["schema"] = cell.place
+    for key, role_sets in zip(ROLE_SET_KEYS, (cell.before, cell.after)):
+        item[key] = dict(zip(EXTENTS, map(hex, role_sets)))
+    return item
+
+
+def _list_statements(run: RunResult) -> list[Item]:
+    # Statements that an earlier attempt committed in another database have no changes here.
+    changes_by_sql = {statement.text: statement.changes for statement in run.behind}
+    statements = []
+    for sql in run.sql[: LIMITS["statements"]]:
+        reasons = list_reasons(changes_by_sql.get(sql, ()))
+        statements.append({"sql": truncate_text(sql, _MAX_STATEMENT_LENGTH), "reasons": list(reasons)})
+    return statements
+
+
+def _describe_backlog_entry(entry: Mapping[str, Any]) -> Item:
+    """Flatten an entry of ``grants`` or ``default_privileges``."""
+    if "grant" in entry:
+        grant = entry["grant"][0]
+        target = {"type": grant["on_type"], "schema": entry.get("schema")}
+    else:
+        grant = entry
+        target = {**entry["object"], "columns": entry.get("columns")}
+    return {
+        "role": grant["role"],
+        "target": _describe_target(target),
+        "privileges": grant["privileges"],
+        "grant_option": grant.get("with_grant_option", False),
+        "usage": entry["usage"],
+    }
+
+
+def _describe_skipped_change(item: Mapping[str, Any]) -> Item:
+    return {
+        "reason": item["reason"],
+        "role": item["role"],
+        "change": item["change"],
+        "target": _describe_target(item["object"]),
+        "privileges": item["privileges"],
+        "sql": truncate_text(item["sql"], _MAX_STATEMENT_LENGTH),
+    }
+
+
+def _describe_target(target: Mapping[str, Any]) -> Item:
+    """Describe objects with lists throughout. Future objects have no names."""
+    names = _as_list(target.get("name"))
+    return {
+        "type": target["type"],
+        "schemas": _as_list(target.get("schema")),
+        "names": names[:SHOWN],
+        "count": len(names),
+        "columns": _as_list(target.get("columns")),
+    }
+
+
+def _as_list(value: Any) -> list[Any]:
+    if value is None:
+        return []
+    if isinstance(value, list):
+        return value
+    return [value]

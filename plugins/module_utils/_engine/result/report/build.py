@@ -8,19 +8,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Callable
 
+from ...common.secrets import MASK
 from ...common.timestamps import format_timestamp
-from ...model.options import PolicyOptions
+from ...explain.overview import AccessOverview
 from ...model.policy import Policy
+from ...model.snapshot import Snapshot
 from ...planner.diff.filters import is_ignored
 from ...summary.output import Row
 from ..backlog import build_backlog_manifest, list_backlog
+from ..result import list_warnings
 from ..run_result import RunResult
-from .access import collect_report, without_leaks
-from .review import find_reach, list_review
+from .access import ROLE_SET_KEYS, collect_access
+from .review import list_review_rows, make_schema_check
 
 
 def build_report(
@@ -34,10 +37,10 @@ def build_report(
     summary_rows: Sequence[Row],
     history: Sequence[Sequence[str | None]] = (),
 ) -> dict[str, Any]:
-    """Return the report of one database as JSON data, for ``write_reports`` on the controller.
+    """Return the report of one database, for ``write_reports`` on the controller.
 
     Args:
-        run: The main transaction. It must include a survey of all roles' access.
+        run: The main transaction. It must include the overview of all roles' access.
         policy: The compiled manifest.
         mode: The value of ``reconciliation_mode``.
         check_mode: Whether the plan was only computed, and not applied.
@@ -45,30 +48,80 @@ def build_report(
         leaks: Returns whether a string contains a secret. Such strings are masked.
         summary_rows: The complete plan summary, without its header.
         history: The temporary memberships from ``Store.read_history``.
+
+    Returns:
+        JSON data with these keys:
+
+        - ``access``: the content of the HTML report.
+        - ``review``: the rows of the review, and the facts needed to act on a reviewer's decisions.
+        - ``backlog``: a manifest that resolves the suppressed revokes, or None if there are none.
+        - ``temporary_access``: the rows of ``history``.
     """
-    if run.survey is None:
-        raise ValueError("the run has no survey")
-    state = run.state if check_mode else run.survey.after
-    changes = run.plan.changes if check_mode else ()
+    overview = run.survey
+    if overview is None:
+        raise ValueError("the run has no access overview")
     backlog = list_backlog(run.plan.suppressed, run.after or run.state, run.usage, brief=False)
-    server = run.state.server
+
+    access = {
+        "address": address,
+        "mode": mode,
+        "check_mode": check_mode,
+        "warnings": [text.removeprefix(f"{address}: ") for text in list_warnings(run, address)],
+        "summary": [{"sign": row.sign, "text": row.text} for row in summary_rows],
+        **collect_access(run, overview, policy, backlog),
+    }
+
+    # A review is about the database as it is, so it includes the plan's effect only after an apply.
+    current = run.state if check_mode else overview.after
     report = {
-        "access": collect_report(run, PolicyOptions(mode), policy, summary_rows, check_mode=check_mode, where=address),
-        "review": {
-            "database": server.database,
-            "system_identifier": server.system_identifier,
-            "time": format_timestamp(server.clock),
-            "usage_since": run.usage.since if run.usage else None,
-            "rows": list_review(run.survey, run.usage, state, changes, planned=check_mode),
-            "last_days": {
-                entry: format_timestamp(end - timedelta(microseconds=1))[:10] for entry, end in run.ends.items()
-            },
-            "line_numbers": dict(policy.line_numbers),
-            "additive_roles": [name for name, role in policy.roles.items() if role.additive],
-            "ignored_roles": [role.name for role in state.roles.values() if is_ignored(role.name, policy)],
-        },
-        "backlog": build_backlog_manifest(backlog, find_reach(state)) if backlog else None,
+        "access": access,
+        "review": _collect_review(run, overview, policy, current, applied=not check_mode),
+        "backlog": None,
         "temporary_access": history,
     }
-    masked: dict[str, Any] = without_leaks(report, leaks)
+    if backlog:
+        report["backlog"] = build_backlog_manifest(backlog, make_schema_check(current))
+    return _mask_mapping(report, leaks)
+
+
+def _collect_review(
+    run: RunResult, overview: AccessOverview, policy: Policy, current: Snapshot, *, applied: bool
+) -> dict[str, Any]:
+    server = run.state.server
+    last_days = {}
+    for entry, expiry in run.ends.items():
+        # An entry that expires at midnight was last valid on the day before.
+        last_days[entry] = format_timestamp(expiry - timedelta(microseconds=1))[:10]
+    return {
+        "database": server.database,
+        "system_identifier": server.system_identifier,
+        "time": format_timestamp(server.clock),
+        "usage_since": run.usage.since if run.usage else None,
+        "rows": list_review_rows(overview, run.usage, current, run.plan.changes, applied=applied),
+        "last_days": last_days,
+        "line_numbers": policy.line_numbers,
+        "additive_roles": [name for name, role in policy.roles.items() if role.additive],
+        "ignored_roles": [role.name for role in current.roles.values() if is_ignored(role.name, policy)],
+    }
+
+
+def _mask_mapping(data: Mapping[str, Any], leaks: Callable[[str], bool]) -> dict[str, Any]:
+    masked = {}
+    for key, value in data.items():
+        if key in ROLE_SET_KEYS:
+            # These are bitmaps, which would contain a password such as 10000000 by coincidence.
+            masked[key] = value
+        else:
+            masked[_mask(key, leaks)] = _mask(value, leaks)
     return masked
+
+
+def _mask(value: Any, leaks: Callable[[str], bool]) -> Any:
+    """Return a copy as plain JSON data, in which every string that contains a secret is masked."""
+    if isinstance(value, str) and leaks(value):
+        return MASK
+    if isinstance(value, (list, tuple)):
+        return [_mask(item, leaks) for item in value]
+    if isinstance(value, Mapping):
+        return _mask_mapping(value, leaks)
+    return value

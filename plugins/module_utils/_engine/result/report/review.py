@@ -4,31 +4,20 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""List who can do what as lines on which a reviewer decides, for a spreadsheet and as JSON."""
+"""List the current access of all roles as rows on which a reviewer can decide."""
 
 from __future__ import annotations
 
-import csv
-import io
-import json
-import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import (
-    Any,
-    Callable,
-    NamedTuple,
-    Optional,
-)
-from zlib import crc32
+from typing import Any, Callable, NamedTuple, Optional
 
 from ...access.role_sets import RoleGraph, list_bits
-from ...common.privileges import COVERS, KINDS, PUBLIC_OID, is_predefined, is_system_schema
-from ...common.problems import escape_invisible, join_names
+from ...common.grouping import group_by, select
+from ...common.privileges import KINDS, PUBLIC_OID, is_predefined, is_system_schema
 from ...explain.model import (
     BY_PUBLIC,
     DIRECT,
-    EVERYTHING,
     GAINED,
     LOST,
     OWNER,
@@ -39,280 +28,272 @@ from ...explain.model import (
     TEMPORARY,
     UNDECLARED,
     Explanation,
+    HeldPrivilege,
 )
 from ...explain.overview import AccessOverview, MembershipOption
+from ...model.acl import Acl
 from ...model.changes import Change, RevokeDefault
 from ...model.snapshot import Snapshot
 from ...planner.checks.permissions.authority import Authority
-from ...usage.report import UsageReport, format_usage
+from ...usage.report import UsageReport
 from ..grant_entries import MANIFEST_TYPES, order_privileges
+from . import review_terms as terms
+from .review_terms import ReviewRow
 
-#: Counts up when older files can no longer be read.
-FORMAT = 1
+#: Takes the names of a role and a schema, and returns whether the role has USAGE on the schema.
+SchemaCheck = Callable[[str, Optional[str]], bool]
 
-#: The columns of the spreadsheet. The reviewer fills in ``decision`` and ``reviewer``.
-COLUMNS = ("no", "who", "logins", "can", "on", "way", "rule", "use", "decision", "reviewer", "id")
-
-_WAYS = {
-    DIRECT: "granted",
-    OWNER: "owner",
-    BY_PUBLIC: "everybody (PUBLIC)",
-    SUPERUSER: "superuser",
-    PREDEFINED: "predefined role",
-    ROLE: "member",
+_SOURCES = {
+    DIRECT: terms.SOURCE_GRANTED,
+    OWNER: terms.SOURCE_OWNER,
+    BY_PUBLIC: terms.SOURCE_PUBLIC,
+    SUPERUSER: terms.SOURCE_SUPERUSER,
+    PREDEFINED: terms.SOURCE_PREDEFINED_ROLE,
 }
 
-#: What the attributes of a role are about.
-CLUSTER = "cluster"
-
-_EVERYWHERE = {EVERYTHING: "everything", CLUSTER: "all databases"}
-
-#: The type of what default privileges are on: later tables, for example. Its name is the role that creates them.
-LATER = "later_"
-
-#: A cell names so many objects and logins, and counts the others. The JSON file has all of them.
-_MOST_NAMES = 10
-
-_LETTERS = str.maketrans("0123456789", "ghijklmnop")
-
-Item = dict[str, Any]
+_REVIEWED_ATTRIBUTES = ("createrole", "createdb", "replication", "bypassrls")
 
 
-class _Key(NamedTuple):
-    """What the objects of a line have in common, apart from the privileges."""
+class _RowKey(NamedTuple):
+    """The properties that objects must have in common, besides their privileges, to share a row."""
 
     role: str
     kind: str
     schema: str | None
     columns: tuple[str, ...]
-    option: bool
-    how: str
-    because: str
-    rule: str | None
-    use: str
+    grant_option: bool
+    source: str
+    status: str
+    entry: str | None
+    usage: str
 
 
-def list_review(
-    survey: AccessOverview, usage: UsageReport | None, state: Snapshot, changes: Iterable[Change], *, planned: bool
-) -> list[Item]:
-    """Return who can do what, in as few lines as possible. What comes from a group is told once, at the group.
+def list_review_rows(
+    overview: AccessOverview, usage: UsageReport | None, state: Snapshot, changes: Sequence[Change], *, applied: bool
+) -> list[ReviewRow]:
+    """Return the numbered rows of a review. A privilege that members inherit is listed once, for the group.
 
-    ``state``: that of the database, which ``changes`` are still to change. ``planned``: it is the one before the plan,
-    otherwise the one after it.
+    Args:
+        overview: The access of all roles before and after the plan.
+        usage: The privileges that statements have used, if that is known.
+        state: The database as it is now.
+        changes: The plan's changes.
+        applied: Whether ``state`` already includes these changes.
     """
-    other = GAINED if planned else LOST
-    reach = find_reach(state)
-    found: dict[_Key, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
-    whole: dict[tuple[str, str | None], int] = {}
-    for item in survey.privileges:
-        answer = item.held
-        if answer.plan == other or answer.kind == ROLE or is_predefined(answer.role):
-            continue
-        if answer.source == OWNER and answer.privilege != OWNS:
-            continue
-        names = [one.label for one in item.objects if not (answer.kind == "schema" and is_system_schema(one.name))]
-        names = names if item.objects else ["*"]
-        if item.whole:
-            whole[answer.kind, answer.schema] = len(names)
-        for name, use in _describe_use(state, usage, item, names).items():
-            key = _Key(*answer[:3], item.columns, answer.grant_option, answer.source, answer.status, answer.entry, use)
-            found[key][name].add(answer.privilege)
-    items = [
-        _describe(key, sorted(names), privileges, whole.get((key.kind, key.schema)), reach)
-        for key, by_name in found.items()
-        for privileges, names in _join(by_name).items()
-    ]
-    items += [*_list_attributes(state, survey.after), *_list_later(state, changes)]
-    items += _list_members(edge for edge in survey.memberships if edge.plan != other)
-    logins = _list_logins(state)
-    items.sort(key=lambda item: (item["role"] != "PUBLIC", item["role"], item["object"]["type"] != ROLE))
-    return [{"number": number, **item, "logins": logins.get(item["role"], [])} for number, item in enumerate(items, 1)]
+    if applied:
+        not_current = LOST
+        pending: Sequence[Change] = ()
+    else:
+        not_current = GAINED
+        pending = changes
+    privileges = [explanation for explanation in overview.privileges if explanation.held.plan != not_current]
+    memberships = [option for option in overview.memberships if option.plan != not_current]
+
+    rows = _list_privilege_rows(privileges, usage, state)
+    rows += _list_attribute_rows(state, overview.after)
+    rows += _list_default_privilege_rows(state, pending)
+    rows += _list_membership_rows(memberships)
+    rows.sort(key=_rank_row)
+
+    logins = _find_logins(state)
+    numbered = []
+    for number, row in enumerate(rows, 1):
+        numbered.append({"number": number, **row, "logins": logins.get(row["role"], [])})
+    return numbered
 
 
-def _describe_use(
-    state: Snapshot, usage: UsageReport | None, item: Explanation, names: Sequence[str]
-) -> Mapping[str, str]:
-    answer = item.held
-    role = state.role_oid(answer.role)
-    if usage is None or role is None or answer.source != DIRECT or answer.kind not in KINDS:
-        return dict.fromkeys(names, "")
-    return usage.describe(role, answer.kind, answer.schema, names, answer.privilege)
-
-
-def _join(by_name: Mapping[str, set[str]]) -> Mapping[frozenset[str], list[str]]:
-    """Return the objects by their privileges."""
-    found: dict[frozenset[str], list[str]] = defaultdict(list)
-    for name, privileges in by_name.items():
-        found[frozenset(privileges)].append(name)
-    return found
-
-
-#: Whether a role can use a schema, by their names. Without that, privileges on what is in it have no effect.
-Reach = Callable[[str, Optional[str]], bool]
-
-
-def find_reach(state: Snapshot) -> Reach:
-    """Return what tells who can use which schema."""
+def make_schema_check(state: Snapshot) -> SchemaCheck:
+    """Return a test for USAGE on a schema, without which privileges on the objects in it have no effect."""
     authority = Authority(state)
-    return lambda role, schema: authority.can_use_schema(state.role_oid(role) or PUBLIC_OID, schema)
+
+    def can_use_schema(role: str, schema: str | None) -> bool:
+        return authority.can_use_schema(state.role_oid(role) or PUBLIC_OID, schema)
+
+    return can_use_schema
 
 
-def _describe(key: _Key, names: list[str], privileges: Iterable[str], whole: int | None, reach: Reach) -> Item:
-    type_ = MANIFEST_TYPES.get(key.kind, key.kind)
-    known = key.kind in KINDS and set(privileges) <= set(KINDS[key.kind].privileges)
-    place: Item = {"type": type_, **({"schema": key.schema} if key.schema is not None else {}), "name": names}
-    return {
-        "role": key.role,
-        "privileges": list(order_privileges(privileges, type_)) if known else sorted(privileges),
-        "object": place,
-        **({"columns": list(key.columns)} if key.columns else {}),
-        **({"with_grant_option": True} if key.option else {}),
-        "all": len(names) == whole,
-        "way": _WAYS.get(key.how, key.how),
-        "because": key.because,
-        "rule": key.rule,
-        "usage": key.use,
-        "effective": key.how not in (DIRECT, BY_PUBLIC) or reach(key.role, key.schema),
-    }
+def _rank_row(row: ReviewRow) -> tuple[bool, str, bool]:
+    """Sort by role, with PUBLIC first, and start each role with its memberships."""
+    return row["role"] != "PUBLIC", row["role"], row["object"]["type"] != ROLE
 
 
-def _make_item(role: str, privileges: list[str], place: Item, way: str, because: str, rule: str | None = None) -> Item:
-    """Return a line about something that has no statistics."""
+def _make_row(role: str, privileges: Iterable[str], target: dict[str, Any], source: str, status: str) -> ReviewRow:
     return {
         "role": role,
-        "privileges": privileges,
-        "object": place,
+        "privileges": list(privileges),
+        "object": target,
         "all": False,
-        "way": way,
-        "because": because,
-        "rule": rule,
+        "source": source,
+        "status": status,
+        "entry": None,
         "usage": "",
         "effective": True,
     }
 
 
-def _list_later(state: Snapshot, changes: Iterable[Change]) -> Iterator[Item]:
-    """Return one line for each default privilege that an owner gives to another role."""
-    taken = {
-        (change.owner.oid, change.schema, change.kind, change.grantee.oid)
-        for change in changes
-        if isinstance(change, RevokeDefault)
-    }
-    for row in state.default_acls:
-        found: dict[tuple[int, bool], set[str]] = defaultdict(set)
-        for entry, option in row.acl.entries.items():
-            if entry.grantee != row.owner:
-                found[entry.grantee, bool(option)].add(entry.privilege)
-        for (grantee, option), privileges in found.items():
-            name = None if row.schema is None else state.schemas[row.schema].name
-            schema = {} if name is None else {"schema": name}
-            place = {"type": f"{LATER}{row.kind}", **schema, "name": [state.ref(row.owner).name]}
-            because = UNDECLARED if (row.owner, name, row.kind, grantee) in taken else "default_privilege"
-            held = list(order_privileges(privileges, MANIFEST_TYPES[row.kind]))
-            item = _make_item(state.ref(grantee).name, held, place, "default privilege", because)
-            yield {**item, "with_grant_option": True} if option else item
+def _make_target(type_: str, schema: str | None, names: list[str]) -> dict[str, Any]:
+    if schema is None:
+        return {"type": type_, "name": names}
+    return {"type": type_, "schema": schema, "name": names}
 
 
-def _list_attributes(state: Snapshot, after: Snapshot) -> Iterator[Item]:
-    """Return one line for each role that can do more than use a database. Superusers have a line of their own.
+def _list_privilege_rows(
+    explanations: Iterable[Explanation], usage: UsageReport | None, state: Snapshot
+) -> list[ReviewRow]:
+    privileges_by_key: dict[_RowKey, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
+    schema_totals: dict[tuple[str, str | None], int] = {}
+    for explanation in explanations:
+        held = explanation.held
+        if not _needs_privilege_row(held):
+            continue
+        names = _list_object_names(explanation)
+        if explanation.whole:
+            schema_totals[held.kind, held.schema] = len(names)
+        for name, usage_text in _describe_usage(held, names, usage, state).items():
+            privileges_by_key[_make_key(explanation, usage_text)][name].add(held.privilege)
 
-    ``after``: the state with the roles as the plan leaves them.
-    """
-    for role in state.roles.values():
-        names = [name for name in ("createrole", "createdb", "replication", "bypassrls") if getattr(role, name)]
-        if names and not (role.superuser or is_predefined(role.name)):
-            stays = all(getattr(after.roles.get(role.oid), name, False) for name in names)
-            place = {"type": CLUSTER, "name": ["*"]}
-            because = "attribute" if stays else UNDECLARED
-            yield _make_item(role.name, [name.upper() for name in names], place, "attribute", because)
-
-
-def _list_members(edges: Iterable[MembershipOption]) -> Iterator[Item]:
-    """Return one line for each membership."""
-    found: dict[tuple[str, str], list[MembershipOption]] = defaultdict(list)
-    for edge in edges:
-        if not is_predefined(edge.member):
-            found[edge.member, edge.group].append(edge)
-    for (member, group), options in found.items():
-        held, place = [edge.option for edge in options], {"type": ROLE, "name": [group]}
-        because, rule = options[0].status, options[0].entry
-        yield _make_item(member, held, place, _WAYS[ROLE], because, f"lent {rule}" if because == TEMPORARY else rule)
-
-
-def _list_logins(state: Snapshot) -> Mapping[str, list[str]]:
-    """Return the logins that have what a role has, apart from superusers."""
-    roles = RoleGraph(state)
-    found = {}
-    for role in state.roles.values():
-        members = roles.find_members(roles.bits[role.oid]) & roles.logins & ~roles.superusers[0]
-        found[role.name] = [roles.names[number] for number in list_bits(members)]
-    return found
+    can_use_schema = make_schema_check(state)
+    rows = []
+    for key, privileges_by_name in privileges_by_key.items():
+        for privileges, names in _group_by_privileges(privileges_by_name).items():
+            row = _make_privilege_row(key, sorted(names), privileges)
+            row["all"] = len(names) == schema_totals.get((key.kind, key.schema))
+            if key.source in (DIRECT, BY_PUBLIC):
+                row["effective"] = can_use_schema(key.role, key.schema)
+            rows.append(row)
+    return rows
 
 
-def say_where(type_: str, schema: str | None, names: str) -> str:
-    """Return what a line is about, for people."""
-    kind = type_.replace("_", " ")
-    if type_.startswith(LATER):
-        return f"{kind}s of {names} in {f'schema {schema}' if schema else 'all schemas'}"
-    return _EVERYWHERE.get(type_, f"{kind} {schema}.{names}" if schema else f"{kind} {names}")
+def _needs_privilege_row(held: HeldPrivilege) -> bool:
+    if held.kind == ROLE or is_predefined(held.role):
+        return False
+    # The row about ownership stands for all of the owner's privileges.
+    return held.source != OWNER or held.privilege == OWNS
 
 
-def can_be_granted(item: Item) -> bool:
-    """Return whether a line is about privileges that GRANT and REVOKE change."""
-    return item["way"] in (_WAYS[DIRECT], _WAYS[BY_PUBLIC]) and item["object"]["type"] in COVERS
+def _list_object_names(explanation: Explanation) -> list[str]:
+    if not explanation.objects:
+        return ["*"]
+    names = []
+    for item in explanation.objects:
+        if explanation.held.kind != "schema" or not is_system_schema(item.name):
+            names.append(item.label)
+    return names
 
 
-def write_table(items: Iterable[Item]) -> str:
-    """Return the lines as CSV, which every spreadsheet opens."""
-    stream = io.StringIO()
-    writer = csv.writer(stream)
-    writer.writerow(COLUMNS)
-    for item in items:
-        writer.writerow(map(_write_cell, _list_cells(item)))
-    # The mark tells Excel that this is UTF-8.
-    return "\ufeff" + stream.getvalue()
+def _describe_usage(
+    held: HeldPrivilege, names: Sequence[str], usage: UsageReport | None, state: Snapshot
+) -> Mapping[str, str]:
+    """Return the usage of a privilege by object name. It is empty unless the privilege is granted directly."""
+    role = state.role_oid(held.role)
+    if usage is None or role is None or held.source != DIRECT or held.kind not in KINDS:
+        return dict.fromkeys(names, "")
+    return usage.describe(role, held.kind, held.schema, names, held.privilege)
 
 
-def write_loans(rows: Iterable[Sequence[str | None]]) -> str:
-    """Return what was lent as CSV. ``rows``: see ``read_history``."""
-    stream = io.StringIO()
-    writer = csv.writer(stream)
-    writer.writerow(
-        ("group", "to", "from (UTC)", "until (UTC)", "taken back (UTC)", "reason", "asked by", "approved by")
+def _make_key(explanation: Explanation, usage: str) -> _RowKey:
+    held = explanation.held
+    return _RowKey(
+        role=held.role,
+        kind=held.kind,
+        schema=held.schema,
+        columns=explanation.columns,
+        grant_option=held.grant_option,
+        source=held.source,
+        status=held.status,
+        entry=held.entry,
+        usage=usage,
     )
-    for row in rows:
-        writer.writerow([_write_cell(cell or "") for cell in row])
-    return "\ufeff" + stream.getvalue()
 
 
-def get_cells(item: Item, columns: Iterable[str]) -> list[str]:
-    """Return some cells of a row, as the table has them."""
-    cells = dict(zip(COLUMNS, map(_write_cell, _list_cells(item))))
-    return [cells[name] for name in columns]
+def _group_by_privileges(privileges_by_name: Mapping[str, set[str]]) -> dict[frozenset[str], list[str]]:
+    return group_by(privileges_by_name, lambda name: frozenset(privileges_by_name[name]))
 
 
-def _list_cells(item: Item) -> Iterator[str]:
-    place = item["object"]
-    count = len(place["name"])
-    whole = item["all"] and count > _MOST_NAMES
-    names = f"* ({count})" if whole else join_names(place["name"], most=_MOST_NAMES)
-    columns = f" ({join_names(item['columns'], most=_MOST_NAMES)})" if item.get("columns") else ""
-    yield str(item["number"])
-    yield item["role"]
-    yield join_names(item["logins"], most=_MOST_NAMES)
-    yield ", ".join(item["privileges"]) + (" (can grant it)" if item.get("with_grant_option") else "")
-    yield say_where(place["type"], place.get("schema"), names) + columns
-    yield item["way"]
-    yield item["rule"] or item["because"].replace("_", " ")
-    yield format_usage(item["usage"]) if item["effective"] else "no effect without USAGE on the schema"
-    yield from ("", "")
-    # Only letters, because a spreadsheet takes 1e5 for a number.
-    content = json.dumps(
-        [item["role"], item["privileges"], place, item.get("columns"), item["way"], item.get("with_grant_option")]
-    )
-    yield f"{crc32(content.encode('utf-8', 'surrogatepass')):08x}".translate(_LETTERS)
+def _make_privilege_row(key: _RowKey, names: list[str], privileges: frozenset[str]) -> ReviewRow:
+    type_ = MANIFEST_TYPES.get(key.kind, key.kind)
+    ordered: Sequence[str] = sorted(privileges)
+    if key.kind in KINDS and privileges.issubset(KINDS[key.kind].privileges):
+        ordered = order_privileges(privileges, type_)
+
+    target = _make_target(type_, key.schema, names)
+    row = _make_row(key.role, ordered, target, _SOURCES.get(key.source, key.source), key.status)
+    row.update(entry=key.entry, usage=key.usage)
+    if key.columns:
+        row["columns"] = list(key.columns)
+    if key.grant_option:
+        row["with_grant_option"] = True
+    return row
 
 
-def _write_cell(text: str) -> str:
-    """Return a text that no spreadsheet takes for a formula, also if it splits the line at semicolons."""
-    return re.sub(r"(^|[;,\t])([=+\-@\t\r])", r"\1'\2", escape_invisible(text))
+def _list_attribute_rows(state: Snapshot, after: Snapshot) -> Iterator[ReviewRow]:
+    """Yield a row for each role with administrative attributes. Superusers already have a privilege row."""
+    for role in state.roles.values():
+        if role.superuser or is_predefined(role.name):
+            continue
+        attributes = [name for name in _REVIEWED_ATTRIBUTES if getattr(role, name)]
+        if not attributes:
+            continue
+        planned = after.roles.get(role.oid)
+        status = UNDECLARED
+        if planned is not None and all(getattr(planned, name) for name in attributes):
+            status = "attribute"
+        target = _make_target(terms.CLUSTER, None, ["*"])
+        yield _make_row(role.name, map(str.upper, attributes), target, terms.SOURCE_ATTRIBUTE, status)
+
+
+def _list_default_privilege_rows(state: Snapshot, pending: Iterable[Change]) -> Iterator[ReviewRow]:
+    """Yield a row for each grantee of default privileges, other than the creating role itself."""
+    revoked = set()
+    for change in select(pending, RevokeDefault):
+        revoked.add((change.owner.oid, change.schema, change.kind, change.grantee.oid))
+
+    for default in state.default_acls:
+        schema = None
+        if default.schema is not None:
+            schema = state.schemas[default.schema].name
+        for (grantee, grant_option), privileges in _group_by_grantee(default.acl).items():
+            if grantee == default.owner:
+                continue
+            status = "default_privilege"
+            if (default.owner, schema, default.kind, grantee) in revoked:
+                status = UNDECLARED
+            target = _make_target(terms.FUTURE_PREFIX + default.kind, schema, [state.ref(default.owner).name])
+            ordered = order_privileges(privileges, MANIFEST_TYPES[default.kind])
+            row = _make_row(state.ref(grantee).name, ordered, target, terms.SOURCE_DEFAULT_PRIVILEGE, status)
+            if grant_option:
+                row["with_grant_option"] = True
+            yield row
+
+
+def _group_by_grantee(acl: Acl) -> dict[tuple[int, bool], set[str]]:
+    """Return the privileges in an ACL by grantee OID and grant option."""
+    privileges: dict[tuple[int, bool], set[str]] = defaultdict(set)
+    for entry, grant_option in acl.entries.items():
+        privileges[entry.grantee, bool(grant_option)].add(entry.privilege)
+    return privileges
+
+
+def _list_membership_rows(options: Iterable[MembershipOption]) -> Iterator[ReviewRow]:
+    memberships = group_by(options, lambda option: (option.member, option.group))
+    for (member, group), held in memberships.items():
+        if is_predefined(member):
+            continue
+        first = held[0]
+        names = [option.option for option in held]
+        row = _make_row(member, names, _make_target(ROLE, None, [group]), terms.SOURCE_MEMBER, first.status)
+        row["entry"] = first.entry
+        if first.status == TEMPORARY:
+            row["entry"] = f"temporary {first.entry}"
+        yield row
+
+
+def _find_logins(state: Snapshot) -> dict[str, list[str]]:
+    """Return the logins that can use each role's privileges, apart from superusers."""
+    graph = RoleGraph(state)
+    ordinary_logins = graph.logins & ~graph.superusers[0]
+    logins = {}
+    for role in state.roles.values():
+        members = graph.find_members(graph.bits[role.oid]) & ordinary_logins
+        logins[role.name] = [graph.names[number] for number in list_bits(members)]
+    return logins

@@ -2,45 +2,47 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The page of a report: what is in it, that no name can become markup, and that the same data make the same bytes."""
+"""Check the content of the HTML report, its escaping and its reproducibility."""
 
 from __future__ import annotations
 
 import base64
 import copy
 import hashlib
-import json
 import os
 import re
 import subprocess
 import sys
 from collections import Counter
+from collections.abc import Mapping
 from html.parser import HTMLParser
 from typing import Any
 from xml.etree import ElementTree
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report import access
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html import model, sections
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import escape_invisible
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report.access import LIMITS
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.access import (
+    AccessReport,
+    combine_plans,
+)
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.document import render_html
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.graph import (
-    MOST_NODES,
-    picture,
+    MAX_NODES,
+    Graph,
+    build_graph,
 )
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.look import SCRIPT, STYLE
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.model import Access, Unreadable
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.page import page
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.text import (
-    cut,
-    escaped,
-    visible,
-)
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.labels import shorten_label
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.matrix import read_cells
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.templating import read_asset
 from ansible_collections.pg_access.reconcile.tests.support.unit import reports
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
 
 pytest.importorskip("psycopg")
 
-#: The room that bounds what a survey makes answers of, and the one that bounds what is written of them.
-BOUNDS = "ansible_collections.pg_access.reconcile.plugins.module_utils._engine."
+ENGINE = "ansible_collections.pg_access.reconcile.plugins.module_utils._engine."
+
+STYLE, SCRIPT = read_asset("report.css"), read_asset("report.js")
 
 VOID = {"meta", "input", "br"}
 
@@ -72,7 +74,7 @@ class Document(HTMLParser):
     def handle_data(self, data: str) -> None:
         self.texts.append((self.open[-1] if self.open else "", data))
 
-    def told(self, tag: str) -> str:
+    def get_text(self, tag: str) -> str:
         return "".join(text for inside, text in self.texts if inside == tag)
 
     @property
@@ -82,8 +84,30 @@ class Document(HTMLParser):
         )
 
 
-def made(*samples: dict[str, Any]) -> str:
-    return page([reports.text_of(sample) for sample in samples])
+def made(data: dict[str, Any]) -> str:
+    """Render a report on a single line, without the templates' indentation."""
+    return re.sub(r"\s*\n\s*", " ", re.sub(r">\s*\n\s*<", "><", render_html(data)))
+
+
+def read_roles(data: dict[str, Any]) -> str:
+    """Return the text of the section about each role."""
+    text = render_html(data)
+    return Document(text[text.index('<h2 id="roles">') : text.rindex("</section>")]).text
+
+
+def draw(data: Mapping[str, Any]) -> tuple[Graph, str]:
+    """Return the membership graph and its SVG markup."""
+    graph = build_graph(AccessReport(data))
+    assert graph is not None
+    text = render_html(data)
+    return graph, text[text.index("<svg") : text.rindex("</svg>")] + "</svg>"
+
+
+def list_edges(graph: Graph) -> dict[tuple[str, str], str]:
+    """Return the kind of access by member and group."""
+    edges = {(graph.nodes[edge.member].label, graph.nodes[edge.group].label): edge.access for edge in graph.edges}
+    assert len(edges) == len(graph.edges)
+    return edges
 
 
 @pytest.fixture(scope="module")
@@ -100,27 +124,26 @@ def hostile() -> dict[str, Any]:
 
 
 def test_no_name_becomes_markup(hostile: dict[str, Any]) -> None:
-    document = Document(made(hostile))
+    document = Document(render_html(hostile))
     assert document.open == []
-    assert document.told("script") == SCRIPT and document.told("style") == STYLE
+    assert document.get_text("script") == SCRIPT and document.get_text("style") == STYLE
     tags = Counter(tag for tag, _attributes in document.elements)
     assert (
-        tags["script"] == 1
-        and tags["style"] == 1
-        and tags["title"] == 1 + len(re.findall("<title", picture(Access(hostile), "x", {}).svg))
+        tags["script"] == 1 and tags["style"] == 1 and tags["title"] == 1 + len(re.findall("<title", draw(hostile)[1]))
     )
     for tag, attributes in document.elements:
         assert not {name for name in attributes if name.startswith("on")} | attributes.keys() & {"style", "src"}, tag
     for name in reports.HOSTILE:
-        assert visible(name) in document.told("bdi"), name
+        assert escape_invisible(name) in document.get_text("bdi"), name
 
 
-def test_every_link_stays_in_the_page_and_leads_somewhere(shop: dict[str, Any], hostile: dict[str, Any]) -> None:
-    document = Document(made(shop, hostile))
+@pytest.mark.parametrize(("sample", "least"), [(reports.shop, 50), (reports.hostile, 25)])
+def test_every_link_has_a_target_in_the_report(sample: Any, least: int) -> None:
+    document = Document(made(sample()))
     ids = [attributes["id"] for _tag, attributes in document.elements if "id" in attributes]
     assert len(ids) == len(set(ids))
     links = [attributes["href"] or "" for _tag, attributes in document.elements if "href" in attributes]
-    assert len(links) > 50
+    assert len(links) > least
     assert {link[:1] for link in links} == {"#"} and {link[1:] for link in links} <= set(ids)
     labels = [
         word for _tag, attributes in document.elements for word in (attributes.get("aria-labelledby") or "").split()
@@ -154,12 +177,13 @@ def test_the_policy_allows_this_style_and_this_script_only(shop: dict[str, Any])
         (reports.HEBREW, reports.HEBREW),
     ],
 )
-def test_what_hides_in_a_name_is_shown(text: str, shown: str) -> None:
-    assert visible(text) == shown
+def test_invisible_characters_are_escaped(text: str, shown: str) -> None:
+    assert escape_invisible(text) == shown
 
 
-def test_quotes_do_not_end_an_attribute() -> None:
-    assert escaped("\"'<&>") == "&quot;&#x27;&lt;&amp;&gt;"
+def test_quotes_do_not_end_an_attribute(hostile: dict[str, Any]) -> None:
+    document = Document(render_html(hostile))
+    assert reports.QUOTES in {attributes.get("data-name") for _tag, attributes in document.elements}
 
 
 @pytest.mark.parametrize(
@@ -176,8 +200,8 @@ def test_quotes_do_not_end_an_attribute() -> None:
         ("e\u0301" * 40, "e\u0301" * 12 + "…" + "e\u0301" * 7),
     ],
 )
-def test_a_name_is_cut_in_the_middle_where_its_place_is_too_small(name: str, shown: str) -> None:
-    assert cut(name, 15.4) == shown
+def test_long_label_is_shortened_in_the_middle(name: str, shown: str) -> None:
+    assert shorten_label(name, 15.4) == shown
 
 
 # ---- the same again --------------------------------------------------------------------------------------------------
@@ -185,15 +209,13 @@ def test_a_name_is_cut_in_the_middle_where_its_place_is_too_small(name: str, sho
 PROGRAM = """
 import hashlib, sys
 from {package}.tests.support.unit import reports
-from {package}.plugins.plugin_utils._rendering.html.page import page
-text = page([reports.text_of(reports.shop()), reports.text_of(reports.hostile())])
+from {package}.plugins.plugin_utils._rendering.html.document import render_html
+text = render_html(reports.shop()) + render_html(reports.hostile())
 print(hashlib.sha256(text.encode()).hexdigest())
 """
 
 
-def test_the_same_data_make_the_same_bytes_whatever_the_order_of_sets(
-    shop: dict[str, Any], hostile: dict[str, Any]
-) -> None:
+def test_report_does_not_depend_on_the_hash_seed(shop: dict[str, Any], hostile: dict[str, Any]) -> None:
     program = PROGRAM.format(package="ansible_collections.pg_access.reconcile")
     paths = os.pathsep.join(path for path in sys.path if path)
     digests = {
@@ -206,32 +228,31 @@ def test_the_same_data_make_the_same_bytes_whatever_the_order_of_sets(
         for seed in ("1", "2")
     }
     assert len(digests) == 1
-    assert made(shop, hostile) == made(copy.deepcopy(shop), copy.deepcopy(hostile))
+    for data in (shop, hostile):
+        assert render_html(data) == render_html(copy.deepcopy(data))
 
 
 # ---- what it says ----------------------------------------------------------------------------------------------------
 
 
-def test_it_says_through_which_groups_and_by_which_rule(shop: dict[str, Any]) -> None:
-    access = Access(shop)
-    links = {role["name"]: f"r{number}" for number, role in enumerate(access.roles)}
-    text = Document(sections.roles(access, links)).text
+def test_privileges_are_traced_to_groups_and_entries(shop: dict[str, Any]) -> None:
+    text = read_roles(shop)
     anna = text[text.index(" anna ") : text.index(" app ", text.index(" anna "))]
-    assert "through sales_team → sales_editor" in anna
-    assert "all 2 tables of sales" in anna and "declared: profiles.editor.grants[1] for sales_editor" in anna
+    assert "Through sales_team → sales_editor" in anna
+    assert "all 2 tables in sales" in anna and "declared in profiles.editor.grants[1] for sales_editor" in anna
     assert "memberships[3].members[0]" in anna
     # Which role has to be set is said, and who keeps what by which override.
     ben = text[text.index(" ben ") : text.index(" carla ", text.index(" ben "))]
-    assert "through stock_team → inventory_editor , after SET ROLE stock_team" in ben
-    assert "undeclared, kept by roles[8].privilege_reconciliation: additive" in text
-    assert "undeclared, and managed by" in text and "the membership ends: memberships[5]" in text
+    assert "Through stock_team → inventory_editor , after SET ROLE stock_team" in ben
+    assert "undeclared, revoke suppressed by roles[8].privilege_reconciliation: additive" in text
+    assert "undeclared, managed by" in text and "membership revoked by memberships[5]" in text
 
 
 def test_the_plan_and_the_backlog_are_there(shop: dict[str, Any]) -> None:
-    document = Document(made(shop))
-    statements = document.told("code")
-    for text, _behind in shop["statements"]:
-        assert text in statements
+    document = Document(render_html(shop))
+    statements = document.get_text("code")
+    for statement in shop["statements"]:
+        assert statement["sql"] in statements
     assert "pgloader_pg keeps 15 undeclared privileges" in document.text
     assert f"{len(shop['statements'])} statements" in document.text and "losses of access" in document.text
 
@@ -251,10 +272,15 @@ def test_who_loses_access_comes_first(shop: dict[str, Any]) -> None:
         line.endswith("gain SELECT, INSERT, UPDATE, DELETE on sales.customers, sales.invoices") for line in lines
     )
     assert any("sales_editor" in line and line.endswith(" will be created") for line in lines)
-    assert text.index('id="d0-c"') < text.index('id="d0-p"') < text.index('id="d0-g"') < text.index('id="d0-m"')
+    assert (
+        text.index('id="summary"')
+        < text.index('id="statements"')
+        < text.index('id="memberships"')
+        < text.index('id="matrix"')
+    )
 
 
-def test_what_else_changes_about_a_role_is_told() -> None:
+def test_changed_role_attribute_is_listed() -> None:
     world = World()
     world.role("app", login=True)
     raw = {"roles": [{"name": "app", "login": True, "connection_limit": 5}]}
@@ -270,14 +296,14 @@ def test_a_plan_that_changes_nothing_says_so() -> None:
     assert "The plan changes no access." in text and "<ins" not in text and "<del" not in text
 
 
-def test_the_matrix_marks_what_comes_and_what_goes(shop: dict[str, Any]) -> None:
+def test_matrix_marks_gains_and_losses(shop: dict[str, Any]) -> None:
     text = made(shop)
     table = text[text.index('aria-label="Access matrix"') :].partition("</table>")[0]
     rows = dict(re.findall(r'<tr data-name="([^"]*)">(.*?)</tr>', table))
     assert 'table <span class="letters"><ins>rawd</ins></span>' in rows["anna"]
     assert 'table <span class="letters"><del>rawdDxtm</del></span>' in rows["intern_2019"]
     assert "<ins" not in rows["pgloader_pg"] and "<del" not in rows["pgloader_pg"]
-    assert "underlined, comes with the plan" in text
+    assert "The plan adds underlined privileges" in text
     # PostgreSQL's own schemas stand behind those that people work with.
     world = World()
     for name in ("pg_catalog", "information_schema", "zoo", "app"):
@@ -288,8 +314,8 @@ def test_the_matrix_marks_what_comes_and_what_goes(shop: dict[str, Any]) -> None
     assert heads == ["app", "zoo", "information_schema", "pg_catalog"]
 
 
-def test_the_matrix_has_whole_parts_and_what_needs_set_role(shop: dict[str, Any]) -> None:
-    cells = Access(shop).cells()
+def test_matrix_shows_the_extent_of_each_privilege(shop: dict[str, Any]) -> None:
+    cells = read_cells(AccessReport(shop))
     assert cells["anna"]["sales"]["table"] == dict.fromkeys(("SELECT", "INSERT", "UPDATE", "DELETE"), "all")
     assert cells["ben"]["inventory"]["table"] == {
         "SELECT": "all", "INSERT": "set_role", "UPDATE": "set_role", "DELETE": "set_role",
@@ -301,15 +327,15 @@ def test_the_matrix_has_whole_parts_and_what_needs_set_role(shop: dict[str, Any]
     world.role("app", login=True)
     world.database("app", "postgres", ("app", "CONNECT", "postgres"))
     data = reports.data_of(world, {"roles": declared("app", login=True)})
-    assert Access(data).cells()["app"]["*"]["database"] == {"CONNECT": "all"}
-    # What the plan takes is not there, nor does everybody's stand in every row.
+    assert read_cells(AccessReport(data))["app"][None]["database"] == {"CONNECT": "all"}
+    # What the plan takes is not there, nor does PUBLIC's appear in every row.
     assert "intern_2019" not in cells and "function" not in cells["anna"]["sales"]
     assert cells["PUBLIC"]["sales"]["function"] == {"EXECUTE": "all"}
     assert "raw d".replace(" ", "") in made(shop)
 
 
 @pytest.mark.parametrize(
-    ("way", "held", "plan"),
+    ("chain", "held", "plan"),
     [
         ("unchanged", "unchanged", "unchanged"),
         ("unchanged", "gained", "gained"),
@@ -322,35 +348,22 @@ def test_the_matrix_has_whole_parts_and_what_needs_set_role(shop: dict[str, Any]
         ("lost", "gained", None),
     ],
 )
-def test_a_way_and_what_is_at_its_end_come_and_go(way: str, held: str, plan: str | None) -> None:
-    assert model.both(way, held) == plan
+def test_plans_of_chain_and_privilege_are_combined(chain: str, held: str, plan: str | None) -> None:
+    assert combine_plans(chain, held) == plan
 
 
-def test_nobody_inherits_what_a_superuser_may() -> None:
+def test_superuser_is_not_inherited() -> None:
     world = World()
     world.role("dba", superuser=True)
     world.role("app", login=True)
     world.member("app", "dba", inherit=True, set=False)
-    access = Access(reports.data_of(world, {"roles": declared("app", login=True), "memberships": []}))
-    assert "app" not in access.cells()
-    assert access.cells()["dba"]["*"]["*"] == {"ALL": "all"}
-    assert [row for way in access.ways["app"] for row in access.through(way)] == []
+    access = AccessReport(reports.data_of(world, {"roles": declared("app", login=True), "memberships": []}))
+    assert "app" not in read_cells(access)
+    assert read_cells(access)["dba"][None]["*"] == {"ALL": "all"}
+    assert [row for chain in access.chains["app"] for row in access.list_chain_rows(chain)] == []
 
 
-def test_several_databases_are_in_one_page(shop: dict[str, Any], hostile: dict[str, Any]) -> None:
-    document = Document(made(shop, hostile))
-    ids = {attributes.get("id") for _tag, attributes in document.elements}
-    assert {"d0", "d1", "d0-r0", "d1-r0"} <= ids
-    assert any(attributes.get("aria-label") == "Databases" for _tag, attributes in document.elements)
-
-
-@pytest.mark.parametrize("texts", [[], ["no JSON"], ["{}"], ['{"format": 99}'], ["[]"], ['{"format": 1}'], [""]])
-def test_what_is_no_report_is_refused(texts: list[str]) -> None:
-    with pytest.raises(Unreadable):
-        page(texts)
-
-
-# ---- the picture -----------------------------------------------------------------------------------------------------
+# ---- the graph  -----------------------------------------------------------------------------------------------------
 
 
 def boxes(svg: str) -> list[tuple[float, float, float, float]]:
@@ -373,92 +386,90 @@ def apart(svg: str) -> int:
     return len(found)
 
 
-def chart(edges: list[tuple[str, str]]) -> Access:
+def chart(edges: list[tuple[str, str]]) -> AccessReport:
     """A database with nothing but these memberships, member first."""
     world = World()
     for member, group in edges:
         world.ref(member), world.ref(group)
         world.member(member, group)
-    return Access(reports.data_of(world, {"roles": declared("someone")}))
+    return AccessReport(reports.data_of(world, {"roles": declared("someone")}))
 
 
 def test_boxes_are_apart_and_groups_are_left_of_their_members(shop: dict[str, Any], hostile: dict[str, Any]) -> None:
-    drawn = picture(Access(shop), "x", {})
-    assert apart(drawn.svg) == len(drawn.nodes) == 13
-    assert apart(picture(Access(hostile), "x", {}).svg) == 3
-    place = dict(zip((node.key for node in drawn.nodes), boxes(drawn.svg)))
-    for line in drawn.lines:
-        assert place[line.group][2] < place[line.member][0]
+    drawn, svg = draw(shop)
+    assert apart(svg) == len(drawn.nodes) == 13
+    assert apart(draw(hostile)[1]) == 3
+    found = boxes(svg)
+    for edge in drawn.edges:
+        assert found[edge.group][2] < found[edge.member][0]
 
 
 def test_long_chains_and_lines_over_several_columns_stay_apart() -> None:
     edges = [(f"r{number + 1}", f"r{number}") for number in range(9)]
     edges += [(f"r{number}", "r0") for number in range(2, 10)] + [(f"x{number}", "r4") for number in range(30)]
-    drawn = picture(chart(edges), "x", {})
-    assert apart(drawn.svg) == len(drawn.nodes) == 40 and drawn.left_out == 0
+    drawn, svg = draw(chart(edges).data)
+    assert apart(svg) == len(drawn.nodes) == 40 and drawn.omitted_roles == 0
 
 
-def test_too_many_roles_share_places_and_nobody_is_lost() -> None:
+def test_equivalent_roles_share_a_node_in_a_large_graph() -> None:
     edges = [(f"user{number}", f"team{number % 5}") for number in range(200)]
-    drawn = picture(chart(edges), "x", {})
-    assert len(drawn.nodes) == 10 and apart(drawn.svg) == 10
-    assert sorted(name for node in drawn.nodes for name in node.members) == sorted(
+    drawn, svg = draw(chart(edges).data)
+    assert len(drawn.nodes) == 10 and apart(svg) == 10
+    assert sorted(name for node in drawn.nodes for name in node.roles) == sorted(
         {name for edge in edges for name in edge}
     )
-    assert sum(line.number for line in drawn.lines) == 200
+    assert sum(edge.memberships for edge in drawn.edges) == 200
     # A line between shared places says so.
-    assert "user0 and 39 more inherits: team0 (40 memberships)" in drawn.svg
+    assert "user0 and 39 more inherits from team0 (40 memberships)" in svg
 
 
-def test_what_no_place_is_left_for_is_counted() -> None:
+def test_roles_omitted_from_the_graph_are_counted() -> None:
     # No two are alike.
     edges = [(f"r{number + 1:03}", f"r{number:03}") for number in range(150)]
-    drawn = picture(chart(edges), "x", {})
-    assert len(drawn.nodes) == MOST_NODES and apart(drawn.svg) == MOST_NODES
-    assert drawn.left_out == 151 - MOST_NODES
-    assert f"and {151 - MOST_NODES} roles more that this picture has no room for" in made_of(edges)
+    drawn, svg = draw(chart(edges).data)
+    assert len(drawn.nodes) == MAX_NODES and apart(svg) == MAX_NODES
+    assert drawn.omitted_roles == 151 - MAX_NODES
+    assert f"{151 - MAX_NODES} more roles not shown in the graph" in made_of(edges)
 
 
 def made_of(edges: list[tuple[str, str]]) -> str:
-    return page([json.dumps(chart(edges).data)])
+    return made(dict(chart(edges).data))
 
 
-def told_memberships(text: str) -> list[tuple[str, str, str]]:
+def read_memberships(text: str) -> list[tuple[str, str, str]]:
     """Member, group and options in the table of memberships."""
-    table = text[text.index('aria-label="Memberships"') :].partition("</table>")[0]
+    table = text[text.index('aria-label="Membership table"') :].partition("</table>")[0]
     rows = re.findall(r"<tr[^>]*><td>(.*?)</td><td>(.*?)</td><td>(.*?)</td>", table)
     return [(Document(member).text.strip(), Document(group).text.strip(), words) for member, group, words in rows]
 
 
-def test_groups_that_are_alike_are_each_a_membership() -> None:
+def test_equivalent_groups_are_separate_memberships() -> None:
     """An explanation has them as one item, with three names of five."""
     edges = [("m", f"g{number}") for number in range(5)] + [("other", "g0"), ("other", "g4")]
     access = chart(edges)
-    assert [(edge.member, edge.group) for edge in access.edges()] == sorted(edges, key=lambda edge: edge[::-1])
-    drawn = picture(access, "x", {})
-    assert sorted((line.member[2:], line.group[2:]) for line in drawn.lines) == sorted(edges)
+    assert [(edge.member, edge.group) for edge in access.memberships] == sorted(edges, key=lambda edge: edge[::-1])
+    assert sorted(list_edges(draw(access.data)[0])) == sorted(edges)
     text = made_of(edges)
-    assert sorted(row[:2] for row in told_memberships(text)) == sorted(edges)
+    assert sorted(row[:2] for row in read_memberships(text)) == sorted(edges)
     assert "7 memberships as a table" in text and "0 roles with no membership" not in text
-    links = {role["name"]: role["name"] for role in access.roles}
-    shown = Document(sections.roles(access, links)).text
+    shown = read_roles(dict(access.data))
     member = shown[shown.index(" m ") : shown.index(" other ", shown.index(" m "))]
     assert "5 groups" in member
     for number in range(5):
-        assert f" g{number} " in member[member.index("member of") :].partition(" through ")[0]
+        assert f" g{number} " in member[member.index("Member of") :].partition(" through ")[0]
     alone = len(access.roles) - len({name for edge in edges for name in edge})
     assert f"{alone} role{'s' * (alone != 1)} with no membership" in text
 
 
-def test_memberships_that_go_or_stay_for_the_same_reason_are_each_told() -> None:
+def test_memberships_with_the_same_status_are_each_listed() -> None:
     world = World()
     for name in ("g1", "g2", "g3", "g4", "g5"):
         world.role(name)
         for member in ("goes", "stays"):
             world.member(member, name)
     raw = {"roles": [{"name": "goes", "external": True, "member_of": []}, {"name": "stays", "external": True}]}
-    access = Access(reports.data_of(world, raw))
-    plans = {(edge.member, edge.group): edge.plan for edge in access.edges()}
+    access = AccessReport(reports.data_of(world, raw))
+    plans = {(edge.member, edge.group): edge.plan for edge in access.memberships}
     assert plans == {
         (member, f"g{number}"): plan
         for member, plan in (("goes", "lost"), ("stays", "unchanged"))
@@ -466,29 +477,29 @@ def test_memberships_that_go_or_stay_for_the_same_reason_are_each_told() -> None
     }
 
 
-def test_an_option_that_goes_is_told_beside_those_that_stay() -> None:
+def test_revoked_option_follows_the_remaining_ones() -> None:
     world = World()
     world.role("g")
     world.member("m", "g", admin=True)
     raw = {"roles": declared("g", "m"), "memberships": [{"role": "g", "members": [{"name": "m"}]}]}
     text = made(reports.data_of(world, raw))
-    ((member, group, words),) = told_memberships(text)
+    ((member, group, words),) = read_memberships(text)
     assert (member, group) == ("m", "g")
-    assert "ADMIN" in words and "goes" in words and words.index("INHERIT") < words.index("ADMIN"), words
+    assert "ADMIN" in words and "removed" in words and words.index("INHERIT") < words.index("ADMIN"), words
 
 
-def test_who_may_only_hand_a_group_on_is_no_plain_member_of_it() -> None:
+def test_admin_option_alone_is_shown_as_such() -> None:
     world = World(16)
     world.role("g")
     world.member("m", "g", admin=True, inherit=False, set=False)
-    access = Access(reports.data_of(world, {"roles": declared("someone")}))
-    (edge,) = access.edges()
-    (item,) = access.memberships["m"]
+    access = AccessReport(reports.data_of(world, {"roles": declared("someone")}))
+    (edge,) = access.memberships
+    (item,) = access.groups["m"]
     assert list(edge.options) == item["privileges"] == ["ADMIN"]
 
 
 @pytest.mark.parametrize("direct", [{}, {"inherit": False, "set": False}])
-def test_a_membership_is_told_where_another_way_to_the_group_stays(direct: dict[str, bool]) -> None:
+def test_membership_is_listed_even_if_another_chain_remains(direct: dict[str, bool]) -> None:
     """An explanation is about what a role has, which is the same before and after; a line is about a membership."""
     world = World(16)
     for name in ("g", "between"):
@@ -506,15 +517,14 @@ def test_a_membership_is_told_where_another_way_to_the_group_stays(direct: dict[
             *({"name": name, "external": True} for name in ("g", "between")),
         ]
     }
-    access = Access(reports.data_of(world, raw))
-    plans = {(edge.member, edge.group): edge.plan for edge in access.edges() if edge.member != "between"}
+    access = AccessReport(reports.data_of(world, raw))
+    plans = {(edge.member, edge.group): edge.plan for edge in access.memberships if edge.member != "between"}
     beside = {(name, "between"): "unchanged" for name in ("goes", "stays", "new")}
     assert plans == {("goes", "g"): "lost", ("stays", "g"): "unchanged", ("new", "g"): "gained", **beside}
-    lines = {(line.member[2:], line.group[2:]): line.reach for line in picture(access, "x", {}).lines}
-    assert lines["stays", "g"] == ("none" if direct else "inherits")
+    assert list_edges(draw(access.data)[0])["stays", "g"] == ("none" if direct else "inherit")
 
 
-def test_the_database_is_whole_also_where_another_one_is_held_alike() -> None:
+def test_connected_database_is_complete_despite_equivalent_others() -> None:
     world = World()
     world.role("app", login=True)
     names = ("aa", "ab", "ac", "ad")
@@ -522,32 +532,32 @@ def test_the_database_is_whole_also_where_another_one_is_held_alike() -> None:
         world.database(name, "postgres", ("app", "CONNECT", "postgres"))
     grants = [rule("other", "CONNECT", "database", name=name) for name in names]
     data = reports.data_of(world, {"roles": declared("other"), "grants": grants})
-    assert Access(data).cells()["app"]["*"]["database"] == {"CONNECT": "all"}
+    assert read_cells(AccessReport(data))["app"][None]["database"] == {"CONNECT": "all"}
 
 
-def test_nobody_in_no_group_needs_no_picture() -> None:
+def test_no_graph_without_memberships() -> None:
     world = World()
     world.role("alone")
-    assert "No role is a member of another." in made(reports.data_of(world, {"roles": declared("alone")}))
+    assert "No role is a member of another role." in made(reports.data_of(world, {"roles": declared("alone")}))
 
 
 # ---- much ------------------------------------------------------------------------------------------------------------
 
 
-def test_a_large_report_stays_within_bounds_and_says_what_it_leaves_out() -> None:
+def test_large_report_is_bounded_and_counts_its_omissions() -> None:
     data = reports.large(60, 30, 3)
     data["counts"]["statements"] = 30_000
-    data["statements"] = [["REVOKE ALL ON TABLE t FROM r", ["grants[0]"]]] * 5_000
+    data["statements"] = [{"sql": "REVOKE ALL ON TABLE t FROM r", "reasons": ["grants[0]"]}] * 5_000
     text = made(data)
     document = Document(text)
-    assert "and 29,500 statements more; plan_file has all of them" in document.text
-    assert text.count("<li><span") == sections.STATEMENTS
-    assert re.search(r"and \d+ ways more to what other roles hold", document.text)
-    assert len(text) < 2_000_000
+    assert "29,500 more statements not shown. The SQL script next to this report is complete." in document.text
+    assert text.count("<li><span") == 500
+    assert re.search(r"\d+ more membership chains not shown", document.text)
+    assert len(render_html(data)) < 2_000_000
 
 
 @pytest.mark.parametrize("most", [0, 20, 40, 100])
-def test_long_chains_leave_out_what_is_farthest_and_no_privilege(most: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_longest_chains_are_omitted_before_any_privilege(most: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each role of a chain has all groups before it, so there are as many ways as roles times the chain's length."""
     world = World(18)
     names = [f"r{number:02}" for number in range(15)]
@@ -558,25 +568,25 @@ def test_long_chains_leave_out_what_is_farthest_and_no_privilege(most: int, monk
     world.table("s", "t", "o", *((name, "SELECT", "o") for name in names))
     whole = reports.data_of(world, {"roles": [{"name": "new"}]})
     if most:
-        monkeypatch.setattr(BOUNDS + "explain.overview.MAX_CHAINS", most)
-        for name in ("held", "ways"):
-            monkeypatch.setitem(access.MOST, name, most)
+        monkeypatch.setattr(ENGINE + "explain.overview.MAX_CHAINS", most)
+        for name in ("privileges", "chains"):
+            monkeypatch.setitem(LIMITS, name, most)
     found = reports.data_of(world, {"roles": [{"name": "new"}]})
     # Every privilege and every direct membership is there, and each role's nearest ways.
-    privileges = [item for item in whole["held"] if item["object"]["type"] != "role"]
-    assert [item for item in found["held"] if item["object"]["type"] != "role"] == privileges[: most or None]
-    direct = [item for item in whole["held"] if item["object"]["type"] == "role" and not item["via"]]
+    privileges = [item for item in whole["privileges"] if item["object"]["type"] != "role"]
+    assert [item for item in found["privileges"] if item["object"]["type"] != "role"] == privileges[: most or None]
+    direct = [item for item in whole["privileges"] if item["object"]["type"] == "role" and not item["via"]]
     if most >= len(privileges) + len(direct):
-        assert all(item in found["held"] for item in direct)
-    longest = max(len(via) for _role, via, _set_role, _plan in found["ways"])
-    assert len(found["ways"]) == sum(len(via) <= longest for _role, via, _set_role, _plan in whole["ways"])
-    assert found["counts"]["ways"] == whole["counts"]["ways"] and found["memberships"] == whole["memberships"]
+        assert all(item in found["privileges"] for item in direct)
+    longest = max(len(chain["via"]) for chain in found["chains"])
+    assert len(found["chains"]) == sum(len(chain["via"]) <= longest for chain in whole["chains"])
+    assert found["counts"]["chains"] == whole["counts"]["chains"] and found["memberships"] == whole["memberships"]
     assert most or found == whole
-    assert "<!DOCTYPE" in page([reports.text_of(found)])
+    assert "<!DOCTYPE" in render_html(found)
 
 
-def test_notes_stand_at_the_beginning_of_the_page() -> None:
-    text = reports.text_of(reports.shop())
-    made = page([text], notes=["failed: billing: <b>no</b>", "not begun: hr"])
-    assert '<ul class="notes" aria-label="What is missing"><li>failed: billing: &lt;b&gt;no&lt;/b&gt;</li>' in made
-    assert made.index("What is missing") < made.index("<main>") and "What is missing" not in page([text])
+def test_warnings_come_before_the_sections(shop: dict[str, Any]) -> None:
+    text = made({**shop, "warnings": ["billing: <b>no</b>"]})
+    assert '<ul class="warnings" aria-label="Warnings"><li>billing: &lt;b&gt;no&lt;/b&gt;</li>' in text
+    assert text.index('aria-label="Warnings"') < text.index("<main>")
+    assert 'aria-label="Warnings"' not in made({**shop, "warnings": []})

@@ -1,0 +1,116 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Write a database's report files, whatever earlier runs and reviewers have left in the directory."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.reports import (
+    WrittenReports,
+    write_reports,
+)
+from ansible_collections.pg_access.reconcile.tests.support.unit.reports import report_of
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
+
+pytest.importorskip("psycopg")
+
+MANIFEST = {"schemas": [{"name": "s"}], "roles": [{"name": "app", "privilege_reconciliation": "additive"}]}
+
+
+@pytest.fixture
+def world() -> World:
+    world = World()
+    world.role("app")
+    world.schema("s", "postgres", ("app", "USAGE", "postgres"))
+    world.objects("table", "s", ["t1", "t2", "t3", "t4", "t5"], "postgres", ("app", "SELECT", "postgres"))
+    return world
+
+
+@pytest.fixture
+def report(world: World) -> dict[str, Any]:
+    return report_of(world, MANIFEST)
+
+
+def revoke_everything(directory: Path) -> str:
+    """Enter a decision in every row of the review, and return the new content."""
+    path = directory / "db-review.csv"
+    text = path.read_text(encoding="utf-8").replace(",,,", ",revoke,anna,")
+    path.write_text(text, encoding="utf-8")
+    return text
+
+
+def test_report_is_plain_json(report: dict[str, Any]) -> None:
+    assert json.loads(json.dumps(report)) == report
+
+
+def test_file_names_start_with_the_escaped_database(report: dict[str, Any], tmp_path: Path) -> None:
+    assert write_reports(str(tmp_path), "../x", report) == WrittenReports()
+    suffixes = ["-backlog.yml", "-review.csv", "-review.json", ".html"]
+    assert sorted(os.listdir(tmp_path)) == [f"..%2Fx{suffix}" for suffix in suffixes]
+
+
+def test_backlog_names_every_object_and_is_removed_when_empty(report: dict[str, Any], tmp_path: Path) -> None:
+    write_reports(str(tmp_path), "db", report)
+    assert "name: [t1, t2, t3, t4, t5]" in (tmp_path / "db-backlog.yml").read_text(encoding="utf-8")
+    write_reports(str(tmp_path), "db", {**report, "backlog": None})
+    assert not (tmp_path / "db-backlog.yml").exists()
+
+
+def test_masking_does_not_break_the_report(world: World, tmp_path: Path) -> None:
+    report = report_of(world, MANIFEST, leaks=lambda text: text == "t2" or "0" in text)
+    assert write_reports(str(tmp_path), "db", report) == WrittenReports()
+    for path in tmp_path.iterdir():
+        assert "t1" in path.read_text(encoding="utf-8") and not re.search(r"\bt2\b", path.read_text(encoding="utf-8"))
+
+
+def test_unwritable_file_is_a_warning(report: dict[str, Any], tmp_path: Path) -> None:
+    (tmp_path / "db.html").mkdir()
+    assert write_reports(str(tmp_path), "db", report).warnings == [
+        f'could not write file "{tmp_path}/db.html": Is a directory'
+    ]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "reason"),
+    [
+        ("{", "", "it is not valid JSON"),
+        ('"format": 1', '"format": 2', "it is not a review in format 1"),
+        ('"rows"', '"lines"', "it is not a review in format 1"),
+        ('"rows": [', '"rows": [null,', "it contains an invalid row"),
+        ('"privileges": [', '"privileges": [1,', "it contains an invalid row"),
+        ('"entry"', '"other"', "it contains an invalid row"),
+    ],
+)
+def test_damaged_json_file_is_a_warning(
+    report: dict[str, Any], tmp_path: Path, old: str, new: str, reason: str
+) -> None:
+    write_reports(str(tmp_path), "db", report)
+    edited = revoke_everything(tmp_path)
+    path = tmp_path / "db-review.json"
+    path.write_text(path.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
+    assert write_reports(str(tmp_path), "db", report).warnings == [f'could not read file "{path}": {reason}']
+    assert (tmp_path / "db-review.csv").read_text(encoding="utf-8") == edited
+
+
+def test_edited_review_needs_its_json_file(report: dict[str, Any], tmp_path: Path) -> None:
+    write_reports(str(tmp_path), "db", report)
+    revoke_everything(tmp_path)
+    (tmp_path / "db-review.json").unlink()
+    (line,) = write_reports(str(tmp_path), "db", report).summary
+    assert line == "  db-review.csv was not processed: db-review.json is missing or is for another database"
+
+
+def test_rendering_does_not_import_the_driver() -> None:
+    program = f"import sys, {write_reports.__module__}; sys.exit('psycopg' in sys.modules)"
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, sys.path))}
+    subprocess.run([sys.executable, "-c", program], env=environment, check=True)

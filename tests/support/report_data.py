@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering import reports
 
-from tests.support.harness import Database, Result
+if TYPE_CHECKING:
+    # The module's process imports this file to apply the patch, and cannot import the harness.
+    from tests.support.harness import Database, Result
 
 
 def _write_data_instead_of_html() -> None:

@@ -50,7 +50,7 @@ BACKLOG: list[dict[str, Any]] = [
      "grant": [{"role": "pgloader_pg", "privileges": ["SELECT", "INSERT"], "on_type": "table"}]},
 ]  # fmt: skip
 COUNT = 9
-LATER = "unknown: it is for later objects"
+LATER = "unknown: it applies to future objects"
 UNKNOWN = "unknown: pg_stat_statements is not in shared_preload_libraries"
 
 MANIFEST = """

@@ -4,14 +4,15 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""List what a plan does to roles. Who gains and loses access is in ``access_changes``."""
+"""List the changes that a plan makes to roles themselves. Their effect on access is in ``access_changes``."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
+from ..common.grouping import group_by
 from ..model.changes import (
     AddMember,
     AlterRole,
@@ -24,22 +25,24 @@ from ..model.changes import (
     SetPassword,
 )
 
-#: Attributes whose effect is not in ``access_changes``, in SQL's words.
-_ATTRIBUTES = {"inherit": "INHERIT", "connection_limit": "CONNECTION LIMIT", "valid_until": "VALID UNTIL"}
+_ROLE_CHANGES = (AlterRole, CommentRole, CreateRole, DropRole, SetConfig, SetPassword)
 
 
 def list_altered_roles(changes: Iterable[Change]) -> list[dict[str, Any]]:
-    """Return an item for each such role, by name.
+    """Return the items of ``altered_roles``, sorted by role.
 
-    ``altered`` names what else changes about a role that is there, ``password`` says if it is ``set`` or ``removed``.
+    Returns:
+        For each role, whether it is ``created`` or ``dropped``, the properties that are ``altered`` if it already
+        exists, and whether its ``password`` is ``set`` or ``removed``.
     """
-    found: dict[str, dict[str, Any]] = {}
+    role_changes = [change for change in changes if isinstance(change, _ROLE_CHANGES)]
+    changes_by_role = group_by(role_changes, lambda change: change.role.name)
+    return [_describe_role(name, changes_by_role[name]) for name in sorted(changes_by_role)]
+
+
+def _describe_role(name: str, changes: Iterable[Change]) -> dict[str, Any]:
+    item: dict[str, Any] = {"role": name, "created": False, "dropped": False, "altered": [], "password": None}
     for change in changes:
-        if not isinstance(change, (AlterRole, CommentRole, CreateRole, DropRole, SetConfig, SetPassword)):
-            continue
-        name = change.role.name
-        new = {"role": name, "created": False, "dropped": False, "altered": [], "password": None}
-        item = found.setdefault(name, new)
         if isinstance(change, CreateRole):
             item["created"] = True
         elif isinstance(change, DropRole):
@@ -47,33 +50,55 @@ def list_altered_roles(changes: Iterable[Change]) -> list[dict[str, Any]]:
         elif isinstance(change, SetPassword):
             item["password"] = "removed" if change.clear else "set"
         elif isinstance(change, AlterRole):
-            item["altered"] += [
-                # A limit of 0 keeps the role out.
-                f"{word} {change.attributes[attribute]}" if attribute == "connection_limit" else word
-                for attribute, word in _ATTRIBUTES.items()
-                if attribute in change.attributes
-            ]
-        elif not change.created:
-            item["altered"].append("COMMENT" if isinstance(change, CommentRole) else change.name)
-    return [found[name] for name in sorted(found)]
+            item["altered"] += _list_attributes(change)
+        elif isinstance(change, CommentRole) and not change.created:
+            item["altered"].append("COMMENT")
+        elif isinstance(change, SetConfig) and not change.created:
+            item["altered"].append(change.name)
+    return item
 
 
-def find_expiring_roles(changes: Iterable[Change], ends: Mapping[str, datetime]) -> dict[str, datetime]:
-    """Return the roles that get access for a time, with its first end. ``ends``: those of the manifest's lines."""
-    found: dict[str, datetime] = {}
-    for change in changes if ends else ():
-        if isinstance(change, Grant):
-            if change.target.kind == "schema" and change.privileges == {"USAGE"}:
-                continue  # It comes with other privileges, and names only the first line that needs it.
-            name, sources = change.grantee.name, change.sources
-        elif isinstance(change, AddMember):
-            name, sources = change.member.name, (change.source,)
-        elif isinstance(change, (AlterRole, CreateRole)):
-            name, sources = change.role.name, (change.source,)
-        else:
-            continue
-        # Access that another line gives for good does not end.
-        if sources and all(source in ends for source in sources):
-            end = max(ends[source] for source in sources)
-            found[name] = min(end, found.get(name, end))
-    return dict(sorted(found.items()))
+def _list_attributes(change: AlterRole) -> list[str]:
+    """Return the changed attributes that do not appear in ``access_changes``, as SQL keywords."""
+    keywords = []
+    if "inherit" in change.attributes:
+        keywords.append("INHERIT")
+    if "connection_limit" in change.attributes:
+        # The value matters, because a limit of 0 locks the role out.
+        keywords.append(f"CONNECTION LIMIT {change.attributes['connection_limit']}")
+    if "valid_until" in change.attributes:
+        keywords.append("VALID UNTIL")
+    return keywords
+
+
+def find_expiring_roles(changes: Iterable[Change], expiries: Mapping[str, datetime]) -> dict[str, datetime]:
+    """Return the roles to which a plan grants access that expires, each with its earliest expiry.
+
+    Args:
+        changes: The plan's changes.
+        expiries: The expiry of each manifest entry that has one, by the entry's path.
+    """
+    if not expiries:
+        return {}
+    earliest: dict[str, datetime] = {}
+    for change in changes:
+        role, entries = _get_recipient(change)
+        # Access does not expire if any entry grants it permanently.
+        if entries and all(entry in expiries for entry in entries):
+            expiry = max(map(expiries.__getitem__, entries))
+            earliest[role] = min(expiry, earliest.get(role, expiry))
+    return dict(sorted(earliest.items()))
+
+
+def _get_recipient(change: Change) -> tuple[str, Sequence[str]]:
+    """Return the role that gains access from a change and the entries that cause it, or no entries."""
+    if isinstance(change, Grant):
+        # Implied USAGE on a schema is attributed only to the first entry that needs it.
+        if change.target.kind == "schema" and change.privileges == {"USAGE"}:
+            return change.grantee.name, ()
+        return change.grantee.name, change.sources
+    if isinstance(change, AddMember):
+        return change.member.name, (change.source,)
+    if isinstance(change, (AlterRole, CreateRole)):
+        return change.role.name, (change.source,)
+    return "", ()

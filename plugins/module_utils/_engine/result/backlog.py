@@ -4,18 +4,15 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Write what roles keep because of ``privilege_reconciliation: additive`` as lines for the manifest."""
+"""Express the privileges that roles keep under ``privilege_reconciliation: additive`` as manifest entries."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import (
-    Any,
-    Callable,
-)
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Callable, NamedTuple
 
-from ..common.grouping import group_by
+from ..common.grouping import group_by, select
 from ..common.names import is_valid_label
 from ..common.yaml_text import Entry
 from ..model.acl import Acl
@@ -25,131 +22,220 @@ from ..model.changes import Revoke, RevokeDefault
 from ..model.snapshot import Snapshot
 from ..model.statement import SHOWN
 from ..usage.report import UsageReport, format_usage
-from .grant_entries import MANIFEST_TYPES, GrantEntries, order_privileges
+from .grant_entries import MANIFEST_TYPES, GrantEntries, as_list, order_privileges, unwrap_single
 
-#: What was not used comes first.
-_ORDER = ("not_seen", "unknown", "used")
+#: The first words of usage descriptions. Unused privileges come first, because they are the easiest to revoke.
+_USAGE_ORDER = ("not_seen", "unknown", "used")
 
-LATER = "unknown: it is for later objects"
+_FUTURE_USAGE = "unknown: it applies to future objects"
+_GRANTOR_USAGE = "used: this role has granted it to other roles"
 
-GIVEN = "used: other roles have it from this one"
+
+class _BacklogEntry(NamedTuple):
+    """A manifest entry for privileges of one role that have the same usage."""
+
+    role: str
+    usage: str
+    entry: Entry
+
+
+class _DefaultGrant(NamedTuple):
+    """Default privileges, apart from the schemas to which they apply."""
+
+    role: str
+    owner: str
+    kind: str
+    grant_option: bool
+    privileges: frozenset[str]
 
 
 def list_backlog(
     changes: Iterable[Revoke | RevokeDefault], state: Snapshot, usage: UsageReport | None, *, brief: bool
 ) -> list[dict[str, Any]]:
-    """Return lines of ``grants``, and lines of ``default_privileges`` for later objects. What was not used comes first.
+    """Return the items of ``suppressed_revokes``, sorted by usage and role.
 
-    ``brief``: name three objects in each line and count the others.
+    Args:
+        changes: The suppressed revokes.
+        state: The snapshot that contains the privileges.
+        usage: The privileges that statements have used, if that is known.
+        brief: Whether to name only the first objects of each entry, and count the others.
+
+    Returns:
+        Entries for ``grants`` and ``default_privileges``, each with the additional key ``usage``.
     """
-    lines: dict[tuple[str, str], GrantEntries] = defaultdict(GrantEntries)
-    #: By role, owner, kind, grant option and privileges, the schemas. None: all of them.
-    later: dict[tuple[str, str, str, bool, frozenset[str]], set[str | None]] = defaultdict(set)
+    suppressed = list(changes)
+    entries = _list_grant_entries(select(suppressed, Revoke), state, usage)
+    entries += _list_default_entries(select(suppressed, RevokeDefault), state)
+    entries.sort(key=_rank_entry)
+    return [_make_item(entry, brief=brief) for entry in entries]
+
+
+def _list_grant_entries(revokes: Iterable[Revoke], state: Snapshot, usage: UsageReport | None) -> list[_BacklogEntry]:
+    # By role and usage.
+    collections: dict[tuple[str, str], GrantEntries] = defaultdict(GrantEntries)
     acls = AclLookup(state)
-    defaults = {
-        (row.owner, state.schemas[row.schema].name if row.schema else None, row.kind): row.acl
-        for row in state.default_acls
-    }
-    for change in changes:
-        role = change.grantee.name
-        if isinstance(change, RevokeDefault):
-            for option, names in _split(change, defaults.get((change.owner.oid, change.schema, change.kind), Acl())):
-                later[role, change.owner.name, change.kind, option, names].add(change.schema)
-            continue
-        target = change.target
-        labels = [item.label for item in target.objects]
-        used = {privilege: _describe(usage, change, labels, privilege) for privilege in change.privileges}
-        for item in target.objects:
-            for column in target.columns or (None,):
-                place = (role, target.kind, target.schema, item.label)
-                acl = acls.of(target.kind, item.oid, column)
-                for option, privileges in _split(change, acl):
-                    given = (
-                        {row.privilege for row in acl.entries if row.grantor == change.grantee.oid} if option else ()
+    for revoke in revokes:
+        _collect_privileges(revoke, acls, _describe_usage(revoke, usage), collections)
+
+    entries = []
+    for (role, usage_text), collection in collections.items():
+        for entry in collection.join({}, ()):
+            entries.append(_BacklogEntry(role, usage_text, entry))
+    return entries
+
+
+def _describe_usage(revoke: Revoke, usage: UsageReport | None) -> Mapping[str, Mapping[str, str]]:
+    """Return the usage of a revoke's privileges, by privilege and object name."""
+    target = revoke.target
+    names = [item.label for item in target.objects]
+    if usage is None:
+        return dict.fromkeys(revoke.privileges, dict.fromkeys(names, "unknown"))
+    descriptions = {}
+    for privilege in revoke.privileges:
+        descriptions[privilege] = usage.describe(revoke.grantee.oid, target.kind, target.schema, names, privilege)
+    return descriptions
+
+
+def _collect_privileges(
+    revoke: Revoke,
+    acls: AclLookup,
+    usage: Mapping[str, Mapping[str, str]],
+    collections: Mapping[tuple[str, str], GrantEntries],
+) -> None:
+    """Add each privilege of a revoke to the collection for its role and usage."""
+    role = revoke.grantee.name
+    target = revoke.target
+    for item in target.objects:
+        for column in target.columns or (None,):
+            acl = acls.of(target.kind, item.oid, column)
+            for grant_option, privileges in _split_by_grant_option(revoke, acl):
+                usage_texts = {privilege: usage[privilege][item.label] for privilege in privileges}
+                if grant_option:
+                    passed_on = privileges & _find_granted_by(revoke.grantee.oid, acl)
+                    usage_texts.update(dict.fromkeys(passed_on, _GRANTOR_USAGE))
+                for text, same_usage in group_by(privileges, usage_texts.__getitem__).items():
+                    collections[role, text].add(
+                        role, target.kind, target.schema, item.label, same_usage, option=grant_option, column=column
                     )
-                    texts = {one: GIVEN if one in given else used[one][item.label] for one in privileges}
-                    for text, alike in group_by(privileges, texts.__getitem__).items():
-                        lines[role, text].add(*place, alike, option=option, column=column)
-    found = [(role, text, entry) for (role, text), of_role in lines.items() for entry in of_role.join({}, ())]
-    found += [(role, LATER, entry) for role, entry in _list_default_entries(later)]
-    found.sort(key=lambda item: (_ORDER.index(item[1].partition(" ")[0].rstrip(":")), item[0]))
-    return [{**_finish(entry, brief=brief), "usage": text} for _role, text, entry in found]
 
 
-def _list_default_entries(
-    later: Mapping[tuple[str, str, str, bool, frozenset[str]], set[str | None]],
-) -> Iterator[tuple[str, Entry]]:
-    """Yield each ``default_privileges`` entry of the backlog, with its grantee."""
-    for (role, owner, kind, option, privileges), schemas in later.items():
-        grant: dict[str, Any] = {
-            "role": role,
-            "privileges": list(order_privileges(privileges, MANIFEST_TYPES[kind])),
-            "on_type": kind,
-        }
-        if option:
-            grant["with_grant_option"] = True
+def _find_granted_by(grantor: int, acl: Acl) -> set[str]:
+    return {entry.privilege for entry in acl.entries if entry.grantor == grantor}
+
+
+def _split_by_grant_option(revoke: Revoke | RevokeDefault, acl: Acl) -> Iterator[tuple[bool, frozenset[str]]]:
+    """Yield the privileges that the grantee holds without grant option, and then those that it holds with it."""
+    grantor = revoke.grantor if isinstance(revoke, Revoke) else revoke.owner
+    grantable = set()
+    for privilege in revoke.privileges:
+        if revoke.option_only or acl.entries.get(AclEntry(revoke.grantee.oid, privilege, grantor.oid)):
+            grantable.add(privilege)
+
+    plain = revoke.privileges - grantable
+    if plain:
+        yield False, plain
+    if grantable:
+        yield True, frozenset(grantable)
+
+
+def _list_default_entries(revokes: Iterable[RevokeDefault], state: Snapshot) -> Iterator[_BacklogEntry]:
+    acls = {}
+    for default in state.default_acls:
+        schema = None
+        if default.schema:
+            schema = state.schemas[default.schema].name
+        acls[default.owner, schema, default.kind] = default.acl
+
+    schemas_by_grant: dict[_DefaultGrant, set[str | None]] = defaultdict(set)
+    for revoke in revokes:
+        acl = acls.get((revoke.owner.oid, revoke.schema, revoke.kind), Acl())
+        for grant_option, privileges in _split_by_grant_option(revoke, acl):
+            grant = _DefaultGrant(revoke.grantee.name, revoke.owner.name, revoke.kind, grant_option, privileges)
+            schemas_by_grant[grant].add(revoke.schema)
+
+    for grant, schemas in schemas_by_grant.items():
+        # Default privileges for all schemas and those for particular schemas are independent in PostgreSQL.
         if None in schemas:
-            yield role, Entry(owner=owner, grant=[grant])
-        named = sorted(name for name in schemas if name is not None)
-        if named:
-            schema = named if len(named) > 1 else named[0]
-            yield role, Entry(owner=owner, schema=schema, grant=[grant])
+            yield _make_default_entry(grant, [])
+        names = sorted(filter(None, schemas))
+        if names:
+            yield _make_default_entry(grant, names)
+
+
+def _make_default_entry(grant: _DefaultGrant, schemas: list[str]) -> _BacklogEntry:
+    privileges = order_privileges(grant.privileges, MANIFEST_TYPES[grant.kind])
+    item: dict[str, Any] = {"role": grant.role, "privileges": list(privileges), "on_type": grant.kind}
+    if grant.grant_option:
+        item["with_grant_option"] = True
+    entry = Entry(owner=grant.owner)
+    if schemas:
+        entry["schema"] = unwrap_single(schemas)
+    entry["grant"] = [item]
+    return _BacklogEntry(grant.role, _FUTURE_USAGE, entry)
+
+
+def _rank_entry(entry: _BacklogEntry) -> tuple[int, str]:
+    first_word = entry.usage.partition(" ")[0].rstrip(":")
+    return _USAGE_ORDER.index(first_word), entry.role
+
+
+def _make_item(backlog_entry: _BacklogEntry, *, brief: bool) -> dict[str, Any]:
+    item = {**backlog_entry.entry, "usage": backlog_entry.usage}
+    # Playbooks loop over these values, so they are always lists.
+    for key in ("privileges", "columns"):
+        if key in item:
+            item[key] = as_list(item[key])
+    names = as_list(item.get("object", {}).get("name"))
+    if brief and len(names) > SHOWN:
+        item["object"] = {**item["object"], "name": [*names[:SHOWN], f"and {len(names) - SHOWN} more"]}
+    return item
 
 
 def build_backlog_manifest(
-    kept: Iterable[Mapping[str, Any]], can_use: Callable[[str, str | None], bool]
+    backlog: Iterable[Mapping[str, Any]], can_use_schema: Callable[[str, str | None], bool]
 ) -> dict[str, Any]:
-    """Return the lines of ``list_backlog`` as a manifest that takes what was not used, and declares the rest.
+    """Return a manifest that revokes the unused privileges of a backlog, and declares the rest.
 
-    It leaves out names that a manifest cannot hold, and what would open a schema. ``can_use``: whether a role can use a
-    schema.
+    It omits entries with names that are not valid in a manifest. It also omits privileges in schemas that the role
+    cannot use, because declaring them would grant USAGE on the schema.
+
+    Args:
+        backlog: The complete items from ``list_backlog``.
+        can_use_schema: Takes a role and a schema, and returns whether the role has USAGE on the schema.
     """
-    sections: dict[str, Any] = {"grants": [], "default_privileges": []}
-    for line in kept:
-        rule = {name: value for name, value in line.items() if name != "usage"}
-        unused = line["usage"].startswith("not_seen")
-        place = line.get("object", {})
-        roles = [line.get("role"), line.get("owner"), *(part["role"] for part in line.get("grant", ()))]
-        several = (place.get("name", []), place.get("schema", line.get("schema", [])), line.get("columns", []))
-        named = [*roles, *(name for names in several for name in ([names] if isinstance(names, str) else names))]
-        opens = not unused and "object" in line and not can_use(line["role"], place.get("schema"))
-        if opens or not all(name is None or is_valid_label(name) for name in named):
+    grants = []
+    default_privileges = []
+    for item in backlog:
+        if not all(map(is_valid_label, _list_names(item))):
             continue
-        if unused:
-            rule.pop("with_grant_option", None)
-            rule["state"] = "absent"
-        if "grant" in line:
-            sections["default_privileges"].append(rule)
-        else:
-            sections["grants"].append({**rule, "reason": format_usage(line["usage"])})
-    return {name: section for name, section in sections.items() if section}
+        entry = dict(item)
+        usage = entry.pop("usage")
+        if "grant" in entry:
+            default_privileges.append(entry)
+            continue
+
+        if usage.startswith("not_seen"):
+            entry.pop("with_grant_option", None)
+            entry["state"] = "absent"
+        elif "schema" in entry["object"]:
+            schemas = as_list(entry["object"]["schema"])
+            usable = [schema for schema in schemas if can_use_schema(entry["role"], schema)]
+            if not usable:
+                continue
+            entry["object"] = {**entry["object"], "schema": unwrap_single(usable)}
+        entry["reason"] = format_usage(usage)
+        grants.append(entry)
+
+    sections = {"grants": grants, "default_privileges": default_privileges}
+    return {name: entries for name, entries in sections.items() if entries}
 
 
-def _describe(usage: UsageReport | None, change: Revoke, names: Sequence[str], privilege: str) -> Mapping[str, str]:
-    """Return whether a privilege on objects is used, by their names."""
-    if usage is None:
-        return dict.fromkeys(names, "unknown")
-    return usage.describe(change.grantee.oid, change.target.kind, change.target.schema, names, privilege)
-
-
-def _split(change: Revoke | RevokeDefault, acl: Acl) -> Iterator[tuple[bool, frozenset[str]]]:
-    """Return the privileges that the role has with and without grant option."""
-    grantor = change.grantor if isinstance(change, Revoke) else change.owner
-    option = frozenset(
-        name
-        for name in change.privileges
-        if change.option_only or acl.entries.get(AclEntry(change.grantee.oid, name, grantor.oid))
-    )
-    yield from ((flag, names) for flag, names in ((False, change.privileges - option), (True, option)) if names)
-
-
-def _finish(entry: Entry, *, brief: bool) -> dict[str, Any]:
-    """Return a line with lists where a play expects them."""
-    line = dict(entry)
-    for key in ("privileges", "columns"):
-        if isinstance(line.get(key), str):
-            line[key] = [line[key]]
-    names = line.get("object", {}).get("name")
-    if brief and isinstance(names, list) and len(names) > SHOWN:
-        line["object"] = {**line["object"], "name": [*names[:SHOWN], f"and {len(names) - SHOWN} more"]}
-    return line
+def _list_names(item: Mapping[str, Any]) -> list[str]:
+    """Return the names of all roles, schemas, objects and columns in a backlog item."""
+    if "grant" in item:
+        return [item["owner"], item["grant"][0]["role"], *as_list(item.get("schema"))]
+    target = item["object"]
+    names = [item["role"], *as_list(target.get("schema")), *as_list(item.get("columns"))]
+    # Large objects are identified by number.
+    names += map(str, as_list(target.get("name")))
+    return names

@@ -4,41 +4,63 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Write what ``--diff`` shows: the differences before and after the plan, in YAML that reads like the manifest.
+"""Build the text for ``--diff``: the affected state before and after the plan, in YAML that resembles a manifest.
 
-Changes say themselves what they add to it. Only privileges are put together here, because many objects share a line.
+Most changes describe themselves through ``Change.diff``. Privileges are handled here, because many objects share a
+line.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Callable
+from typing import Any, Callable, NamedTuple
 
 from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import escape_invisible
 from ..common.secrets import MASK
-from ..model import changes as model
-from ..model.changes import Plan
+from ..model.changes import FEW_OBJECTS, Change, Grant, GrantDefault, Plan, Revoke, RevokeDefault
 from ..model.snapshot import Snapshot
 from .state_changes import describe_state_changes
 
-# A number with a unit is text in YAML as well, but for an exponent.
-_PLAIN = re.compile(r"(?:[(A-Za-z_][\w.*()/+-]*(?: [\w.*()/+-]+)*|\d+(?:kB|MB|GB|TB|B|us|ms|s|min|h|d))\Z")
-_WORDS = {"true", "false", "yes", "no", "on", "off", "null", "y", "n"}
+#: Strings that need no quotes: words, and numbers with one of PostgreSQL's units.
+_PLAIN_SCALAR = re.compile(r"[(A-Za-z_][\w.*()/+-]*(?: [\w.*()/+-]+)*|\d+(?:kB|MB|GB|TB|B|us|ms|s|min|h|d)")
 
-#: The lines of a section before and after the plan.
-Sides = tuple[list[str], list[str]]
+#: Words that YAML 1.1 does not read as strings.
+_RESERVED_WORDS = frozenset({"true", "false", "yes", "no", "on", "off", "null", "y", "n"})
+
+_KIND_ORDER = list(KINDS)
+
+_BEFORE = "before"
+_AFTER = "after"
+
+#: The lines of a section on the _BEFORE and _AFTER sides.
+_Sides = dict[str, list[str]]
+
+#: The number of objects in the connected database, by kind and schema.
+_Totals = Mapping[tuple[str, str], int]
 
 
-#: The number of objects by kind and schema.
-Totals = Mapping[tuple[str, str], int]
+class _GrantLine(NamedTuple):
+    """A line of ``grants``, apart from the names of its objects. The fields are in sort order."""
+
+    database: str
+    role: str
+    kind_rank: int
+    schema: str
+    privileges: Sequence[str]
+    columns: Sequence[str]
+    grant_option: bool
+
+
+def _never_leaks(_text: str) -> bool:
+    return False
 
 
 def write_diff(
-    plan: Plan, database: str, leaks: Callable[[str], bool] = lambda _text: False, state: Snapshot | None = None
+    plan: Plan, database: str, leaks: Callable[[str], bool] = _never_leaks, state: Snapshot | None = None
 ) -> list[dict[str, str]]:
     """Return the diff of one database, or an empty list if nothing changes and no revoke is suppressed.
 
@@ -48,21 +70,22 @@ def write_diff(
     Args:
         plan: The plan.
         database: The name of the database.
-        leaks: Whether a text contains a secret. Comments and settings in the database can; then they are masked.
-        state: The state before the plan. Without it, all objects are named even if they make up a whole schema.
+        leaks: Returns whether a string contains a secret. Existing comments and settings that do are masked.
+        state: The snapshot before the plan. Without it, objects are named even if they make up an entire schema.
     """
-    totals = {} if state is None else _count_objects(state)
+    totals = _count_objects(state)
+    state_changes = list(map(_format_item, describe_state_changes(plan.state_changes)))
     sections = {
-        "roles": _entries(plan, "roles", leaks),
-        "memberships": _entries(plan, "memberships", leaks),
-        "schemas": _entries(plan, "schemas", leaks),
-        "grants": _grants(plan.changes, totals, "with_grant_option"),
-        "default_privileges": _defaults(plan.changes, "with_grant_option"),
-        "retirements": _entries(plan, "retirements", leaks),
-        "state_changes": ([], [f"- {to_yaml(text)}" for text in describe_state_changes(plan.state_changes)]),
+        "roles": _diff_entries(plan, "roles", leaks),
+        "memberships": _diff_entries(plan, "memberships", leaks),
+        "schemas": _diff_entries(plan, "schemas", leaks),
+        "grants": _diff_grants(plan.changes, totals, "with_grant_option"),
+        "default_privileges": _diff_default_privileges(plan.changes, "with_grant_option"),
+        "retirements": _diff_entries(plan, "retirements", leaks),
+        "state_changes": {_BEFORE: [], _AFTER: state_changes},
     }
-    before = _join_sections({title: sides[0] for title, sides in sections.items()})
-    after = _join_sections({title: sides[1] for title, sides in sections.items()})
+    before = _format_side(sections, _BEFORE)
+    after = _format_side(sections, _AFTER)
     if before == after and not plan.suppressed:
         return []
     diff = {
@@ -72,139 +95,187 @@ def write_diff(
         "after": after,
     }
     if plan.suppressed:
-        diff["suppressed"] = _write_suppressed(plan.suppressed, database, totals)
+        diff["suppressed"] = _format_suppressed(plan.suppressed, database, totals)
     return [diff]
 
 
-def _write_suppressed(revokes: Sequence[model.Change], database: str, totals: Totals) -> str:
-    """Return the privileges that the revokes would remove, under a heading."""
-    grants, _after = _grants(revokes, totals, "grant_option_only")
-    defaults, _after = _defaults(revokes, "grant_option_only")
-    heading = escape_invisible(f"# {database}: revokes suppressed by privilege_reconciliation: additive")
-    return f"{heading}\n{_join_sections({'grants': grants, 'default_privileges': defaults})}"
-
-
-def _join_sections(sections: Mapping[str, Sequence[str]]) -> str:
-    return "".join("\n  ".join([f"{title}:", *lines]) + "\n" for title, lines in sections.items() if lines)
-
-
 def to_yaml(value: Any) -> str:
-    """Return a value as YAML on one line."""
+    """Return a value as single-line YAML, with as few quotes as possible."""
     if isinstance(value, Mapping):
-        return "{" + ", ".join(f"{to_yaml(key)}: {to_yaml(item)}" for key, item in value.items()) + "}"
+        pairs = [f"{to_yaml(key)}: {to_yaml(item)}" for key, item in value.items()]
+        return "{" + ", ".join(pairs) + "}"
     if isinstance(value, (list, tuple)):
-        return f"[{', '.join(map(to_yaml, value))}]"
-    if isinstance(value, int):  # or a bool
+        return "[" + ", ".join(map(to_yaml, value)) + "]"
+    if isinstance(value, (bool, int)):
         return json.dumps(value)
     text = str(value)
-    plain = _PLAIN.match(text) and text.lower() not in _WORDS
-    return text if plain else escape_invisible(json.dumps(text, ensure_ascii=False))
+    if _PLAIN_SCALAR.fullmatch(text) and text.lower() not in _RESERVED_WORDS:
+        return text
+    return escape_invisible(json.dumps(text, ensure_ascii=False))
 
 
-def _entries(plan: Plan, section: str, leaks: Callable[[str], bool]) -> Sides:
-    """Return what the changes of a section show. Those about the same thing share an entry."""
-    sides: tuple[dict[Any, dict[str, Any]], ...] = ({}, {})
+def _format_item(value: Any) -> str:
+    return f"- {to_yaml(value)}"
+
+
+def _format_side(sections: Mapping[str, _Sides], side: str) -> str:
+    lines = []
+    for title, sides in sections.items():
+        if sides[side]:
+            lines.append(f"{title}:\n")
+        for line in sides[side]:
+            lines.append(f"  {line}\n")
+    return "".join(lines)
+
+
+def _format_suppressed(revokes: Sequence[Change], database: str, totals: _Totals) -> str:
+    """Return the privileges that the revokes would remove, under a heading."""
+    sections = {
+        "grants": _diff_grants(revokes, totals, "grant_option_only"),
+        "default_privileges": _diff_default_privileges(revokes, "grant_option_only"),
+    }
+    heading = escape_invisible(f"# {database}: revokes suppressed by privilege_reconciliation: additive")
+    return f"{heading}\n{_format_side(sections, _BEFORE)}"
+
+
+def _diff_entries(plan: Plan, section: str, leaks: Callable[[str], bool]) -> _Sides:
+    """Return the lines of a section whose changes describe themselves. Changes to the same object share an entry."""
+    before: dict[tuple[str, str], dict[str, Any]] = defaultdict(dict)
+    after: dict[tuple[str, str], dict[str, Any]] = defaultdict(dict)
     for change in plan.changes:
-        if change.diff_section == section:
-            key = change.database or "", str(change.get_subject()[3])
-            for side, values, hide in zip(sides, change.diff(), (leaks, lambda _text: False)):
-                if values is not None:
-                    _merge(side.setdefault(key, {}), values, hide)
-    before, after = ([line for item in sorted(side.items()) for line in _lines(section, *item)] for side in sides)
-    return before, after
+        if change.diff_section != section:
+            continue
+        _role, _kind, _schema, name = change.get_subject()
+        key = (change.database or "", str(name))
+        old_values, new_values = change.diff()
+        if old_values is not None:
+            _merge_values(before[key], old_values, leaks)
+        if new_values is not None:
+            _merge_values(after[key], new_values, _never_leaks)
+    return {_BEFORE: _format_entries(section, before), _AFTER: _format_entries(section, after)}
 
 
-def _merge(into: dict[str, Any], values: Mapping[str, Any], hide: Callable[[str], bool]) -> None:
+def _merge_values(entry: dict[str, Any], values: Mapping[str, Any], leaks: Callable[[str], bool]) -> None:
     for key, value in values.items():
         if isinstance(value, Mapping):
-            _merge(into.setdefault(key, {}), value, hide)
+            _merge_values(entry.setdefault(key, {}), value, leaks)
+        elif isinstance(value, str) and leaks(value):
+            entry[key] = MASK
         else:
-            into[key] = MASK if isinstance(value, str) and hide(value) else value
+            entry[key] = value
 
 
-def _lines(section: str, key: tuple[str, str], values: Mapping[str, Any]) -> list[str]:
-    database, name = key
-    if section == "memberships":
-        members = [f"    - {to_yaml({'name': member, **options})}" for member, options in sorted(values.items())]
-        return [f"- role: {to_yaml(name)}", "  members:", *members]
-    where = {"database": database} if database else {}
-    return [f"- {to_yaml({**where, 'role' if section == 'retirements' else 'name': name, **values})}"]
+def _format_entries(section: str, entries: Mapping[tuple[str, str], Mapping[str, Any]]) -> list[str]:
+    """Format the entries of a section, given their values by database and name."""
+    name_key = "role" if section == "retirements" else "name"
+    lines = []
+    for (database, name), values in sorted(entries.items()):
+        if section == "memberships":
+            lines += _format_membership(name, values)
+        else:
+            lines.append(_format_item({**_start_entry(database), name_key: name, **values}))
+    return lines
 
 
-# ---- privileges ------------------------------------------------------------------------------------------------------
+def _format_membership(group: str, options_by_member: Mapping[str, Any]) -> list[str]:
+    lines = [f"- role: {to_yaml(group)}", "  members:"]
+    for member, options in sorted(options_by_member.items()):
+        lines.append("    " + _format_item({"name": member, **options}))
+    return lines
 
 
-def _privileges(
-    changes: Iterable[model.Change],
-) -> Iterator[tuple[int, model.PrivilegeChange | model.DefaultChange, bool]]:
-    """Return the side that shows a change (0 is before the plan, 1 after it), the change, and whether with a grant
-    option.
-    """
-    for change in changes:
-        if change.compensating:
-            continue
-        if isinstance(change, (model.Grant, model.GrantDefault)):
-            if change.upgrade:
-                yield 0, change, False
-            yield 1, change, change.with_grant_option
-        elif isinstance(change, (model.Revoke, model.RevokeDefault)):
-            yield 0, change, change.option_only
-            if change.option_only:
-                yield 1, change, False
+def _start_entry(database: str) -> dict[str, Any]:
+    """Return a new entry, which names its database unless that is the connected one."""
+    if database:
+        return {"database": database}
+    return {}
 
 
-def _count_objects(state: Snapshot) -> Totals:
+def _list_appearances(change: Grant | Revoke | GrantDefault | RevokeDefault) -> Iterator[tuple[str, bool]]:
+    """Yield each side on which a change's privileges appear, and whether they have the grant option there."""
+    if change.compensating:
+        return
+    if isinstance(change, (Grant, GrantDefault)):
+        if change.upgrade:
+            yield _BEFORE, False
+        yield _AFTER, change.with_grant_option
+    else:
+        yield _BEFORE, change.option_only
+        if change.option_only:
+            yield _AFTER, False
+
+
+def _count_objects(state: Snapshot | None) -> _Totals:
     totals: Counter[tuple[str, str]] = Counter()
+    if state is None:
+        return totals
     for group in state.groups:
         if group.schema is not None and group.column is None:
             totals[group.kind, state.schemas[group.schema].name] += group.members.count
     return totals
 
 
-def _grants(changes: Iterable[model.Change], totals: Totals, option_key: str) -> Sides:
-    """Return the lines for privileges on objects. ``option_key`` marks those that concern a grant option."""
-    kinds = list(KINDS)
-    labels: dict[tuple[Any, ...], set[str]] = {}
-    for side, change, option in _privileges(changes):
-        if isinstance(change, (model.Grant, model.Revoke)):
-            target = change.target
-            privileges = sort_privileges(change.privileges, target.kind)
-            about = change.grantee.name, kinds.index(target.kind), target.schema or "", privileges, target.columns
-            key = (side, change.database or "", *about, option)
-            labels.setdefault(key, set()).update(item.label for item in target.objects)
-    sides: Sides = ([], [])
-    for (side, database, role, rank, schema, privileges, columns, option), names in sorted(labels.items()):
-        kind = kinds[rank]
-        # The totals are those of the connected database.
-        total = None if database else totals.get((kind, schema))
-        values = {"database": database} if database else {}
-        values.update(role=role, privileges=privileges, object=_describe_objects(kind, schema, names, total))
-        if columns:
-            values["columns"] = columns
-        sides[side].append(_write(values, option_key, option))
+def _diff_grants(changes: Iterable[Change], totals: _Totals, option_key: str) -> _Sides:
+    """Return the lines for privileges on objects. ``option_key`` is the key that marks a grant option."""
+    names_by_line: dict[tuple[str, _GrantLine], set[str]] = defaultdict(set)
+    for change in changes:
+        if not isinstance(change, (Grant, Revoke)):
+            continue
+        names = [item.label for item in change.target.objects]
+        for side, grant_option in _list_appearances(change):
+            names_by_line[side, _make_grant_line(change, grant_option=grant_option)].update(names)
+
+    sides: _Sides = {_BEFORE: [], _AFTER: []}
+    for (side, line), objects in sorted(names_by_line.items()):
+        entry = _start_entry(line.database)
+        entry.update(role=line.role, privileges=line.privileges, object=_describe_objects(line, objects, totals))
+        if line.columns:
+            entry["columns"] = line.columns
+        if line.grant_option:
+            entry[option_key] = True
+        sides[side].append(_format_item(entry))
     return sides
 
 
-def _describe_objects(kind: str, schema: str, names: set[str], total: int | None) -> str:
+def _make_grant_line(change: Grant | Revoke, *, grant_option: bool) -> _GrantLine:
+    target = change.target
+    return _GrantLine(
+        database=change.database or "",
+        role=change.grantee.name,
+        kind_rank=_KIND_ORDER.index(target.kind),
+        schema=target.schema or "",
+        privileges=sort_privileges(change.privileges, target.kind),
+        columns=target.columns,
+        grant_option=grant_option,
+    )
+
+
+def _describe_objects(line: _GrantLine, names: set[str], totals: _Totals) -> str:
     """Name every object, unless there are more than a few and the schema has no others of their kind."""
+    kind = _KIND_ORDER[line.kind_rank]
     noun = kind.replace("_", " ")
-    if len(names) == total and len(names) > model.FEW_OBJECTS:
-        return f"all {total} {noun}s in {schema}"
-    qualified = sorted(f"{schema}.{name}" if schema else name for name in names)
-    return f"{noun} {', '.join(qualified)}"
+    is_entire_schema = not line.database and len(names) == totals.get((kind, line.schema))
+    if is_entire_schema and len(names) > FEW_OBJECTS:
+        return f"all {len(names)} {noun}s in {line.schema}"
+    prefix = f"{line.schema}." if line.schema else ""
+    return f"{noun} " + ", ".join(prefix + name for name in sorted(names))
 
 
-def _defaults(changes: Iterable[model.Change], option_key: str) -> Sides:
-    sides: Sides = ([], [])
-    for side, change, option in _privileges(changes):
-        if isinstance(change, (model.GrantDefault, model.RevokeDefault)):
-            where = {} if change.schema is None else {"schema": change.schema}
+def _diff_default_privileges(changes: Iterable[Change], option_key: str) -> _Sides:
+    """Return the lines for default privileges. ``option_key`` is the key that marks a grant option."""
+    sides: _Sides = {_BEFORE: [], _AFTER: []}
+    for change in changes:
+        if not isinstance(change, (GrantDefault, RevokeDefault)):
+            continue
+        for side, grant_option in _list_appearances(change):
+            entry: dict[str, Any] = {"owner": change.owner.name}
+            if change.schema is not None:
+                entry["schema"] = change.schema
             privileges = sort_privileges(change.privileges, change.kind)
-            what = {"role": change.grantee.name, "privileges": privileges, "on_type": change.kind}
-            line = _write({"owner": change.owner.name, **where, **what}, option_key, option)
-            sides[side].append(line)
-    return sorted(sides[0]), sorted(sides[1])
-
-
-def _write(values: Mapping[str, Any], option_key: str, option: bool) -> str:
-    return f"- {to_yaml({**values, option_key: True} if option else values)}"
+            entry.update(role=change.grantee.name, privileges=privileges, on_type=change.kind)
+            if grant_option:
+                entry[option_key] = True
+            sides[side].append(_format_item(entry))
+    for lines in sides.values():
+        lines.sort()
+    return sides

@@ -4,91 +4,77 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Collect what a manifest says about privileges, and join it into few lines of ``grants``."""
+"""Collect privileges object by object, and merge them into few entries for the manifest's ``grants``."""
 
 from __future__ import annotations
 
+import os.path
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import Any, Callable, NamedTuple, Optional
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from ..common.patterns import matches
 from ..common.privileges import COVERS, KINDS, PUBLIC
 from ..common.yaml_text import Entry
 
-#: The type that a manifest uses for each kind. A table's name is enough, whatever kind of table it is.
-MANIFEST_TYPES: Mapping[str, str] = {
-    kind: next(name for name, kinds in COVERS.items() if kind in kinds) for kind in KINDS
+
+def _find_manifest_type(kind: str) -> str:
+    return next(type_ for type_, kinds in COVERS.items() if kind in kinds)
+
+
+#: The object type that a manifest uses for each kind of object. For example, ``table`` also covers views.
+MANIFEST_TYPES: Mapping[str, str] = {kind: _find_manifest_type(kind) for kind in KINDS}
+
+#: The shortest list of schemas that is worth replacing with a pattern.
+_MIN_SCHEMAS_FOR_PATTERN = 4
+
+#: The comments for entries that revoke USAGE, which other entries would imply.
+_IMPLIED_USAGE_COMMENTS = {
+    "schema": "not currently granted, but implied by privileges in the schema",
+    "sequence": "not currently granted, but implied by INSERT",
 }
 
-#: From so many schemas on, a pattern is looked for.
-_MANY = 4
+_TYPE_RANKS = {type_: rank for rank, type_ in enumerate(COVERS)}
 
-#: Why a line takes USAGE, which comes with other privileges.
-_WITHOUT_USAGE: Mapping[str, str] = {
-    "schema": "not granted now, otherwise it comes with privileges in the schema",
-    "sequence": "not granted now, otherwise it comes with INSERT",
-}
-
-_TYPE_ORDER: Mapping[str, int] = {name: number for number, name in enumerate(COVERS)}
+_PUBLIC = PUBLIC.upper()
 
 
-class Line(NamedTuple):
-    """A line of ``grants``. ``names`` is empty for the connected database."""
+class _Grant(NamedTuple):
+    """An entry of ``grants`` in a form that can be compared and hashed.
+
+    While privileges are collected, a grant without ``names`` or ``privileges`` serves as a dictionary key. In a
+    finished grant, ``names`` is empty only for the connected database.
+    """
 
     roles: tuple[str, ...]
-    privileges: tuple[str, ...]
     type: str
     schemas: tuple[str, ...]
-    names: tuple[str, ...]
+    names: tuple[str, ...] = ()
+    privileges: tuple[str, ...] = ()
     columns: tuple[str, ...] = ()
-    option: bool = False
+    grant_option: bool = False
     present: bool = True
-    excepted: tuple[str, ...] = ()
-    future: bool | None = None
-
-    def as_entry(self, comment: str | None = None) -> Entry:
-        """Return the line as a manifest has it."""
-        target: dict[str, Any] = {"type": self.type}
-        if self.schemas:
-            target["schema"] = _one_or_list(self.schemas)
-        if self.names:
-            names = [int(name) for name in self.names] if self.type == "large_object" else self.names
-            target["name"] = _one_or_list(names)
-        if self.excepted:
-            target["except"] = _one_or_list(self.excepted)
-        entry = Entry(role=_one_or_list(self.roles), privileges=_one_or_list(self.privileges), object=target)
-        if self.columns:
-            entry["columns"] = _one_or_list(self.columns)
-        if self.future is not None:
-            entry["future"] = self.future
-        if self.option:
-            entry["with_grant_option"] = True
-        if not self.present:
-            entry["state"] = "absent"
-        entry.comment = comment
-        return entry
+    exceptions: tuple[str, ...] = ()
 
 
-def _one_or_list(values: Sequence[Any]) -> Any:
-    return values[0] if len(values) == 1 else list(values)
+#: For each partial grant, sets of strings by another string: privileges by object, or columns by privilege.
+_Index = dict[_Grant, dict[str, set[str]]]
 
 
-#: Role, type, schema, columns, grant option, present.
-_Key = tuple[str, str, Optional[str], tuple[str, ...], bool, bool]
+def _create_index() -> _Index:
+    return defaultdict(lambda: defaultdict(set))
 
 
 class GrantEntries:
-    """Collects privileges object by object, and lines with ``*``."""
+    """A collection of privileges on objects, on columns and on entire schemas."""
 
     def __init__(self) -> None:
-        self._named: dict[_Key, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
-        #: By role, type, schema, name, grant option and present: each privilege with its columns.
-        self._columns: dict[tuple[Any, ...], dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
-        self._whole: list[Line] = []
+        self._privileges_by_object = _create_index()
+        self._columns_by_privilege = _create_index()
+        self._wildcards: list[_Grant] = []
 
     def __bool__(self) -> bool:
-        return bool(self._named or self._columns or self._whole)
+        return bool(self._privileges_by_object or self._columns_by_privilege or self._wildcards)
 
     def add(
         self,
@@ -102,15 +88,26 @@ class GrantEntries:
         present: bool = True,
         column: str | None = None,
     ) -> None:
-        """Add privileges that a role has on an object, or that it must not have. ``name``: None for the connected
-        database.
+        """Add privileges of a role on one object or column.
+
+        Args:
+            role: The grantee.
+            kind: The kind of object, a key of ``KINDS``.
+            schema: The object's schema, or None if it is not in one.
+            name: The object's name, or None for the connected database.
+            privileges: The privileges.
+            option: Whether they are held with grant option.
+            present: False to declare them with ``state: absent``.
+            column: The column, for column privileges.
         """
+        schemas = tuple(as_list(schema))
+        key = _Grant((role,), MANIFEST_TYPES[kind], schemas, grant_option=option, present=present)
         if column is None:
-            self._named[role, MANIFEST_TYPES[kind], schema, (), option, present][name or ""].update(privileges)
+            self._privileges_by_object[key][name or ""].update(privileges)
             return
-        by_privilege = self._columns[role, MANIFEST_TYPES[kind], schema, name, option, present]
+        columns_by_privilege = self._columns_by_privilege[key._replace(names=(name or "",))]
         for privilege in privileges:
-            by_privilege[privilege].add(column)
+            columns_by_privilege[privilege].add(column)
 
     def add_all(
         self,
@@ -123,121 +120,183 @@ class GrantEntries:
         present: bool = True,
         excepted: Iterable[str] = (),
     ) -> None:
-        """Add privileges on all objects of a type, with the exceptions."""
-        left_out = tuple(sorted(excepted))
-        names = order_privileges(privileges, type_)
-        future = True if left_out else None
-        self._whole.append(Line((role,), names, type_, (schema,), ("*",), (), option, present, left_out, future))
+        """Add privileges on all objects of a manifest type in a schema, apart from the ``excepted`` names."""
+        grant = _Grant(
+            roles=(role,),
+            type=type_,
+            schemas=(schema,),
+            names=("*",),
+            privileges=order_privileges(privileges, type_),
+            grant_option=option,
+            present=present,
+            exceptions=tuple(sorted(excepted)),
+        )
+        self._wildcards.append(grant)
 
     def update(self, other: GrantEntries) -> None:
-        """Take over another collection."""
-        for key, by_name in other._named.items():
-            for name, privileges in by_name.items():
-                self._named[key][name].update(privileges)
-        for place, by_privilege in other._columns.items():
-            for privilege, columns in by_privilege.items():
-                self._columns[place][privilege].update(columns)
-        self._whole += other._whole
+        """Add all privileges from another collection."""
+        _update_index(self._privileges_by_object, other._privileges_by_object)
+        _update_index(self._columns_by_privilege, other._columns_by_privilege)
+        self._wildcards += other._wildcards
 
     def find_users(self) -> set[str]:
-        """Return the roles that get something on objects in schemas, for which they need USAGE on the schema."""
-        found = {line.roles[0] for line in self._whole if line.present}
-        for holder in (self._named, self._columns):
-            found |= {key[0] for key in holder if key[2] is not None and key[-1]}
-        return found
+        """Return the roles that are granted privileges on objects in a schema, which implies USAGE on the schema."""
+        roles: set[str] = set()
+        for grant in (*self._wildcards, *self._privileges_by_object, *self._columns_by_privilege):
+            if grant.schemas and grant.present:
+                roles.update(grant.roles)
+        return roles
 
     def join(self, counts: Mapping[tuple[str, str], int], schemas: Collection[str]) -> list[Entry]:
-        """Return the lines, few and in a stable order. ``counts``: how many objects there are by schema and type.
-        ``schemas``: those that the manifest declares.
+        """Return the merged entries in a stable order.
+
+        Args:
+            counts: The number of objects by schema and manifest type. An entry that names all of them gets a comment.
+            schemas: The schemas that the manifest declares. A pattern can replace a list of these.
         """
-        lines = list(self._whole)
-        for (role, type_, schema, columns, option, present), by_name in self._list_named().items():
-            alike: dict[tuple[str, ...], list[str]] = defaultdict(list)
-            for name, found in by_name.items():
-                alike[order_privileges(found, type_)].append(name)
-            for privileges, names in alike.items():
-                place = (
-                    type_,
-                    () if schema is None else (schema,),
-                    tuple(sorted(filter(None, names), key=_name_order)),
-                )
+        grants = [*self._wildcards, *self._list_named_grants()]
+        grants = _merge_field(grants, "roles")
+        grants = _merge_field(grants, "schemas")
+
+        entries = []
+        for grant in sorted(grants, key=_rank_grant):
+            entry = _make_entry(grant._replace(schemas=_abbreviate_schemas(grant.schemas, schemas)))
+            entry.comment = _choose_comment(grant, counts)
+            entries.append(entry)
+        return entries
+
+    def _list_named_grants(self) -> Iterator[_Grant]:
+        """Yield one grant for all the objects on which a role has the same privileges and columns."""
+        index = _create_index()
+        _update_index(index, self._privileges_by_object)
+        for key, columns_by_privilege in self._columns_by_privilege.items():
+            (name,) = key.names
+            for privilege, columns in columns_by_privilege.items():
+                index[key._replace(names=(), columns=tuple(sorted(columns)))][name].add(privilege)
+
+        for key, privileges_by_object in index.items():
+            names_by_privileges: dict[tuple[str, ...], list[str]] = defaultdict(list)
+            for name, privileges in privileges_by_object.items():
                 if privileges:
-                    lines.append(Line((role,), privileges, *place, columns, option, present))
-        lines = _join(lines, lambda line: line.roles, lambda line, roles: line._replace(roles=roles))
-        lines = _join(lines, lambda line: line.schemas, lambda line, schemas: line._replace(schemas=schemas))
-        return [
-            line._replace(schemas=_shorten(line.schemas, schemas)).as_entry(_comment(line, counts))
-            for line in sorted(lines, key=_order)
-        ]
-
-    def _list_named(self) -> Mapping[_Key, Mapping[str, set[str]]]:
-        """Return what names objects, with the columns as a part of the key."""
-        found: dict[_Key, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
-        for key, by_name in self._named.items():
-            found[key].update(by_name)
-        for (role, type_, schema, name, option, present), by_privilege in self._columns.items():
-            for privilege, columns in by_privilege.items():
-                found[role, type_, schema, tuple(sorted(columns)), option, present][name].add(privilege)
-        return found
-
-
-def _join(
-    lines: Iterable[Line], part: Callable[[Line], tuple[str, ...]], put: Callable[[Line, tuple[str, ...]], Line]
-) -> list[Line]:
-    """Make one line of those that differ only in one part."""
-    alike: dict[Line, list[tuple[str, ...]]] = {}
-    for line in lines:
-        alike.setdefault(put(line, ()), []).append(part(line))
-    return [
-        put(line, tuple(sorted({name for names in parts for name in names}, key=_role_order)))
-        for line, parts in alike.items()
-    ]
-
-
-def _shorten(names: tuple[str, ...], declared: Collection[str]) -> tuple[str, ...]:
-    """Return a pattern for many schemas if it means exactly these, as it only matches declared ones."""
-    if len(names) < _MANY:
-        return names
-    first, last = min(names), max(names)
-    same = next((n for n, (a, b) in enumerate(zip(first, last)) if a != b), min(len(first), len(last)))
-    pattern = f"{first[:same]}*"
-    return (pattern,) if {name for name in declared if matches(name, pattern)} == set(names) else names
-
-
-def _role_order(name: str) -> tuple[bool, str]:
-    return name != PUBLIC.upper(), name
-
-
-def _name_order(name: str) -> tuple[int, str]:
-    return int(name) if name.isdigit() else 0, name
-
-
-def _order(line: Line) -> tuple[Any, ...]:
-    return (
-        bool(line.schemas),
-        line.schemas,
-        [_role_order(role) for role in line.roles],
-        _TYPE_ORDER[line.type],
-        line.names != ("*",),
-        line.names,
-        line.columns,
-        not line.present,
-        line.option,
-        line.privileges,
-    )
-
-
-def _comment(line: Line, counts: Mapping[tuple[str, str], int]) -> str | None:
-    """Return a hint if the names are all that there are, or if a line takes what would come with others."""
-    if not line.present and line.privileges == ("USAGE",) and line.roles != (PUBLIC.upper(),):
-        return _WITHOUT_USAGE.get(line.type)
-    many = len(line.names)
-    if many < 2 or not line.schemas or line.columns or any(counts.get((s, line.type)) != many for s in line.schemas):
-        return None
-    return f'all {many} {line.type}s: write "*" if later ones are meant, too'
+                    names_by_privileges[order_privileges(privileges, key.type)].append(name)
+            for ordered, names in names_by_privileges.items():
+                yield key._replace(names=tuple(sorted(filter(None, names), key=_rank_name)), privileges=ordered)
 
 
 def order_privileges(privileges: Iterable[str], type_: str) -> tuple[str, ...]:
-    """Return privileges in the order of PostgreSQL's documentation."""
+    """Return the privileges on a manifest type in the order of PostgreSQL's documentation."""
     known = list(KINDS[COVERS[type_][0]].privileges)
     return tuple(sorted(privileges, key=known.index))
+
+
+def unwrap_single(values: Sequence[Any]) -> Any:
+    """Return the only item of a sequence, or else a list. A manifest accepts either form."""
+    if len(values) == 1:
+        return values[0]
+    return list(values)
+
+
+def as_list(value: Any) -> list[Any]:
+    """Return a value that is a list, a single item or None as a list."""
+    if value is None:
+        return []
+    if isinstance(value, list):
+        return value
+    return [value]
+
+
+def _update_index(index: _Index, other: _Index) -> None:
+    for key, sets in other.items():
+        for name, values in sets.items():
+            index[key][name].update(values)
+
+
+def _merge_field(grants: Iterable[_Grant], field: str) -> list[_Grant]:
+    """Merge the grants that differ only in ``roles``, or only in ``schemas``."""
+    cleared: dict[str, Any] = {field: ()}
+    names_by_grant: dict[_Grant, set[str]] = defaultdict(set)
+    for grant in grants:
+        names_by_grant[grant._replace(**cleared)].update(getattr(grant, field))
+
+    merged = []
+    for grant, names in names_by_grant.items():
+        filled: dict[str, Any] = {field: tuple(sorted(names, key=_rank_role))}
+        merged.append(grant._replace(**filled))
+    return merged
+
+
+def _abbreviate_schemas(names: tuple[str, ...], declared: Collection[str]) -> tuple[str, ...]:
+    """Replace a long list of schemas with a pattern, if that matches no other declared schema."""
+    if len(names) < _MIN_SCHEMAS_FOR_PATTERN:
+        return names
+    pattern = os.path.commonprefix(names) + "*"  # noqa: RUF071 - these are names, not paths
+    matching = {name for name in declared if matches(name, pattern)}
+    if matching == set(names):
+        return (pattern,)
+    return names
+
+
+def _make_entry(grant: _Grant) -> Entry:
+    entry = Entry(
+        role=unwrap_single(grant.roles), privileges=unwrap_single(grant.privileges), object=_make_target(grant)
+    )
+    if grant.columns:
+        entry["columns"] = unwrap_single(grant.columns)
+    if grant.exceptions:
+        entry["future"] = True
+    if grant.grant_option:
+        entry["with_grant_option"] = True
+    if not grant.present:
+        entry["state"] = "absent"
+    return entry
+
+
+def _make_target(grant: _Grant) -> dict[str, Any]:
+    target: dict[str, Any] = {"type": grant.type}
+    if grant.schemas:
+        target["schema"] = unwrap_single(grant.schemas)
+    if grant.names and grant.type == "large_object":
+        target["name"] = unwrap_single(list(map(int, grant.names)))
+    elif grant.names:
+        target["name"] = unwrap_single(grant.names)
+    if grant.exceptions:
+        target["except"] = unwrap_single(grant.exceptions)
+    return target
+
+
+def _choose_comment(grant: _Grant, counts: Mapping[tuple[str, str], int]) -> str | None:
+    """Return a comment for an entry that revokes implied USAGE, or that names every object in its schemas."""
+    if not grant.present and grant.privileges == ("USAGE",) and grant.roles != (_PUBLIC,):
+        return _IMPLIED_USAGE_COMMENTS.get(grant.type)
+    count = len(grant.names)
+    if count < 2 or not grant.schemas or grant.columns:
+        return None
+    for schema in grant.schemas:
+        if counts.get((schema, grant.type)) != count:
+            return None
+    return f'all {count} {grant.type}s; use "*" to include future {grant.type}s'
+
+
+def _rank_role(name: str) -> tuple[bool, str]:
+    return name != _PUBLIC, name
+
+
+def _rank_name(name: str) -> tuple[int, str]:
+    """Sort the OIDs of large objects numerically, and other names alphabetically."""
+    if name.isdecimal():
+        return int(name), name
+    return 0, name
+
+
+def _rank_grant(grant: _Grant) -> tuple[Any, ...]:
+    return (
+        grant.schemas,
+        list(map(_rank_role, grant.roles)),
+        _TYPE_RANKS[grant.type],
+        grant.names != ("*",),
+        grant.names,
+        grant.columns,
+        not grant.present,
+        grant.grant_option,
+        grant.privileges,
+    )

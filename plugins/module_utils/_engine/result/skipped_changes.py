@@ -4,17 +4,16 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""List the differences that a run leaves alone, one item for each object."""
+"""Build the items of ``skipped_changes``: the differences from the manifest that a run does not change."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby
-from operator import attrgetter
-from typing import Any, Callable, NamedTuple
+from operator import itemgetter
+from typing import Any, NamedTuple
 
-from ..common.grouping import select
 from ..common.names import describe_object
 from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import join_names
@@ -24,106 +23,124 @@ from ..model.statement import SHOWN
 from ..planner.diff.filters import UNMANAGED_PRIVILEGE
 from ..planner.sql.order import write_sql
 
-_RANKS = {kind: rank for rank, kind in enumerate(KINDS)}
+_KIND_RANKS = {kind: rank for rank, kind in enumerate(KINDS)}
 
-#: Up to this number of unmanaged privileges, each object has an item of its own.
-_MOST_UNMANAGED = 200
+#: The largest number of objects with unmanaged privileges that are still listed individually.
+_MAX_UNMANAGED_OBJECTS = 200
 
 
 class _Part(NamedTuple):
-    """What one item is about: a role, an object, and a change or the part of it that is about ``single``."""
+    """The part of a skipped change that one item describes.
 
+    Attributes:
+        change: The entire change.
+        reason: The reason why it is skipped.
+        brief: Whether the item's statement may be abbreviated.
+        role: The role concerned, if any.
+        kind: The kind of object.
+        schema: The object's schema, if any.
+        name: The object's name, or a summary of several names.
+        columns: The columns, for column privileges.
+        only: The one object of a GRANT or REVOKE to which the item is restricted.
+    """
+
+    change: Change
+    reason: str
+    brief: bool
     role: str | None
     kind: str
     schema: str | None
     name: str | None
-    change: Change
     columns: tuple[str, ...] = ()
-    single: Object | None = None
-    reason: str = ""
-
-    @property
-    def position(self) -> tuple[Any, ...]:
-        """What decides on the order of items. It does not depend on the catalog's, because each GRANT changes that."""
-        return self.role or "", _RANKS.get(self.kind, len(_RANKS)), self.schema or "", self.name or "", self.columns
-
-    def describe(self, *, brief: bool) -> dict[str, Any]:
-        """Return what the items of all lists have."""
-        change = self.change
-        if self.single is not None and isinstance(change, (Grant, Revoke)):
-            change = replace(change, target=change.target._replace(objects=(self.single,)))
-        return {
-            "role": self.role,
-            "object": describe_object(self.kind, self.schema, self.name, self.columns),
-            "privileges": list(sort_privileges(change.privileges, self.kind)),
-            "sql": write_sql(change, brief=brief),
-        }
+    only: Object | None = None
 
 
-def _split(change: Change, *, brief: bool, reason: str = "") -> Iterator[_Part]:
-    """Split a change by its objects. ``brief``: if there are more than three, name three and count the others."""
-    if not isinstance(change, (Grant, Revoke)):
-        about, kind, schema, name = change.get_subject()
-        yield _Part(about.name if about else None, kind, schema, name, change, reason=reason)
-        return
-    role, target = change.grantee.name, change.target
-    if brief and len(target.objects) > SHOWN:
-        name = join_names([item.label for item in target.objects[:SHOWN]], len(target.objects))
-        yield _Part(role, target.kind, target.schema, name, change, target.columns, None, reason)
-        return
-    for item in target.objects:
-        yield _Part(role, target.kind, target.schema, item.label, change, target.columns, item, reason)
+class SkippedItems:
+    """The items of ``skipped_changes``, built on demand.
 
-
-class Items:
-    """The items of a list, in a stable order. An item is only made if it is shown: there can be a hundred thousand, and
-    to compose their statements takes time.
+    There can be 100,000 of them, and composing their statements is slow.
     """
 
-    def __init__(self, parts: Iterable[_Part], make: Callable[[_Part], dict[str, Any]]) -> None:
+    def __init__(self, parts: Iterable[_Part]) -> None:
         self._parts = list(parts)
-        self._make = make
 
     def __len__(self) -> int:
         return len(self._parts)
 
-    def first(self, most: int | None = None) -> list[dict[str, Any]]:
-        """Return the first ``most`` items."""
+    def first(self, limit: int | None = None) -> list[dict[str, Any]]:
+        """Return the first ``limit`` items, or all of them, sorted by role, object and statement."""
         items: list[dict[str, Any]] = []
-        by_position = attrgetter("position")
-        for _position, parts in groupby(sorted(self._parts, key=by_position), key=by_position):
-            if most is not None and len(items) >= most:
+        for _rank, parts in groupby(sorted(self._parts, key=_rank_part), key=_rank_part):
+            if limit is not None and len(items) >= limit:
                 break
-            items += sorted(map(self._make, parts), key=lambda item: str(item["sql"]))
-        return items[:most]
+            items += sorted(map(_make_item, parts), key=itemgetter("sql"))
+        return items[:limit]
 
 
-def find_grouped_reasons(withheld: Iterable[SkippedChange]) -> set[str]:
-    """Return the reasons for which objects with the same difference share an item.
+def list_skipped_changes(skipped: Sequence[SkippedChange], *, brief: bool) -> SkippedItems:
+    """Return the items for a plan's skipped changes, normally one for each object.
 
-    An extension can bring hundreds of objects, and an unmanaged schema thousands. They must not crowd the plan out of
+    Args:
+        skipped: The skipped changes.
+        brief: Whether a change to many objects becomes a single item that names only the first of them.
+    """
+    grouped_reasons = find_grouped_reasons(skipped)
+    parts: list[_Part] = []
+    for item in skipped:
+        parts += _split_change(item, brief=brief or item.reason in grouped_reasons)
+    return SkippedItems(parts)
+
+
+def find_grouped_reasons(skipped: Iterable[SkippedChange]) -> Collection[str]:
+    """Return the reasons whose changes are always listed briefly.
+
+    An extension can have hundreds of objects, and an unmanaged schema thousands. They must not crowd the plan out of
     the result.
     """
-    unmanaged = [item.change for item in withheld if item.reason == UNMANAGED_PRIVILEGE]
-    count = sum(len(change.target.objects) for change in select(unmanaged, Revoke))
-    return {"extension", UNMANAGED_PRIVILEGE} if count > _MOST_UNMANAGED else {"extension"}
+    unmanaged_objects = 0
+    for item in skipped:
+        if item.reason == UNMANAGED_PRIVILEGE and isinstance(item.change, Revoke):
+            unmanaged_objects += len(item.change.target.objects)
+    if unmanaged_objects > _MAX_UNMANAGED_OBJECTS:
+        return {"extension", UNMANAGED_PRIVILEGE}
+    return {"extension"}
 
 
-def list_skipped_changes(withheld: Sequence[SkippedChange], *, brief: bool) -> Items:
-    """List the changes that a run does not make for other reasons."""
-    grouped = find_grouped_reasons(withheld)
+def _split_change(skipped: SkippedChange, *, brief: bool) -> Iterator[_Part]:
+    change = skipped.change
+    if not isinstance(change, (Grant, Revoke)):
+        role, kind, schema, name = change.get_subject()
+        yield _Part(change, skipped.reason, brief, role.name if role else None, kind, schema, name)
+        return
 
-    def make(part: _Part) -> dict[str, Any]:
-        described = part.describe(brief=brief or part.reason in grouped)
-        if isinstance(part.change, (GrantDefault, RevokeDefault)):
-            described["object"]["owner"] = part.change.owner.name
-        return {"change": part.change.result_name, **described, "reason": part.reason}
+    target = change.target
+    whole = _Part(change, skipped.reason, brief, change.grantee.name, target.kind, target.schema, None, target.columns)
+    if brief and len(target.objects) > SHOWN:
+        names = [item.label for item in target.objects[:SHOWN]]
+        yield whole._replace(name=join_names(names, len(target.objects)))
+        return
+    for item in target.objects:
+        yield whole._replace(name=item.label, only=item)
 
-    return Items(
-        (
-            part
-            for item in withheld
-            for part in _split(item.change, brief=brief or item.reason in grouped, reason=item.reason)
-        ),
-        make,
-    )
+
+def _rank_part(part: _Part) -> tuple[Any, ...]:
+    """Return a sort key that is independent of the catalog's row order, which every GRANT changes."""
+    kind_rank = _KIND_RANKS.get(part.kind, len(_KIND_RANKS))
+    return part.role or "", kind_rank, part.schema or "", part.name or "", part.columns
+
+
+def _make_item(part: _Part) -> dict[str, Any]:
+    change = part.change
+    if part.only is not None and isinstance(change, (Grant, Revoke)):
+        change = replace(change, target=change.target._replace(objects=(part.only,)))
+    target = describe_object(part.kind, part.schema, part.name, part.columns)
+    if isinstance(change, (GrantDefault, RevokeDefault)):
+        target["owner"] = change.owner.name
+    return {
+        "change": change.result_name,
+        "role": part.role,
+        "object": target,
+        "privileges": list(sort_privileges(change.privileges, part.kind)),
+        "sql": write_sql(change, brief=part.brief),
+        "reason": part.reason,
+    }

@@ -4,12 +4,12 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Describe a plan's changes to the state store."""
+"""Describe a plan's changes to the state store, for the result, the diff and the plan summary."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from ..common.grouping import group_by, select
@@ -33,21 +33,32 @@ from ..model.state_changes import (
 from ..summary.lines import Action, EventLine, Tenses
 from ..summary.names import join_roles, quote_name, quote_role
 
-_PAST_TENSE = {
-    "close": "closed",
-    "convert": "converted",
-    "create": "created",
-    "delete": "deleted",
-    "expire": "set an expiry on",
-    "extend": "extended",
-    "make": "made",
-    "record": "recorded",
-    "shorten": "shortened",
+#: The wording of each verb in the plan summary, before and after an apply.
+_TENSES = {
+    "close": Tenses("will close", "closed"),
+    "convert": Tenses("will convert", "converted"),
+    "create": Tenses("will create", "created"),
+    "delete": Tenses("will delete", "deleted"),
+    "expire": Tenses("will set an expiry on", "set an expiry on"),
+    "extend": Tenses("will extend", "extended"),
+    "make": Tenses("will make", "made"),
+    "record": Tenses("will record", "recorded"),
+    "shorten": Tenses("will shorten", "shortened"),
 }
 
+#: The number of objects by kind and schema.
+_Totals = Mapping[tuple[str, str], int]
 
-class _Item(NamedTuple):
-    """One state change: the table that is written, the roles concerned, and a verb with the rest of its sentence."""
+
+class _Description(NamedTuple):
+    """One or more state changes in words.
+
+    Attributes:
+        table: The state table that is written.
+        roles: The roles concerned.
+        verb: A key of ``_TENSES``.
+        rest: The rest of the sentence.
+    """
 
     table: str
     roles: Sequence[str]
@@ -61,145 +72,178 @@ class _Item(NamedTuple):
 
 def list_state_changes(changes: Sequence[StateChange]) -> list[dict[str, object]]:
     """Return the items of ``state_changes``: the ``table`` that is written, the ``roles`` concerned and a ``text``."""
-    return [{"table": item.table, "roles": list(item.roles), "text": item.text} for item in _describe(changes)]
+    items: list[dict[str, object]] = []
+    for description in _describe_all(changes):
+        items.append({"table": description.table, "roles": list(description.roles), "text": description.text})
+    return items
 
 
 def describe_state_changes(changes: Sequence[StateChange]) -> list[str]:
-    """Return only the texts of ``list_state_changes``."""
-    return [item.text for item in _describe(changes)]
+    """Return only the ``text`` of each item of ``list_state_changes``."""
+    return [description.text for description in _describe_all(changes)]
 
 
 def list_state_lines(changes: Sequence[StateChange]) -> list[EventLine]:
-    """Return the state changes as lines of the summary."""
+    """Return the state changes as lines of the plan summary."""
     lines = []
-    for item in _describe(changes):
-        verb = "set an expiry on" if item.verb == "expire" else item.verb
-        predicate = Tenses(f"will {verb} {item.rest}", f"{_PAST_TENSE[item.verb]} {item.rest}")
-        roles = tuple(PUBLIC if role == "PUBLIC" else role for role in item.roles)
-        lines.append(EventLine(Action.RECORD, "the run", predicate, roles))
+    for description in _describe_all(changes):
+        planned, applied = _TENSES[description.verb]
+        predicate = Tenses(f"{planned} {description.rest}", f"{applied} {description.rest}")
+        roles = _replace_name(description.roles, "PUBLIC", PUBLIC)
+        lines.append(EventLine(Action.RECORD, "the run", predicate, tuple(roles)))
     return lines
 
 
-def _describe(changes: Sequence[StateChange]) -> Iterator[_Item]:
-    for creation in select(changes, CreateStore):
-        text = f"the state store: schema {STORE_SCHEMA} in database {creation.database}"
-        if creation.publications:
-            text += f", published by {', '.join(creation.publications)}"
-        yield _Item("schema_version", [], "create", text)
-    yield from _describe_expiries(changes)
-    yield from _describe_temporary_access(changes)
+def _replace_name(names: Iterable[str], old: str, new: str) -> list[str]:
+    return [new if name == old else name for name in names]
+
+
+def _describe_all(changes: Sequence[StateChange]) -> Iterator[_Description]:
+    yield from map(_describe_creation, select(changes, CreateStore))
+    yield from _describe_new_expiries(select(changes, SetExpiry))
+    yield from _describe_closed_expiries(select(changes, CloseExpiry))
+    yield from map(_describe_temporary_grant, select(changes, OpenTemporaryAccess))
+    for change in changes:
+        if isinstance(change, (ShortenTemporaryAccess, CloseTemporaryAccess)):
+            yield _describe_temporary_update(change)
     yield from _describe_directory_users(changes)
-    for verb, roles in (
-        ("record", [change.role for change in select(changes, SetFingerprint)]),
-        ("delete", [change.role for change in select(changes, DeleteFingerprint)]),
-    ):
-        if roles:
-            yield _Item("password_fingerprint", roles, verb, f"the password fingerprint of {join_roles(roles)}")
-    for usage in select(changes, RecordUsage):
-        since = format_timestamp(from_microseconds(usage.snapshot.since))[:16]
-        yield _Item("privilege_usage", [], "record", f"a usage snapshot (tracked since {since} UTC)")
+    yield from _describe_fingerprints("record", select(changes, SetFingerprint))
+    yield from _describe_fingerprints("delete", select(changes, DeleteFingerprint))
+    yield from map(_describe_usage_snapshot, select(changes, RecordUsage))
 
 
-def _describe_expiries(changes: Sequence[StateChange]) -> Iterator[_Item]:
-    expiries = select(changes, SetExpiry)
-    totals = {(change.subject.kind, change.subject.schema): change.objects_in_schema for change in expiries}
-    for (verb, template), same in sorted(group_by(expiries, _choose_template).items()):
-        for roles, access in _describe_subjects([change.subject for change in same], totals):
-            yield _Item("entry_expiry", roles, verb, template.format(access))
-
-    closed = [change.record for change in select(changes, CloseExpiry)]
-    for (until, orphaned), records in sorted(group_by(closed, lambda record: (record.until, record.orphaned)).items()):
-        note = "; a role no longer exists under that name" if orphaned else ""
-        for roles, access in _describe_subjects([record.subject for record in records], None):
-            yield _Item(
-                "entry_expiry", roles, "close", f"the record of {access} (expired {format_timestamp(until)}{note})"
-            )
+def _describe_creation(change: CreateStore) -> _Description:
+    text = f"the state store: schema {STORE_SCHEMA} in database {change.database}"
+    if change.publications:
+        text += f", published by {', '.join(change.publications)}"
+    return _Description("schema_version", [], "create", text)
 
 
-def _choose_template(change: SetExpiry) -> tuple[str, str]:
+def _describe_fingerprints(verb: str, changes: Sequence[SetFingerprint | DeleteFingerprint]) -> Iterator[_Description]:
+    roles = [change.role for change in changes]
+    if roles:
+        yield _Description("password_fingerprint", roles, verb, f"the password fingerprint of {join_roles(roles)}")
+
+
+def _describe_usage_snapshot(change: RecordUsage) -> _Description:
+    minute = format_timestamp(from_microseconds(change.snapshot.since))[:16]
+    return _Description("privilege_usage", [], "record", f"a usage snapshot (tracked since {minute} UTC)")
+
+
+def _describe_new_expiries(changes: Sequence[SetExpiry]) -> Iterator[_Description]:
+    totals = {}
+    subjects_by_wording: dict[tuple[str, str], list[Subject]] = defaultdict(list)
+    for change in changes:
+        totals[change.subject.kind, change.subject.schema] = change.objects_in_schema
+        subjects_by_wording[_word_expiry_change(change)].append(change.subject)
+
+    for (verb, ending), subjects in sorted(subjects_by_wording.items()):
+        for roles, access in _describe_subjects(subjects, totals):
+            yield _Description("entry_expiry", roles, verb, f"{access} {ending}")
+
+
+def _word_expiry_change(change: SetExpiry) -> tuple[str, str]:
+    """Return the verb that precedes the description of the access, and the words that follow it."""
     if change.until is None:
-        return "make", f"{{}} permanent (was until {format_timestamp(change.before or EPOCH)})"
+        return "make", f"permanent (was until {format_timestamp(change.before or EPOCH)})"
     if change.before is None or change.before == change.until:
-        return "expire", f"{{}} at {format_timestamp(change.until)}"
-    verb = "shorten" if change.shortens else "extend"
-    return verb, f"{{}} from {format_timestamp(change.before)} to {format_timestamp(change.until)}"
+        return "expire", f"at {format_timestamp(change.until)}"
+    period = f"from {format_timestamp(change.before)} to {format_timestamp(change.until)}"
+    if change.shortens:
+        return "shorten", period
+    return "extend", period
 
 
-def _describe_subjects(
-    subjects: Iterable[Subject], totals: dict[tuple[str, str], int] | None
-) -> Iterator[tuple[list[str], str]]:
-    """Merge subjects into phrases, each with its roles.
+def _describe_closed_expiries(changes: Sequence[CloseExpiry]) -> Iterator[_Description]:
+    groups = group_by(changes, lambda change: (change.record.until, change.record.orphaned))
+    for (until, orphaned), group in sorted(groups.items()):
+        remark = f"expired {format_timestamp(until)}"
+        if orphaned:
+            remark += "; a role no longer exists under that name"
+        subjects = [change.record.subject for change in group]
+        for roles, access in _describe_subjects(subjects, totals={}):
+            yield _Description("entry_expiry", roles, "close", f"the record of {access} ({remark})")
 
-    ``totals`` has the number of objects by type and schema. Without it, every object is named.
+
+def _describe_subjects(subjects: Iterable[Subject], totals: _Totals) -> Iterator[tuple[list[str], str]]:
+    """Merge subjects by object, then by privilege and then by role, and yield each phrase with its roles.
+
+    Objects that make up an entire schema according to ``totals`` are counted instead of named.
     """
-    names: dict[Subject, set[str]] = defaultdict(set)
+    names_by_subject: dict[Subject, set[str]] = defaultdict(set)
     for subject in subjects:
-        names[subject._replace(name="")].add(subject.name)
+        names_by_subject[subject._replace(name="")].add(subject.name)
 
-    privileges: dict[tuple[str, str, str], list[str]] = defaultdict(list)
-    for subject, found in sorted(names.items()):
-        objects = _describe_objects(subject, sorted(found), totals)
-        privileges[subject.kind, objects, subject.role].append(subject.privilege)
+    privileges_by_access: dict[tuple[str, str, str], list[str]] = defaultdict(list)
+    for subject, names in sorted(names_by_subject.items()):
+        objects = _describe_objects(subject, sorted(names), totals)
+        privileges_by_access[subject.kind, objects, subject.role].append(subject.privilege)
 
-    holders: dict[str, list[str]] = defaultdict(list)
-    for (kind, objects, role), held in privileges.items():
-        if kind == ROLE:
-            prefix = "role"
-        elif kind == MEMBERSHIP:
-            prefix = f"membership in {objects} for"
-        else:
-            prefix = f"{', '.join(sort_privileges(frozenset(held), kind))} on {objects} for"
-        holders[prefix].append(role)
-    for prefix, roles in holders.items():
-        yield ["PUBLIC" if role == PUBLIC else role for role in roles], f"{prefix} {join_roles(roles)}"
+    roles_by_phrase: dict[str, list[str]] = defaultdict(list)
+    for (kind, objects, role), privileges in privileges_by_access.items():
+        roles_by_phrase[_describe_access(kind, objects, privileges)].append(role)
+
+    for phrase, roles in roles_by_phrase.items():
+        yield _replace_name(roles, PUBLIC, "PUBLIC"), f"{phrase} {join_roles(roles)}"
 
 
-def _describe_objects(subject: Subject, names: list[str], totals: dict[tuple[str, str], int] | None) -> str:
+def _describe_access(kind: str, objects: str, privileges: Iterable[str]) -> str:
+    """Return the words that precede the names of the roles."""
+    if kind == ROLE:
+        return "role"
+    if kind == MEMBERSHIP:
+        return f"membership in {objects} for"
+    return f"{', '.join(sort_privileges(frozenset(privileges), kind))} on {objects} for"
+
+
+def _describe_objects(subject: Subject, names: list[str], totals: _Totals) -> str:
     if not subject.is_privilege:
         return join_roles(names)
-    kind = subject.kind.replace("_", " ")
-    names = [quote_name(name, subject.kind) for name in names]
-    if subject.schema:
-        names = [f"{quote_name(subject.schema)}.{name}" for name in names]
+    noun = subject.kind.replace("_", " ")
+    prefix = f"{quote_name(subject.schema)}." if subject.schema else ""
+    qualified = [prefix + quote_name(name, subject.kind) for name in names]
     if len(names) == 1:
-        objects = f"{kind} {names[0]}"
-    elif totals is not None and totals[subject.kind, subject.schema] == len(names):
-        objects = f"all {len(names)} {kind}s in {quote_name(subject.schema)}"
+        objects = f"{noun} {qualified[0]}"
+    elif totals.get((subject.kind, subject.schema)) == len(names):
+        objects = f"all {len(names)} {noun}s in {quote_name(subject.schema)}"
     else:
-        objects = f"{kind}s {', '.join(names)}"
+        objects = f"{noun}s {', '.join(qualified)}"
     if subject.column:
         return f"column {quote_name(subject.column)} of {objects}"
     return objects
 
 
-def _describe_temporary_access(changes: Sequence[StateChange]) -> Iterator[_Item]:
-    for grant in select(changes, OpenTemporaryAccess):
-        group, member = quote_role(grant.group), quote_role(grant.member)
-        text = f"temporary membership in {group} for {member} at {format_timestamp(grant.until)}"
-        yield _Item("temporary_access", [grant.member], "expire", f"{text} ({grant.reason})")
-    for change in changes:
-        if not isinstance(change, (ShortenTemporaryAccess, CloseTemporaryAccess)):
-            continue
-        record = change.record
-        access = f"temporary membership in {quote_role(record.group)} for {quote_role(record.member)}"
-        if isinstance(change, ShortenTemporaryAccess):
-            verb, text = (
-                "shorten",
-                f"{access} from {format_timestamp(record.until)} to {format_timestamp(change.until)}",
-            )
-        elif change.declared:
-            verb = "convert"
-            text = f"{access} to a declared membership, which no longer expires at {format_timestamp(record.until)}"
-        else:
-            verb, text = "close", f"the record of {access}"
-        yield _Item("temporary_access", [record.member], verb, text)
+def _name_temporary_membership(group: str, member: str) -> str:
+    return f"temporary membership in {quote_role(group)} for {quote_role(member)}"
 
 
-def _describe_directory_users(changes: Sequence[StateChange]) -> Iterator[_Item]:
-    members: dict[str, list[str]] = defaultdict(list)
+def _describe_temporary_grant(change: OpenTemporaryAccess) -> _Description:
+    membership = _name_temporary_membership(change.group, change.member)
+    text = f"{membership} at {format_timestamp(change.until)} ({change.reason})"
+    return _Description("temporary_access", [change.member], "expire", text)
+
+
+def _describe_temporary_update(change: ShortenTemporaryAccess | CloseTemporaryAccess) -> _Description:
+    record = change.record
+    membership = _name_temporary_membership(record.group, record.member)
+    if isinstance(change, ShortenTemporaryAccess):
+        verb = "shorten"
+        text = f"{membership} from {format_timestamp(record.until)} to {format_timestamp(change.until)}"
+    elif change.declared:
+        verb = "convert"
+        text = f"{membership} to a declared membership, which no longer expires at {format_timestamp(record.until)}"
+    else:
+        verb = "close"
+        text = f"the record of {membership}"
+    return _Description("temporary_access", [record.member], verb, text)
+
+
+def _describe_directory_users(changes: Sequence[StateChange]) -> Iterator[_Description]:
+    users_by_phrase: dict[str, list[str]] = defaultdict(list)
     for added in select(changes, AddDirectoryUser):
-        members[f"directory users in {quote_role(added.group)}"].append(added.member)
+        users_by_phrase[f"directory users in {quote_role(added.group)}"].append(added.member)
     for removed in select(changes, RemoveDirectoryUser):
-        members[f"directory users as removed from {quote_role(removed.record.group)}"].append(removed.record.member)
-    for action, names in members.items():
-        yield _Item("directory_user", names, "record", f"{action}: {join_roles(names)}")
+        record = removed.record
+        users_by_phrase[f"directory users as removed from {quote_role(record.group)}"].append(record.member)
+    for phrase, users in users_by_phrase.items():
+        yield _Description("directory_user", users, "record", f"{phrase}: {join_roles(users)}")

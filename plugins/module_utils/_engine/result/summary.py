@@ -17,6 +17,7 @@ from ..summary.impact import list_plan_lines, sort_lines
 from ..summary.lines import Action, PlanLine
 from ..summary.names import quote_role
 from ..summary.output import Body, Row
+from ..usage.report import format_usage
 from .run_result import RunResult
 from .state_changes import list_state_lines
 
@@ -37,26 +38,49 @@ def collect_lines(runs: Sequence[RunResult], failures: Iterable[Problem] = ()) -
 
 
 def write_header(result: Mapping[str, Any], address: str, statement_count: int) -> str:
-    """Return the first line of a summary. ``address`` is the host or socket directory, followed by the port."""
+    """Return the first line of a summary.
+
+    Args:
+        result: The module's result for the database.
+        address: The host or socket directory, followed by a colon and the port.
+        statement_count: The number of statements, which a truncated result does not list in full.
+    """
     host = "localhost" if address.startswith("/") else address.removesuffix(":5432")
     server = result["server"]
-    where = escape_invisible(f"{server['database']} on {host} as {server['executor']}")
-    if not result["changed"] and any(item["privileges"] for item in result["access_changes"]):
-        return f"{where}: no statements, but changes to shared roles affect this database"
+    location = escape_invisible(f"{server['database']} on {host} as {server['executor']}")
     if not result["changed"]:
-        return f"{where}: no changes"
-    work, verb = _count(statement_count, "statement"), "run"
-    if not statement_count:
-        work, verb = _count(len(result["state_changes"]), "state change"), "record"
-    return f"Plan for {where}: {work} to {verb}" if result["check_mode"] else f"Applied to {where}: {work}"
+        if any(item["privileges"] for item in result["access_changes"]):
+            return f"{location}: no statements, but changes to shared roles affect this database"
+        return f"{location}: no changes"
+
+    if statement_count:
+        work = _format_count(statement_count, "statement")
+        verb = "run"
+    else:
+        work = _format_count(len(result["state_changes"]), "state change")
+        verb = "record"
+    if result["check_mode"]:
+        return f"Plan for {location}: {work} to {verb}"
+    return f"Applied to {location}: {work}"
 
 
 def list_rows(result: Mapping[str, Any], body: Body, temporary_access: Iterable[Row] = ()) -> list[Row]:
-    """Return the rows that follow the header."""
-    # The notice is repeated at the end, where the reader of a long plan looks for the digest.
-    notice = [] if body.notice is None else [Row("", body.notice)]
-    remaining = [Row("=", escape_invisible(text)) for text in _describe_remaining(result)]
-    rows = [*notice, *body.changes, *remaining, *temporary_access, *body.findings, *notice]
+    """Return the rows that follow the header.
+
+    Args:
+        result: The module's result for the database.
+        body: The rendered plan lines.
+        temporary_access: The rows from ``list_temporary_access``.
+    """
+    rows = list(body.changes)
+    for text in _describe_remaining(result):
+        rows.append(Row("=", escape_invisible(text)))
+    rows += temporary_access
+    rows += body.findings
+    if body.notice is not None:
+        # The notice is repeated at the end, where the reader of a long plan looks for the digest.
+        notice = Row("", body.notice)
+        rows = [notice, *rows, notice]
     if result["changed"]:
         rows.append(Row("", f"Plan digest: {result['plan_digest']}"))
     return rows
@@ -66,43 +90,59 @@ def list_temporary_access(result: Mapping[str, Any]) -> list[Row]:
     """Return a row for each temporary membership that remains active."""
     rows = []
     for access in result["temporary_access"]:
-        member, group = quote_role(access["member"]), quote_role(access["group"])
-        reason = f" ({access['reason']})" if access["reason"] else ""
-        rows.append(
-            Row("=", escape_invisible(f"{member} has temporary membership in {group} until {access['until']}{reason}"))
-        )
+        member = quote_role(access["member"])
+        group = quote_role(access["group"])
+        text = f"{member} has temporary membership in {group} until {access['until']}"
+        if access["reason"]:
+            text += f" ({access['reason']})"
+        rows.append(Row("=", escape_invisible(text)))
     return rows
 
 
 def _describe_remaining(result: Mapping[str, Any]) -> Iterator[str]:
-    """Describe the differences from the manifest that the plan leaves in place."""
-    suppressed: Mapping[str, int] = result["counts"]["suppressed_revokes"]
-    if suppressed:
-        ranked = sorted(suppressed.items(), key=lambda item: (-item[1], item[0]))
-        backlog = [f"{quote_role(role)} keeps {_count(count, 'undeclared privilege')}" for role, count in ranked]
-        yield f"{join_names(backlog)}{_count_unused(result)} (see suppressed_revokes)"
+    """Describe the differences from the manifest that remain after the plan."""
+    if result["counts"]["suppressed_revokes"]:
+        yield _describe_backlog(result)
     if result["skipped_changes"]:
-        reasons = ", ".join(sorted({change["reason"] for change in result["skipped_changes"]}))
-        at_least = "at least " if result.get("truncated") else ""
-        yield f"{at_least}{_count(len(result['skipped_changes']), 'change')} skipped: {reasons} (see skipped_changes)"
+        yield _describe_skipped_changes(result)
     if result["expired"]:
         yield f"expired entries that can be removed from the manifest: {join_names(result['expired'])}"
 
 
-def _count_unused(result: Mapping[str, Any]) -> str:
-    """Return how many of the undeclared privileges were not seen in use, and since when."""
+def _describe_backlog(result: Mapping[str, Any]) -> str:
+    counts: Mapping[str, int] = result["counts"]["suppressed_revokes"]
+    phrases = []
+    for role in sorted(counts, key=lambda role: (-counts[role], role)):
+        phrases.append(f"{quote_role(role)} keeps {_format_count(counts[role], 'undeclared privilege')}")
+    text = join_names(phrases)
+
     unused = [entry for entry in result["suppressed_revokes"] if entry["usage"].startswith("not_seen")]
-    if not unused or result.get("truncated"):
-        return ""
-    number = 0
-    for entry in unused:
-        number += len(entry["privileges"]) * _width(entry["object"]["name"]) * _width(entry.get("columns", ""))
-    return f": {number} {unused[0]['usage'].replace('not_seen', 'not seen')}"
+    # A truncated list would produce a count that is too low.
+    if unused and not result.get("truncated"):
+        text += f": {sum(map(_count_privileges, unused))} {format_usage(unused[0]['usage'])}"
+    return f"{text} (see suppressed_revokes)"
 
 
-def _width(names: Any) -> int:
-    return len(names) if isinstance(names, list) else 1
+def _count_privileges(entry: Mapping[str, Any]) -> int:
+    """Count the privileges of a ``grants`` entry separately for each schema, object and column."""
+    target = entry["object"]
+    count = len(entry["privileges"])
+    for names in (target.get("schema"), target["name"], entry.get("columns")):
+        if isinstance(names, list):
+            count *= len(names)
+    return count
 
 
-def _count(number: int, noun: str) -> str:
-    return f"{number} {noun}{'' if number == 1 else 's'}"
+def _describe_skipped_changes(result: Mapping[str, Any]) -> str:
+    skipped = result["skipped_changes"]
+    reasons = sorted({change["reason"] for change in skipped})
+    text = f"{_format_count(len(skipped), 'change')} skipped: {', '.join(reasons)} (see skipped_changes)"
+    if result.get("truncated"):
+        return f"at least {text}"
+    return text
+
+
+def _format_count(number: int, noun: str) -> str:
+    if number == 1:
+        return f"1 {noun}"
+    return f"{number} {noun}s"

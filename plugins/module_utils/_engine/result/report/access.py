@@ -20,6 +20,7 @@ from ...explain.overview import MAX_CHAINS, AccessOverview, ComparedRole
 from ...model.policy import Policy
 from ...model.snapshot import Role, Snapshot
 from ...model.statement import SHOWN
+from ..grant_entries import as_list
 from ..reasons import list_reasons
 from ..result import count_suppressed
 from ..run_result import RunResult
@@ -241,19 +242,11 @@ def _describe_skipped_change(item: Mapping[str, Any]) -> Item:
 
 def _describe_target(target: Mapping[str, Any]) -> Item:
     """Describe objects with lists throughout. Future objects have no names."""
-    names = _as_list(target.get("name"))
+    names = as_list(target.get("name"))
     return {
         "type": target["type"],
-        "schemas": _as_list(target.get("schema")),
+        "schemas": as_list(target.get("schema")),
         "names": names[:SHOWN],
         "count": len(names),
-        "columns": _as_list(target.get("columns")),
+        "columns": as_list(target.get("columns")),
     }
-
-
-def _as_list(value: Any) -> list[Any]:
-    if value is None:
-        return []
-    if isinstance(value, list):
-        return value
-    return [value]

@@ -66,6 +66,17 @@ def test_backlog_names_every_object_and_is_removed_when_empty(report: dict[str, 
     assert not (tmp_path / "db-backlog.yml").exists()
 
 
+def test_backlog_declares_privileges_only_in_usable_schemas(world: World) -> None:
+    """The privileges of all three schemas share an entry."""
+    world.schema("s2", "postgres", ("app", "USAGE", "postgres"))
+    world.schema("closed", "postgres")
+    for schema in ("s2", "closed"):
+        world.objects("table", schema, ["t1", "t2", "t3", "t4", "t5"], "postgres", ("app", "SELECT", "postgres"))
+    report = report_of(world, {**MANIFEST, "schemas": [{"name": ["s", "s2", "closed"]}]})
+    (entry,) = [entry for entry in report["backlog"]["grants"] if entry["object"]["type"] == "table"]
+    assert entry["object"]["schema"] == ["s", "s2"]
+
+
 def test_masking_does_not_break_the_report(world: World, tmp_path: Path) -> None:
     report = report_of(world, MANIFEST, leaks=lambda text: text == "t2" or "0" in text)
     assert write_reports(str(tmp_path), "db", report) == WrittenReports()

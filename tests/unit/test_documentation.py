@@ -200,8 +200,8 @@ def test_error_codes() -> None:
 def _read_texts() -> str:
     """Return every text in the modules, one per line, with \0 for inserted values."""
     texts = []
-    for text in _read_sources().values():
-        for node in ast.walk(ast.parse(text)):
+    for path in [*_read_sources(), *(ROOT / "plugins/plugin_utils").rglob("*.py")]:
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             if isinstance(node, ast.JoinedStr):
                 texts.append(
                     "".join(str(part.value) if isinstance(part, ast.Constant) else "\0" for part in node.values)

@@ -92,7 +92,7 @@ def build_overview(policy: DesiredState, access: PlannedAccess, decision: Decisi
         memberships=tuple(memberships),
         names=tuple(access.after.roles.names),
         matrix=build_matrix(access),
-        omitted={"held": membership_limit.omitted, "ways": chain_limit.omitted},
+        omitted={"privileges": membership_limit.omitted, "chains": chain_limit.omitted},
     )
 
 

@@ -16,7 +16,7 @@ import json
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Callable, NamedTuple
+from typing import Any, Callable, Final, NamedTuple
 
 from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import escape_invisible
@@ -33,8 +33,8 @@ _RESERVED_WORDS = frozenset({"true", "false", "yes", "no", "on", "off", "null", 
 
 _KIND_ORDER = list(KINDS)
 
-_BEFORE = "before"
-_AFTER = "after"
+_BEFORE: Final = "before"
+_AFTER: Final = "after"
 
 #: The lines of a section on the _BEFORE and _AFTER sides.
 _Sides = dict[str, list[str]]

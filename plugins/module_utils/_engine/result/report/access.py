@@ -85,8 +85,8 @@ def collect_access(
         "backlog_counts": list(count_suppressed(run.plan.suppressed).items()),
         "skipped_changes": list(map(_describe_skipped_change, skipped.first(LIMITS["skipped_changes"]))),
         "counts": {
-            "privileges": len(privileges) + overview.omitted["held"],
-            "chains": len(chains) + overview.omitted["ways"],
+            "privileges": len(privileges) + overview.omitted["privileges"],
+            "chains": len(chains) + overview.omitted["chains"],
             "memberships": len(overview.memberships),
             "statements": len(run.sql),
             "backlog": len(backlog),
@@ -195,8 +195,8 @@ def _describe_privileges(group: Sequence[Explanation]) -> Item:
 def _describe_cell(cell: MatrixCell) -> Item:
     """Describe a cell of the access matrix. Each set of roles is a hexadecimal bitmap over ``matrix_roles``."""
     item: Item = {"schema": None, "kind": cell.kind, "privilege": cell.privilege}
-    if cell.place != NO_SCHEMA:
-        item["schema"] = cell.place
+    if cell.schema != NO_SCHEMA:
+        item["schema"] = cell.schema
     for key, role_sets in zip(ROLE_SET_KEYS, (cell.before, cell.after)):
         item[key] = dict(zip(EXTENTS, map(hex, role_sets)))
     return item

@@ -8,23 +8,23 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 #: One row of a review, as it appears in the JSON file.
 ReviewRow = dict[str, Any]
 
 # Values of ``source``.
-SOURCE_GRANTED = "granted"
-SOURCE_OWNER = "owner"
-SOURCE_PUBLIC = "PUBLIC"
-SOURCE_SUPERUSER = "superuser"
-SOURCE_PREDEFINED_ROLE = "predefined role"
-SOURCE_MEMBER = "member"
-SOURCE_ATTRIBUTE = "attribute"
-SOURCE_DEFAULT_PRIVILEGE = "default privilege"
+SOURCE_GRANTED: Final = "granted"
+SOURCE_OWNER: Final = "owner"
+SOURCE_PUBLIC: Final = "PUBLIC"
+SOURCE_SUPERUSER: Final = "superuser"
+SOURCE_PREDEFINED_ROLE: Final = "predefined role"
+SOURCE_MEMBER: Final = "member"
+SOURCE_ATTRIBUTE: Final = "attribute"
+SOURCE_DEFAULT_PRIVILEGE: Final = "default privilege"
 
 #: The object type of a row about role attributes.
-CLUSTER = "cluster"
+CLUSTER: Final = "cluster"
 
 #: Starts the object type of a row about default privileges, as in ``future_table``. The name is the creating role.
-FUTURE_PREFIX = "future_"
+FUTURE_PREFIX: Final = "future_"

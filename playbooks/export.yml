@@ -1,10 +1,12 @@
 ---
-# ansible-playbook pg_access.reconcile.export -e login_db=shop
-- name: Write the manifest of a PostgreSQL database
+# Export the roles and privileges of a database as a manifest.
+#
+#   ansible-playbook pg_access.reconcile.export -e login_db=shop
+- name: Export a PostgreSQL database as a manifest
   hosts: localhost
   gather_facts: false
   tasks:
-    - name: Export
+    - name: Export roles and privileges
       pg_access.reconcile.pg_role_export:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
@@ -15,5 +17,5 @@
         schemas: "{{ schemas | default(omit) }}"
         roles: "{{ roles | default(omit) }}"
         ignore_roles: "{{ ignore_roles | default(omit) }}"
-        # No name that a file written by hand would have.
+        # The prefix keeps the default from overwriting a handwritten manifest.
         dest: "{{ dest | default(lookup('ansible.builtin.env', 'PWD') ~ '/exported-{database}.yml') }}"

@@ -1,11 +1,13 @@
 ---
-# ansible-playbook pg_access.reconcile.who_can -e login_db=shop -e table=orders.items
-# ansible-playbook pg_access.reconcile.who_can -e login_db=shop -e role=app
-- name: Show who can do what
+# Show the roles that can access a table, or the privileges of a role.
+#
+#   ansible-playbook pg_access.reconcile.who_can -e login_db=shop -e table=orders.items
+#   ansible-playbook pg_access.reconcile.who_can -e login_db=shop -e role=app
+- name: Show effective access
   hosts: localhost
   gather_facts: false
   tasks:
-    - name: Explain access
+    - name: List privileges and their sources
       pg_access.reconcile.pg_role_reconcile:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"

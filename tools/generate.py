@@ -119,15 +119,15 @@ def render_role_argument_specs() -> str:
     """Return the role's argument specs. All types are raw, because Ansible's type errors could reveal a secret."""
     variables = {}
     for option in ROLE_OPTIONS:
-        description = f"The option C({option}) of the task."
+        description = f"The C({option}) option of the module."
         variables[_name_role_variable(option)] = {"type": "raw", "description": [description]}
     entry_point = {
         "short_description": "Manage access to PostgreSQL",
         "version_added": "1.0.0",
         "author": ["The pg_access.reconcile authors (!UNKNOWN)"],
         "description": [
-            "Runs the task P(pg_access.reconcile.pg_role_reconcile#module), which documents the options.",
-            "Its result is in C(reconcile_result).",
+            "Calls P(pg_access.reconcile.pg_role_reconcile#module). See that module for the options.",
+            "The result is registered as C(reconcile_result).",
         ],
         "options": variables,
     }

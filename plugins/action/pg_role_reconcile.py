@@ -24,8 +24,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.
     find_maskable_secrets,
 )
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils import plans
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_identity import add_awx_identities
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_reader import load_manifest_files
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils.loans import add_persons
 
 try:
     from ansible.module_utils.secrets import register_secrets
@@ -74,7 +74,7 @@ class ActionModule(ModuleAction):  # type: ignore[misc]
             # nothing is approved.
             options["plan"] = variables["pg_access_plan"] or {}
         if options.get("lend") and "awx_job_id" in variables:
-            options["lend"] = add_persons(options["lend"], check_mode=self._task.check_mode)
+            options["lend"] = add_awx_identities(options["lend"], check_mode=self._task.check_mode)
         self._task.args = self._read_files(options, host)
         reason = self._find_reason_for_module(variables)
         Display().v(f"The engine runs {f'as a module ({reason})' if reason else 'on the controller'}", host=host)

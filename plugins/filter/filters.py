@@ -2,43 +2,49 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The filters of the collection. Each one is documented in the YAML file with its name."""
+"""The filters of the collection. Each is documented in the YAML file of the same name."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any, Callable
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
 
 from ansible.errors import AnsibleFilterError
 from ansible.utils.display import Display
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils.awx import find_problems
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils.ldap import BadAnswer, make_manifest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_variables import validate_variables
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._ldap import InvalidSearchResults, build_manifest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import evaluate_assertions
 
 
-def broken_guarantees(manifests: Mapping[str, str]) -> list[str]:
+def failed_assertions(manifests: Mapping[str, str]) -> list[str]:
+    """Return the assertion failures in manifest files, given as their contents by path."""
     try:
         return evaluate_assertions(manifests)
-    except ManifestInvalid as invalid:
-        raise AnsibleFilterError("; ".join(problem.text for problem in invalid.problems)) from None
+    except ManifestInvalid as error:
+        raise AnsibleFilterError("; ".join(problem.text for problem in error.problems)) from None
 
 
-def ldap_people(
-    results: Any, groups: Any, everybody: str, ignore: Any = (), terminate_sessions: bool = False
+def ldap_manifest(
+    results: Sequence[Mapping[str, Any]],
+    groups: Mapping[str, str],
+    users_group: str,
+    ignore: str | Sequence[str] = (),
+    terminate_sessions: bool = False,
 ) -> dict[str, Any]:
+    """Return a manifest for LDAP search results, and warn about each user that it omits as invalid."""
     try:
-        return make_manifest(results, groups, everybody, ignore, terminate_sessions, warn=Display().warning)
-    except BadAnswer as problem:
-        raise AnsibleFilterError(f"ldap_people: {problem}") from None
+        return build_manifest(results, groups, users_group, ignore, terminate_sessions, warn=Display().warning)
+    except InvalidSearchResults as error:
+        raise AnsibleFilterError(f"ldap_manifest: {error}") from None
 
 
 class FilterModule:
-    """Ansible loads the filters from this class."""
+    """The entry point through which Ansible loads the filters."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "awx_problems": find_problems,
-            "broken_guarantees": broken_guarantees,
-            "ldap_people": ldap_people,
+            "_awx_problems": validate_variables,
+            "failed_assertions": failed_assertions,
+            "ldap_manifest": ldap_manifest,
         }

@@ -22,13 +22,13 @@ from tests.support.paths import CHECKOUT
 @pytest.fixture(scope="session")
 def collections(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a collections path that contains this collection and awx.awx."""
-    folder = tmp_path_factory.mktemp("collections")
-    place = folder / "ansible_collections"
+    directory = tmp_path_factory.mktemp("collections")
+    place = directory / "ansible_collections"
     (place / "pg_access").mkdir(parents=True)
     (place / "pg_access" / "reconcile").symlink_to(CHECKOUT)
-    with (folder / "log").open("w") as log:
+    with (directory / "log").open("w") as log:
         companions.link_collections(place, companions.fetch_collections(Path(sys.executable), log))
-    return folder
+    return directory
 
 
 @pytest.fixture(scope="session")

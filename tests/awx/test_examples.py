@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Every YAML example of the AWX guide and of the role's page: run where it can be, judged by the modules where not."""
+"""Run the YAML examples in the AWX guide and the role's README, or validate them against the modules' argument specs."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ PAGES = (ROOT / "docs/awx.md", ROOT / "roles/awx_job_template/README.md")
 
 CERTIFICATE = "-----BEGIN CERTIFICATE-----\nMII\n-----END CERTIFICATE-----\n"
 
-#: Files of the project, which are run together.
+#: The files of the example project, which are tested together.
 PROJECT = ("site.yml", "access/shop.yml", "inventory.yml", "fleet.yml", "several")
 
 
 def _examples() -> dict[str, str]:
-    """The examples by the name of the file in their first line, or by page and number."""
+    """Return the examples, keyed by the file name in their first line, or else by document and position."""
     found = {}
     for page in PAGES:
         text = page.read_text(encoding="utf-8")
@@ -56,7 +56,7 @@ def test_every_example_is_tested() -> None:
 
 @pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("name", PLAYS)
-def test_the_role_is_called_as_shown(name: str, playbooks: Playbooks, tmp_path: Path) -> None:
+def test_role_examples_run(name: str, playbooks: Playbooks, tmp_path: Path) -> None:
     (tmp_path / "ca.pem").write_text(CERTIFICATE)
     play = EXAMPLES[name].replace("'ca.pem'", f"'{tmp_path}/ca.pem'")
     controller = Controller(["site.yml"])
@@ -83,7 +83,7 @@ def test_the_role_is_called_as_shown(name: str, playbooks: Playbooks, tmp_path: 
 
 
 @pytest.mark.parametrize("name", TASKS)
-def test_other_tasks_fit_their_modules(name: str, collections: Path) -> None:
+def test_other_tasks_pass_argument_validation(name: str, collections: Path) -> None:
     tasks = [task for play in yaml.safe_load(EXAMPLES[name].replace("!unsafe ", "")) for task in play["tasks"]]
     modules = [
         (key.removeprefix("awx.awx."), task[key]) for task in tasks for key in task if key.startswith("awx.awx.")
@@ -93,28 +93,26 @@ def test_other_tasks_fit_their_modules(name: str, collections: Path) -> None:
         assert argument_problems(collections, module, arguments) == []
 
 
-def test_the_filters_own_example_finds_what_is_wrong(playbooks: Playbooks) -> None:
-    documented = yaml.safe_load((ROOT / "plugins/filter/awx_problems.yml").read_text(encoding="utf-8"))
+def test_filter_example_reports_its_errors(playbooks: Playbooks) -> None:
+    documented = yaml.safe_load((ROOT / "plugins/filter/_awx_problems.yml").read_text(encoding="utf-8"))
     play = {"hosts": "localhost", "gather_facts": False, "tasks": yaml.safe_load(documented["EXAMPLES"])}
     run = playbooks.run([play])
     assert run.code == 0 and run.changed == {}, run.output
     for message in (
-        "databses is not a variable of this collection. Did you mean awx_job_template_databases?",
-        "plan.job_type must be left out.",
+        "databses is not a variable of this collection. Hint: Perhaps you meant awx_job_template_databases.",
+        "plan.job_type cannot be overridden",
     ):
-        assert f"awx_job_template_{message}" in run.output
+        assert f"awx_job_template_{message}" in run.output.replace('\\"', "")
 
 
-def test_definition_of_the_image_is_that_of_the_repository() -> None:
+def test_execution_environment_example_matches_the_repository() -> None:
     text = (ROOT / "execution-environment.yml").read_text(encoding="utf-8")
     assert yaml.safe_load(EXAMPLES["execution-environment.yml"]) == yaml.safe_load(text)
 
 
 @pytest.mark.slow
 def test_project_is_planned_and_applied(playbooks: Playbooks, newest: int, tmp_path: Path) -> None:
-    """Run the project as the two job templates do: the role makes the inventory, the variables and the credential. Then
-    run the page's examples for several databases and servers.
-    """
+    """Run the example project as the job templates would, followed by the multi-database and multi-host examples."""
     values: dict[str, Any] = {
         "awx_job_template_project": {"name": "Access"},
         "awx_job_template_databases": ["shop", "billing"],

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The role's objects as data: options that the awx.awx modules have, dicts that AWX takes, and what has to be in them."""
+"""Validate the role's object definitions against the awx.awx modules, AWX's schemas and the approval's invariants."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.support.awx.playbooks import Playbooks
 ROOT = Path(__file__).resolve().parents[2]
 ROLE = ROOT / "roles" / "awx_job_template"
 
-#: With everything that a user can give.
+#: Sets every variable of the role.
 FULL: dict[str, Any] = {
     "awx_job_template_organization": "Databases",
     "awx_job_template_name": "Shop access",
@@ -50,18 +50,18 @@ FULL: dict[str, Any] = {
     "awx_job_template_readers": ["Developers"],
     "awx_job_template_extra_vars": {"tenant": "one"},
     "awx_job_template_approval": {"timeout": 3600},
-    "awx_job_template_lend": {"groups": ["shop_editor"], "teams": ["On call"], "credential": "AWX"},
+    "awx_job_template_temporary_access": {"groups": ["shop_editor"], "teams": ["On call"], "credential": "AWX"},
     "awx_job_template_credential_type": {"name": "PostgreSQL login"},
     "awx_job_template_plan": {"extra_vars": {"trial_apply": True}, "timeout": 600},
     "awx_job_template_apply": {"extra_vars": {"tenant": "two"}, "instance_groups": ["production"]},
     "awx_job_template_workflow": {"notification_templates_approvals": ["DBAs"]},
 }
-LEAST: dict[str, Any] = {"awx_job_template_project": {"name": "Access"}}
+MINIMAL: dict[str, Any] = {"awx_job_template_project": {"name": "Access"}}
 
 
-@pytest.fixture(scope="module", params=["least", "full"])
+@pytest.fixture(scope="module", params=["minimal", "full"])
 def given(request: pytest.FixtureRequest) -> dict[str, Any]:
-    return LEAST if request.param == "least" else FULL
+    return MINIMAL if request.param == "minimal" else FULL
 
 
 @pytest.fixture(scope="module")
@@ -78,9 +78,9 @@ def full(playbooks: Playbooks) -> dict[str, Any]:
 
 
 def as_arguments(objects: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
-    """The objects by the module that makes them."""
+    """Yield each object with the name of the module that manages it."""
     yield "credential_type", objects["credential_type"]
-    yield "credential", objects["own_credential"]
+    yield "credential", objects["credential"]
     yield "project", objects["project"]
     yield "inventory", objects["inventory"]
     if "name" in objects["execution_environment"]:
@@ -96,7 +96,7 @@ def as_arguments(objects: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]
         yield "workflow_job_template_node", {**workflow, **node}
 
 
-def test_every_object_fits_its_module(objects: dict[str, Any], collections: Path) -> None:
+def test_objects_pass_argument_validation(objects: dict[str, Any], collections: Path) -> None:
     found = {module: argument_problems(collections, module, arguments) for module, arguments in as_arguments(objects)}
     assert len(found) >= 7
     assert {module: problems for module, problems in found.items() if problems} == {}
@@ -113,19 +113,19 @@ def test_every_object_fits_its_module(objects: dict[str, Any], collections: Path
          {"workflow": "w", "identifier": "x", "unified_job_template": "a", "approval_node": {}}, "mutually exclusive"),
     ],
 )  # fmt: skip
-def test_what_does_not_fit_a_module_is_noticed(
+def test_argument_validation_detects_errors(
     module: str, arguments: dict[str, Any], message: str, collections: Path
 ) -> None:
     assert message in "\n".join(argument_problems(collections, module, arguments))
 
 
-# What the modules pass on unseen
+# Values that the modules pass to AWX without validation
 
 
-def test_awx_takes_every_free_dict(objects: dict[str, Any]) -> None:
+def test_free_form_dicts_satisfy_the_awx_schemas(objects: dict[str, Any]) -> None:
     assert rules.credential_type(objects["credential_type"]) == []
     fields = objects["credential_type"]["inputs"]["fields"]
-    assert rules.credential_inputs(objects["own_credential"]["inputs"], fields) == []
+    assert rules.credential_inputs(objects["credential"]["inputs"], fields) == []
     if "survey_spec" in objects["workflow"]:
         assert rules.survey(objects["workflow"]["survey_spec"]) == []
     assert rules.variables(objects["host_variables"]) == []
@@ -138,13 +138,13 @@ def test_awx_takes_every_free_dict(objects: dict[str, Any]) -> None:
             assert rules.approval(node["approval_node"]) == []
 
 
-def test_what_the_user_gives_is_in_the_objects(full: dict[str, Any]) -> None:
-    assert full["credential_type"]["name"] == full["own_credential"]["credential_type"] == "PostgreSQL login"
-    assert full["own_credential"]["name"] == "Shop login"
-    assert full["own_credential"]["update_secrets"] is True
-    # AWX takes only texts, and makes something else of an empty choice.
+def test_variables_reach_the_objects(full: dict[str, Any]) -> None:
+    assert full["credential_type"]["name"] == full["credential"]["credential_type"] == "PostgreSQL login"
+    assert full["credential"]["name"] == "Shop login"
+    assert full["credential"]["update_secrets"] is True
+    # AWX accepts only strings, and replaces an empty choice.
     given = {name: value for name, value in FULL["awx_job_template_credential_inputs"].items() if value}
-    assert full["own_credential"]["inputs"] == {**given, "port": "5433"}
+    assert full["credential"]["inputs"] == {**given, "port": "5433"}
     assert full["project"]["scm_branch"] == "main"
     for name, variables in (
         ("plan", {"tenant": "one", "trial_apply": True}),
@@ -169,10 +169,10 @@ def test_what_the_user_gives_is_in_the_objects(full: dict[str, Any]) -> None:
     assert organizations == {"Databases"}
 
 
-# What has to be so
+# Invariants
 
 
-def test_planning_and_applying_are_two_templates_that_differ_in_nothing_else(objects: dict[str, Any]) -> None:
+def test_templates_have_their_job_types_and_approve_nothing(objects: dict[str, Any]) -> None:
     plan, apply = objects["plan"], objects["apply"]
     assert (plan["job_type"], plan["diff_mode"]) == ("check", True)
     assert (apply["job_type"], apply["diff_mode"]) == ("run", True)
@@ -180,7 +180,7 @@ def test_planning_and_applying_are_two_templates_that_differ_in_nothing_else(obj
     assert apply["extra_vars"]["pg_access_plan"] == plan["extra_vars"]["pg_access_plan"] == {}
 
 
-def test_no_job_starts_from_the_facts_of_another_or_beside_it(objects: dict[str, Any]) -> None:
+def test_jobs_neither_cache_facts_nor_run_concurrently(objects: dict[str, Any]) -> None:
     for name in ("plan", "apply"):
         assert objects[name]["use_fact_cache"] is False
         assert objects[name]["allow_simultaneous"] is False
@@ -189,10 +189,12 @@ def test_no_job_starts_from_the_facts_of_another_or_beside_it(objects: dict[str,
 
 
 def test_a_launch_can_only_answer_the_survey(objects: dict[str, Any], collections: Path) -> None:
-    """Every prompt that a module knows is switched off: an omitted one would keep what somebody switched on."""
-    folder = collections / "ansible_collections" / "awx" / "awx" / "plugins" / "modules"
+    """Every prompt must be disabled explicitly, because an omitted option would preserve a manual change."""
+    directory = collections / "ansible_collections" / "awx" / "awx" / "plugins" / "modules"
     for module, names in (("job_template", ("plan", "apply")), ("workflow_job_template", ("workflow",))):
-        known = set(re.findall(r"^        (ask_\w+)=dict", (folder / f"{module}.py").read_text(encoding="utf-8"), re.M))
+        known = set(
+            re.findall(r"^        (ask_\w+)=dict", (directory / f"{module}.py").read_text(encoding="utf-8"), re.M)
+        )
         assert len(known) > 5
         for name in names:
             assert {prompt: objects[name].get(prompt) for prompt in known} == dict.fromkeys(known, False)
@@ -200,7 +202,7 @@ def test_a_launch_can_only_answer_the_survey(objects: dict[str, Any], collection
     assert objects["apply"]["survey_enabled"] is False
 
 
-def test_the_survey_asks_for_nothing_that_gets_in_the_way_of_the_approval(objects: dict[str, Any]) -> None:
+def test_survey_asks_only_for_the_database(objects: dict[str, Any]) -> None:
     survey = objects["workflow"].get("survey_spec", {"spec": []})
     assert {question["variable"] for question in survey["spec"]} <= {"database"}
     assert rules.answers(survey) == []
@@ -222,26 +224,26 @@ def test_only_the_approval_leads_to_the_apply(objects: dict[str, Any]) -> None:
     ]
 
 
-def test_no_secret_is_an_extra_variable_or_shown(objects: dict[str, Any]) -> None:
+def test_secrets_appear_only_in_the_credential(objects: dict[str, Any]) -> None:
     kind = objects["credential_type"]
     secret = {field["id"] for field in kind["inputs"]["fields"] if field.get("secret")}
     assert secret == {"password", "private_key", "fingerprint_key"}
     assert set(kind["injectors"]) == {"env", "file"}
-    text = yaml.safe_dump([objects[name] for name in objects if name != "own_credential"])
+    text = yaml.safe_dump([objects[name] for name in objects if name != "credential"])
     assert "a secret" not in text and "another secret" not in text
 
 
-def test_an_empty_answer_is_the_safe_one(objects: dict[str, Any]) -> None:
+def test_empty_tls_mode_means_verify_full(objects: dict[str, Any]) -> None:
     (mode,) = [field for field in objects["credential_type"]["inputs"]["fields"] if "choices" in field]
     assert mode["id"] == "sslmode"
     assert mode["choices"][0] == mode["default"] == "verify-full"
 
 
-def test_what_is_required_is_asked_for(objects: dict[str, Any]) -> None:
+def test_required_inputs_have_fields(objects: dict[str, Any]) -> None:
     inputs = objects["credential_type"]["inputs"]
     assert set(inputs["required"]) <= {field["id"] for field in inputs["fields"]}
     for field in inputs["fields"]:
-        # AWX adds the type; left out, every later run in check mode would find a difference.
+        # AWX fills in an omitted type, after which check mode would always report a change.
         assert field["type"] == "string"
         assert field["label"]
 
@@ -263,7 +265,7 @@ def test_every_variable_is_documented() -> None:
         assert option.get("default") == defaults.get(name), name
         assert f"`{name}`" in readme, name
     assert set(options) - set(defaults) == {
-        f"awx_job_template_{name}" for name in ("credential_inputs", "lend", "project")
+        f"awx_job_template_{name}" for name in ("credential_inputs", "project", "temporary_access")
     }
-    assert ModuleArgumentSpecValidator(options).validate({**defaults, **LEAST}).error_messages == []
+    assert ModuleArgumentSpecValidator(options).validate({**defaults, **MINIMAL}).error_messages == []
     assert set(FULL) == set(options), "the full example has everything"

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The role against a small AWX, through the real modules: what it makes, a second time, in check mode, and mended."""
+"""Run the role against a fake AWX through the real modules: creation, idempotence, check mode and drift."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ from tests.support.awx.playbooks import Playbooks, Run, role_play
 pytestmark = pytest.mark.slow
 
 PASSWORD = "s3cret-Passw0rd"
-#: What something on the way might make a template of, or a number, or cut.
+#: A secret with characters that could be templated, converted or truncated in transit.
 AWKWARD = "s3cret {{ 7 * 7 }} {% if %} {# x #} $HOME 'a' \"b\" \\n \\ #1: [x] é漢 "
 KEY = "s3cret-fingerprint-key"
 
-#: In the other organization everything has the same names.
+#: The other organization has objects with the same names.
 HERE, THERE = "Databases", "Elsewhere"
 
 VALUES: dict[str, Any] = {
@@ -57,7 +57,7 @@ class Step:
 
 
 @dataclass
-class Story:
+class Scenario:
     controller: Controller
     playbooks: Playbooks
     address: str
@@ -69,8 +69,10 @@ class Story:
 
 
 def _populated() -> Controller:
-    """An AWX that somebody else already works with."""
-    controller = Controller(["site.yml", "lend.yml", "take_back.yml"])
+    """Return a controller that already contains unrelated objects."""
+    controller = Controller(
+        ["site.yml", "grant_temporary_access.yml", "revoke_temporary_access.yml", "revoke_expired.yml"]
+    )
     organizations = {name: controller.add("organizations", name=name) for name in ("Default", HERE, THERE)}
     for team in ("DBAs", "Developers", "Oncall"):
         controller.add("teams", name=team, organization=organizations[HERE])
@@ -91,23 +93,25 @@ def _populated() -> Controller:
 
 @pytest.fixture(scope="module")
 def steps(playbooks: Playbooks) -> dict[str, Step]:
-    """What happens, one after the other. The tests look at the single steps."""
+    """Run the scenario once, and return its steps by name."""
     controller = _populated()
     with serving(controller) as address:
-        story = Story(controller, playbooks, address)
-        steps = {"foreseen": story.step("--check"), "made": story.step("-vvv")}
-        steps["again"] = story.step()
-        steps["again foreseen"] = story.step("--check")
+        scenario = Scenario(controller, playbooks, address)
+        steps = {"checked": scenario.step("--check"), "made": scenario.step("-vvv")}
+        steps["again"] = scenario.step()
+        steps["again checked"] = scenario.step("--check")
         template = controller.posted("job_templates", "PostgreSQL access: apply")
         variables = {**json.loads(template["extra_vars"]), "pg_access_plan": {"localhost": {}}}
         controller.change(
             "job_templates", "PostgreSQL access: apply", ask_variables_on_launch=True, extra_vars=json.dumps(variables)
         )
         controller.link("plan", "always_nodes", "apply")
-        steps["repair foreseen"] = story.step("--check")
-        steps["repaired"] = story.step()
+        steps["repair checked"] = scenario.step("--check")
+        steps["repaired"] = scenario.step()
         rotated = {**VALUES["awx_job_template_credential_inputs"], "password": "another"}
-        steps["rotated"] = story.step(awx_job_template_credential_inputs=rotated, awx_job_template_update_secrets=True)
+        steps["rotated"] = scenario.step(
+            awx_job_template_credential_inputs=rotated, awx_job_template_update_secrets=True
+        )
     for name, step in steps.items():
         assert step.run.code == 0, f"{name}\n{step.run.output}"
     steps["end"] = Step(Run(0, ""), [("", "", controller)])
@@ -120,7 +124,7 @@ def controller(steps: dict[str, Step]) -> Controller:
     return found
 
 
-def test_what_is_made_is_what_was_to_be_made(steps: dict[str, Step], controller: Controller) -> None:
+def test_first_run_creates_the_expected_objects(steps: dict[str, Step], controller: Controller) -> None:
     made = [controller.named(*each) for each in steps["made"].writes]
     prompts = dict.fromkeys(
         ("ask_inventory_on_launch", "ask_labels_on_launch", "ask_limit_on_launch", "ask_scm_branch_on_launch",
@@ -147,23 +151,23 @@ def test_what_is_made_is_what_was_to_be_made(steps: dict[str, Step], controller:
     assert made == [
         ("POST", "execution_environments", {
             "name": "pg-access", "image": "registry.example.com/pg-access:1", "organization": HERE, "pull": "missing",
-            "description": "ansible-core with psycopg, for the access to PostgreSQL databases",
+            "description": "ansible-core with psycopg, for managing PostgreSQL access",
         }),
         ("POST", "credential_types", kind),
         ("POST", "credentials", {
             "name": "PostgreSQL access", "organization": HERE, "credential_type": "PostgreSQL (pg_access.reconcile)",
-            "description": "The login that reconciles the access to PostgreSQL databases",
+            "description": "Admin login for managing PostgreSQL access",
             "inputs": VALUES["awx_job_template_credential_inputs"],
         }),
         ("POST", "projects", {
             "name": "PostgreSQL access", "organization": HERE, "scm_type": "git", "scm_update_on_launch": True,
             "scm_url": "https://git.example.com/dba/access.git",
-            "description": "Manifests and playbook for the access to PostgreSQL databases",
+            "description": "Manifests and playbooks for managing PostgreSQL access",
         }),
         ("POST", "inventories", {
             "name": "PostgreSQL access", "organization": HERE, "kind": "", "host_filter": None,
             "description":
-                "Where the access to PostgreSQL databases is reconciled from, which is the execution environment",
+                "Hosts for managing PostgreSQL access from the execution environment",
         }),
         ("POST", "hosts", {
             "name": "localhost", "inventory": f"{HERE}: PostgreSQL access", "enabled": True,
@@ -174,14 +178,14 @@ def test_what_is_made_is_what_was_to_be_made(steps: dict[str, Step], controller:
         ("POST", "labels", {"name": "postgresql", "organization": HERE}),
         ("POST", "job_templates", {
             **template, "name": "PostgreSQL access: plan", "job_type": "check", "extra_vars": variables,
-            "description": "Shows what would change, and changes nothing",
+            "description": "Shows the plan without applying it",
         }),
         ("POST", f"{HERE}: PostgreSQL access: plan/credentials", f"{HERE}: PostgreSQL access"),
         ("POST", f"{HERE}: PostgreSQL access: plan/credentials", f"{HERE}: Vault of the DBAs"),
         ("POST", f"{HERE}: PostgreSQL access: plan/labels", f"{HERE}: postgresql"),
         ("POST", "job_templates", {
             **template, "name": "PostgreSQL access: apply", "job_type": "run",
-            "extra_vars": variables, "description": "Applies the approved plan, and no other",
+            "extra_vars": variables, "description": "Applies the approved plan, and fails if it is stale",
         }),
         ("POST", f"{HERE}: PostgreSQL access: apply/credentials", f"{HERE}: PostgreSQL access"),
         ("POST", f"{HERE}: PostgreSQL access: apply/credentials", f"{HERE}: Vault of the DBAs"),
@@ -189,7 +193,7 @@ def test_what_is_made_is_what_was_to_be_made(steps: dict[str, Step], controller:
         ("POST", "workflow_job_templates", {
             "name": "PostgreSQL access", "organization": HERE, "allow_simultaneous": False, "survey_enabled": True,
             "description":
-                "Asks for an approval only if something has to change, and then applies exactly the approved plan",
+                "Requests approval if there are changes, and then applies the approved plan",
             **prompts,
         }),
         ("POST", f"{HERE}: PostgreSQL access/labels", f"{HERE}: postgresql"),
@@ -211,7 +215,7 @@ def test_what_is_made_is_what_was_to_be_made(steps: dict[str, Step], controller:
         ("POST", "workflow_job_template_nodes", {**node, "identifier": "approve"}),
         ("POST", "approve/create_approval_template", {
             "name": "PostgreSQL access: approve the plan", "timeout": 86400,
-            "description": "Read the output of the plan first. Approve it to apply exactly that.",
+            "description": "Review the output of the plan job. Approving applies exactly that plan.",
         }),
         ("POST", "workflow_job_template_nodes", {
             **node, "identifier": "apply", "unified_job_template": f"{HERE}: PostgreSQL access: apply",
@@ -228,27 +232,30 @@ def test_what_is_made_is_what_was_to_be_made(steps: dict[str, Step], controller:
         assert sorted(teams) == ["DBAs", "Developers"]
 
 
-def test_a_second_run_changes_nothing(steps: dict[str, Step]) -> None:
+def test_second_run_changes_nothing(steps: dict[str, Step]) -> None:
     assert steps["again"].run.changed == {}
     assert steps["again"].writes == []
 
 
-def test_check_mode_writes_nothing_and_foresees(steps: dict[str, Step]) -> None:
-    for name in ("foreseen", "again foreseen", "repair foreseen"):
+def test_check_mode_predicts_changes_without_writing(steps: dict[str, Step]) -> None:
+    for name in ("checked", "again checked", "repair checked"):
         assert steps[name].writes == []
-    first, made = steps["foreseen"].run.changed, steps["made"].run.changed
-    # What refers to something that is not there cannot be looked at, and is summed up.
-    rest = "Report what check mode could not compare"
+    first, made = steps["checked"].run.changed, steps["made"].run.changed
+    # Objects that depend on new ones cannot be compared, and are reported by a single task.
+    rest = "Report objects that check mode could not compare"
     assert set(first) - {rest} == {
-        "Execution environment", "Credential type", "Project", "Inventory", "Labels"
+        "Configure the execution environment", "Configure the credential type", "Configure the project", "Configure the inventory", "Configure the labels"
     } <= set(made)  # fmt: skip
     assert rest in first and rest not in made
-    assert steps["again foreseen"].run.changed == {}
-    assert steps["repair foreseen"].run.changed == steps["repaired"].run.changed
+    assert steps["again checked"].run.changed == {}
+    assert steps["repair checked"].run.changed == steps["repaired"].run.changed
 
 
-def test_what_somebody_opened_is_closed_again(steps: dict[str, Step], controller: Controller) -> None:
-    assert steps["repaired"].run.changed == {"Job template of the apply": [], "Order of the steps": ["plan"]}
+def test_manual_bypass_of_the_approval_is_reverted(steps: dict[str, Step], controller: Controller) -> None:
+    assert steps["repaired"].run.changed == {
+        "Configure the apply job template": [],
+        "Link the workflow nodes": ["plan"],
+    }
     template = controller.posted("job_templates", "PostgreSQL access: apply")
     assert template["ask_variables_on_launch"] is False
     assert json.loads(template["extra_vars"])["pg_access_plan"] == {}
@@ -257,51 +264,51 @@ def test_what_somebody_opened_is_closed_again(steps: dict[str, Step], controller
     assert controller.linked("plan", "success_nodes") == ["approve"]
 
 
-def test_a_new_password_is_sent_when_secrets_are_to_be_updated(steps: dict[str, Step], controller: Controller) -> None:
-    assert steps["rotated"].run.changed == {"Credential": []}
+def test_update_secrets_sends_a_new_password(steps: dict[str, Step], controller: Controller) -> None:
+    assert steps["rotated"].run.changed == {"Configure the credential": []}
     assert controller.posted("credentials", "PostgreSQL access")["inputs"]["password"] == "another"
 
 
 @pytest.mark.slow(ci=False)
-def test_form_for_lent_access(playbooks: Playbooks) -> None:
+def test_temporary_access_objects(playbooks: Playbooks) -> None:
     controller = _populated()
     page = (Path(__file__).resolve().parents[2] / "docs" / "temporary-access.md").read_text(encoding="utf-8")
-    shown = re.search(r"^```yaml\n(awx_job_template_lend:.*?)^```", page, re.M | re.S)
+    shown = re.search(r"^```yaml\n(awx_job_template_temporary_access:.*?)^```", page, re.M | re.S)
     assert shown
-    lend = yaml.safe_load(shown[1])["awx_job_template_lend"]
+    options = yaml.safe_load(shown[1])["awx_job_template_temporary_access"]
     with serving(controller) as address:
-        story = Story(controller, playbooks, address)
-        more = {"awx_job_template_extra_vars": {"state_db": "notes"}, "awx_job_template_apply": {"timeout": 60}}
-        made, again = (story.step(awx_job_template_lend=lend, **more) for _turn in range(2))
+        scenario = Scenario(controller, playbooks, address)
+        more = {"awx_job_template_extra_vars": {"state_db": "access_state"}, "awx_job_template_apply": {"timeout": 60}}
+        made, again = (scenario.step(awx_job_template_temporary_access=options, **more) for _run in range(2))
     assert made.run.code == 0, made.run.output
     assert [path.split("/")[-2] for _method, path, _data in again.writes] == ["update", "update"], again.writes
-    assert (controller.linked("check", "success_nodes"), controller.linked("lend", "success_nodes")) == (
+    assert (controller.linked("preview", "success_nodes"), controller.linked("grant", "success_nodes")) == (
         ["approve"],
         [],
     )
-    workflow = "PostgreSQL access: lend"
+    workflow = "PostgreSQL access: request access"
     assert "Developers" in controller.list_teams("workflow_job_templates", workflow, "read_role")
     assert controller.list_teams("workflow_job_templates", workflow, "execute_role") == ["Oncall"]
     assert controller.list_teams("workflow_job_templates", workflow, "approval_role") == ["DBAs"]
-    # Who approves has to see what would happen.
-    for name in ("check a loan", "lend after an approval"):
+    # Approvers must be able to read the preview.
+    for name in ("preview access", "grant access"):
         readers = controller.list_teams("job_templates", f"PostgreSQL access: {name}", "read_role")
         assert {"DBAs", "Oncall"} <= set(readers)
-    # Only the job after the approval can lend.
-    assert controller.list_teams("job_templates", "PostgreSQL access: lend after an approval", "execute_role") == []
-    for name, teams in (("give back", ["Oncall"]), ("take back", ["DBAs"]), ("end loans", [])):
+    # The grant job can be reached only through the approval.
+    assert controller.list_teams("job_templates", "PostgreSQL access: grant access", "execute_role") == []
+    for name, teams in (("revoke my access", ["Oncall"]), ("revoke access", ["DBAs"]), ("revoke expired access", [])):
         assert controller.list_teams("job_templates", f"PostgreSQL access: {name}", "execute_role") == teams
-    schedule = controller.posted("schedules", "PostgreSQL access: take back every five minutes")
+    schedule = controller.posted("schedules", "PostgreSQL access: revoke expired access every five minutes")
     assert "INTERVAL=5" in schedule["rrule"]
-    assert controller.name("job_templates", schedule["unified_job_template"]).endswith(": end loans")
-    ending = controller.posted("job_templates", "PostgreSQL access: end loans")
-    assert (json.loads(ending["extra_vars"])["state_db"], ending["timeout"]) == ("notes", 60)
-    project = controller.name("projects", ending["project"]).partition(": ")[2]
+    assert controller.name("job_templates", schedule["unified_job_template"]).endswith(": revoke expired access")
+    expiry_job = controller.posted("job_templates", "PostgreSQL access: revoke expired access")
+    assert (json.loads(expiry_job["extra_vars"])["state_db"], expiry_job["timeout"]) == ("access_state", 60)
+    project = controller.name("projects", expiry_job["project"]).partition(": ")[2]
     assert not controller.posted("projects", project)["scm_update_on_launch"]
     assert not any(controller.posted("workflow_job_templates", workflow)[name] for name in ("ask_variables_on_launch",))
 
 
-def test_nothing_of_the_other_organization_is_touched(controller: Controller) -> None:
+def test_other_organization_is_unchanged(controller: Controller) -> None:
     before = _populated()
     for kind, name in (
         ("credentials", "PostgreSQL access"), ("inventories", "PostgreSQL access"), ("projects", "PostgreSQL access"),
@@ -320,7 +327,7 @@ def test_no_secret_is_shown(steps: dict[str, Step]) -> None:
 # Input
 
 
-def test_a_mistake_stops_the_role_before_anything_is_sent(playbooks: Playbooks) -> None:
+def test_invalid_variables_fail_before_any_request(playbooks: Playbooks) -> None:
     values = {
         "awx_job_template_projekt": {},
         "awx_job_template_databases": ["shop", "0123"],
@@ -329,14 +336,14 @@ def test_a_mistake_stops_the_role_before_anything_is_sent(playbooks: Playbooks) 
     }
     controller = _populated()
     with serving(controller) as address:
-        step = Story(controller, playbooks, address).step("-vvv", **values)
+        step = Scenario(controller, playbooks, address).step("-vvv", **values)
     assert (step.run.code, step.writes, controller.reads) == (2, [], [])
-    output = " ".join(step.run.output.split())
+    output = re.sub(r'\\*"', "", " ".join(step.run.output.split()))
     for message in (
-        "projekt is not a variable of this collection. Did you mean awx_job_template_project?",
-        "databases has '0123'",
-        "credential_inputs.password has more than one line",
-        "apply.extra_vars.pg_access_plan must be left out",
+        "projekt is not a variable of this collection. Hint: Perhaps you meant awx_job_template_project.",
+        "databases contains 0123,",
+        "credential_inputs.password must not contain line breaks",
+        "apply.extra_vars.pg_access_plan cannot be set",
     ):
         assert f"awx_job_template_{message}" in output, message
     assert "s3cret" not in step.run.output
@@ -356,20 +363,20 @@ def test_a_mistake_stops_the_role_before_anything_is_sent(playbooks: Playbooks) 
         ({"awx_job_template_credential_inputs": {"host": "db", "username": "u", "password": 12345678}}, ["is no text"]),
     ],
 )  # fmt: skip
-def test_other_mistakes_are_refused_by_ansible_and_awx(
+def test_other_errors_are_rejected_by_ansible_and_awx(
     values: dict[str, Any], messages: list[str], playbooks: Playbooks
 ) -> None:
     controller = _populated()
     with serving(controller) as address:
-        run = Story(controller, playbooks, address).step("-vvv", **values).run
+        run = Scenario(controller, playbooks, address).step("-vvv", **values).run
     output = " ".join(run.output.split())
     assert run.code == 2 and [message for message in messages if message not in output] == [], run.output
     assert "12345678" not in output
 
 
 @pytest.mark.slow(ci=False)
-def test_a_project_in_a_folder_and_secrets_with_everything_in_them(playbooks: Playbooks, tmp_path: Path) -> None:
-    """A manual project cannot be updated, and ansible-core before 2.19 decrypts late."""
+def test_manual_project_and_secrets_with_special_characters(playbooks: Playbooks, tmp_path: Path) -> None:
+    """A manual project cannot be synced, and ansible-core before 2.19 decrypts Vault values lazily."""
     password = tmp_path / "vault"
     password.write_text("of the vault", encoding="utf-8")
     program = Path(sys.executable).with_name("ansible-vault")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The rules themselves: what AWX is known to accept passes, and each rule refuses an example."""
+"""Test the fake AWX's validation: known-good input passes, and every rule rejects at least one example."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ ACCEPTED: dict[str, tuple[Callable[[Any], list[str]], Any]] = {
 
 ANY = object()
 
-#: What is changed in an accepted example, and what is said about it.
+#: Modifications of the valid examples, each with the expected message.
 VIOLATIONS: list[tuple[str, str, Any, str]] = [
     ("type", "", [], "is not of type 'object'"),
     ("type", "name", ANY, "'name' is a required property"),
@@ -201,12 +201,12 @@ VIOLATIONS: list[tuple[str, str, Any, str]] = [
 ]
 
 
-def _changed(example: Any, place: str, value: Any) -> Any:
-    """The example with another value at a place; ANY stands for none."""
-    if not place:
+def _changed(example: Any, path: str, value: Any) -> Any:
+    """Return a copy of the example with the value at a path replaced, or removed if the value is ANY."""
+    if not path:
         return value
     result = inner = copy.deepcopy(example)
-    *before, last = place.split(".") if not place.startswith("injectors.file.") else place.split(".", 2)
+    *before, last = path.split(".") if not path.startswith("injectors.file.") else path.split(".", 2)
     for name in before:
         inner = inner[int(name) if isinstance(inner, list) else name]
     key: Any = int(last) if isinstance(inner, list) else last
@@ -224,12 +224,12 @@ def test_what_awx_accepts_passes(name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "place", "value", "message"),
+    ("name", "path", "value", "message"),
     [pytest.param(*each, id=f"{each[0]}-{each[1]}-{number}") for number, each in enumerate(VIOLATIONS)],
 )
-def test_a_violation_is_refused(name: str, place: str, value: Any, message: str) -> None:
+def test_a_violation_is_refused(name: str, path: str, value: Any, message: str) -> None:
     rule, example = ACCEPTED[name]
-    problems = rule(_changed(example, place, value))
+    problems = rule(_changed(example, path, value))
     assert problems and re.search(message, "\n".join(problems)), problems
 
 
@@ -274,9 +274,9 @@ def test_every_rule_of_a_schema_refuses_something(name: str) -> None:
     jsonschema.Draft202012Validator.check_schema(schema)
     validator = jsonschema.Draft202012Validator(schema)
     seen: set[tuple[int, str]] = set()
-    for each, place, value, _message in VIOLATIONS:
+    for each, path, value, _message in VIOLATIONS:
         if each == name:
-            seen |= set(_errors(validator.iter_errors(_changed(ACCEPTED[name][1], place, value))))
+            seen |= set(_errors(validator.iter_errors(_changed(ACCEPTED[name][1], path, value))))
     unused = [keyword for key, keyword in set(_rules(schema)) if (key, keyword) not in seen]
     assert unused == []
 

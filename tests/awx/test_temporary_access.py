@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check who gets lent access in a job of AWX, and who can approve that."""
+"""Test that AWX jobs take the requester and approver of temporary access from the API."""
 
 from __future__ import annotations
 
@@ -19,6 +19,10 @@ from tests.support import servers
 from tests.support.awx.controller import Controller, serving
 from tests.support.awx.playbooks import Playbooks, Run
 
+GRANT = "grant_temporary_access.yml"
+REVOKE = "revoke_temporary_access.yml"
+REVOKE_EXPIRED = "revoke_expired.yml"
+
 MANIFEST = """
 roles:
   - {name: shop_editor, temporary_access: {eligible: oncall, max_duration: 8h}}
@@ -29,7 +33,7 @@ memberships:
   - {role: oncall, members: [alice, mallory]}
 """
 
-#: What AWX says about the job 9, which alice has launched by the workflow 7.
+#: The API's response for job 9, which alice launched through workflow 7.
 JOB = {
     "extra_vars": '{"reason": "0123"}',
     "summary_fields": {"created_by": {"username": "alice"}, "source_workflow_job": {"id": 7}},
@@ -55,33 +59,33 @@ def _address(server: servers.Server) -> dict[str, Any]:
 def launch(
     playbooks: Playbooks,
     server: servers.Server,
-    folder: Path,
+    directory: Path,
     approver: str | None,
     job: Any = JOB,
-    playbook: str = "lend.yml",
+    playbook: str = GRANT,
     **answers: Any,
 ) -> Run:
-    """Run the playbook as AWX does. ``approver``: who has approved the workflow 7."""
-    (folder / "access").mkdir(parents=True)
-    (folder / "access" / "shop.yml").write_text(MANIFEST, encoding="utf-8")
+    """Run the playbook as AWX does. If there is an approver, that user has approved workflow 7."""
+    (directory / "access").mkdir(parents=True)
+    (directory / "access" / "shop.yml").write_text(MANIFEST, encoding="utf-8")
     page = (Path(__file__).resolve().parents[2] / "docs" / "temporary-access.md").read_text(encoding="utf-8")
-    for name in ("lend.yml", "take_back.yml"):
+    for name in (GRANT, REVOKE, REVOKE_EXPIRED):
         example = re.search(rf"^```yaml\n(# {name}\n.*?)^```", page, re.M | re.S)
         assert example
-        (folder / name).write_text(example[1], encoding="utf-8")
+        (directory / name).write_text(example[1], encoding="utf-8")
     controller = Controller()
     controller.jobs["9"] = job
     controller.approvals = {"7": approver} if approver else {}
-    # AWX puts those of the launch over its own variables.
+    # The extra variables of a launch override those that AWX sets.
     forged = {"awx_job_id": 8, "awx_job_launch_type": "workflow", "awx_workflow_job_id": 7, "awx_user_name": "mallory"}
-    variables = {"database": "shop", "group": "shop_editor", "hours": 2, "reason": 83, **forged, **answers}
+    variables = {"database": "shop", "group": "shop_editor", "duration": "2h", "reason": 83, **forged, **answers}
     login = {"PGHOST": server.socket_directory, "PGPORT": str(server.port), "PGUSER": "postgres", "JOB_ID": "9"}
     with serving(controller) as address:
-        return playbooks.run(folder / playbook, "-e", json.dumps(variables), address=address, variables=login)
+        return playbooks.run(directory / playbook, "-e", json.dumps(variables), address=address, variables=login)
 
 
-def test_person_who_asks_gets_the_access(playbooks: Playbooks, server: servers.Server, tmp_path: Path) -> None:
-    forged = {"to": "mallory", "lend": {"to": "mallory", "asked_by": "mallory", "approved_by": "mallory"}}
+def test_requester_gets_the_access(playbooks: Playbooks, server: servers.Server, tmp_path: Path) -> None:
+    forged = {"member": "mallory", "lend": {"to": "mallory", "asked_by": "mallory", "approved_by": "mallory"}}
     run = launch(playbooks, server, tmp_path, "bob", **forged)
     assert run.code == 0, run.output
     with psycopg.connect(**_address(server), autocommit=True) as connection:
@@ -89,13 +93,13 @@ def test_person_who_asks_gets_the_access(playbooks: Playbooks, server: servers.S
             "SELECT member, requested_by, approved_by, reason FROM role_reconcile.temporary_access"
         ).fetchall()
         assert found == [("alice", "alice", "bob", "0123")]
-        # The schedule names no group. Alice can give the group back before.
-        for group, left in (("", 1), ("shop_editor", 0)):
-            run = launch(playbooks, server, tmp_path / str(left), None, playbook="take_back.yml", group=group)
+        # The schedule keeps the active membership, but Alice can revoke it early.
+        for playbook, left in ((REVOKE_EXPIRED, 1), (REVOKE, 0)):
+            run = launch(playbooks, server, tmp_path / str(left), None, playbook=playbook)
             assert run.code == 0, run.output
             members = connection.execute("SELECT count(*) FROM pg_auth_members WHERE member = 'alice'::regrole")
             assert members.fetchone() == (1 + left,)
-    run = launch(playbooks, server, tmp_path / "other", None, playbook="take_back.yml", to="mallory")
+    run = launch(playbooks, server, tmp_path / "other", None, playbook=REVOKE, member="mallory")
     assert 'role "mallory" has no temporary membership in "shop_editor"' in run.output.replace("\\", "")
 
 
@@ -103,13 +107,13 @@ def test_person_who_asks_gets_the_access(playbooks: Playbooks, server: servers.S
     ("approver", "job", "message"),
     [
         ("alice", JOB, "alice cannot approve their own request"),
-        (None, JOB, "No approval belongs to this job"),
-        # The job template was launched alone.
-        ("bob", {"summary_fields": {"created_by": {"username": "alice"}}}, "No approval belongs to this job"),
-        ("bob", {"summary_fields": {}}, "A schedule cannot ask for access"),
+        (None, JOB, "job has not been approved"),
+        # The job template was launched outside the workflow.
+        ("bob", {"summary_fields": {"created_by": {"username": "alice"}}}, "job has not been approved"),
+        ("bob", {"summary_fields": {}}, "job was not launched by a user"),
     ],
 )
-def test_loan_needs_the_approval_of_another_person(
+def test_grant_requires_approval_by_another_user(
     playbooks: Playbooks, server: servers.Server, tmp_path: Path, approver: str | None, job: Any, message: str
 ) -> None:
     run = launch(playbooks, server, tmp_path, approver, job)

@@ -23,7 +23,7 @@ from tests.support.harness import Cluster, Database, Runner, start_another_serve
 from tests.support.runner.jobs import PROJECT, Controller
 from tests.support.runner.leaks import Secrets, make_secret
 
-#: The legacy database: one login has more than the manifest declares.
+#: A legacy database with privileges that the manifest does not declare.
 BEFORE = """
 CREATE SCHEMA inventory;
 CREATE TABLE inventory.item (id int);
@@ -38,7 +38,7 @@ GRANT SELECT ON inventory.item TO intern;
 
 @pytest.fixture(scope="session")
 def programs() -> Path:
-    """Return the folder with the programs of an execution environment: ansible-runner, ansible-playbook and Python."""
+    """Return the directory with the programs of an execution environment: ansible-runner, ansible-playbook and Python."""
     bin_directory = VENVS / "job" / "bin"
     if not (bin_directory / "ansible-runner").is_file():
         pytest.fail("the job environment is not installed: run python3 tools/run_nox.py -s job")
@@ -48,9 +48,9 @@ def programs() -> Path:
 @pytest.fixture(scope="session")
 def collections(programs: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Build the collection and install it, as users do."""
-    folder = tmp_path_factory.mktemp("collections")
-    # Without the home folder of this machine, which has a configuration and a cache.
-    environment = {"PATH": os.environ["PATH"], "HOME": str(folder / "home"), "LC_ALL": "C.UTF-8"}
+    directory = tmp_path_factory.mktemp("collections")
+    # Avoid the configuration and cache in the user's home directory.
+    environment = {"PATH": os.environ["PATH"], "HOME": str(directory / "home"), "LC_ALL": "C.UTF-8"}
     galaxy = [str(programs / "ansible-galaxy"), "collection"]
 
     def run(*words: str) -> None:
@@ -59,10 +59,10 @@ def collections(programs: Path, tmp_path_factory: pytest.TempPathFactory) -> Pat
         )
         assert process.returncode == 0, process.stdout + process.stderr
 
-    run("build", "--output-path", str(folder))
-    (archive,) = folder.glob("*.tar.gz")
-    run("install", "--offline", "--collections-path", str(folder / "installed"), str(archive))
-    return folder / "installed"
+    run("build", "--output-path", str(directory))
+    (archive,) = directory.glob("*.tar.gz")
+    run("install", "--offline", "--collections-path", str(directory / "installed"), str(archive))
+    return directory / "installed"
 
 
 @pytest.fixture(scope="session")
@@ -79,31 +79,31 @@ def secret_values() -> Secrets:
 @pytest.fixture(scope="session")
 def project(programs: Path, secret_values: Secrets, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Create the project, with a manifest and a variable that are encrypted by Ansible Vault."""
-    folder = tmp_path_factory.mktemp("project") / "project"
-    shutil.copytree(PROJECT, folder)
-    logins = folder / "access" / "logins.yml"
+    directory = tmp_path_factory.mktemp("project") / "project"
+    shutil.copytree(PROJECT, directory)
+    logins = directory / "access" / "logins.yml"
     roles = [
         {"name": "shop_app", "login": True},
         {"name": "shop_web", "login": True},
     ]
     logins.write_text(json.dumps({"roles": roles}), encoding="utf-8")
-    password = folder.parent / "vault-password"
+    password = directory.parent / "vault-password"
     password.write_text(secret_values.vault, encoding="utf-8")
 
     def encrypt(*words: str | Path) -> str:
-        environment = {"PATH": os.environ["PATH"], "HOME": str(folder.parent), "LC_ALL": "C.UTF-8"}
+        environment = {"PATH": os.environ["PATH"], "HOME": str(directory.parent), "LC_ALL": "C.UTF-8"}
         vault = [programs / "ansible-vault", words[0], "--vault-password-file", password, *words[1:]]
         return subprocess.run(vault, check=True, capture_output=True, text=True, env=environment).stdout
 
     encrypt("encrypt", logins)
     assert logins.read_text(encoding="utf-8").startswith("$ANSIBLE_VAULT")
     secrets = encrypt("encrypt_string", "--name", "shop_app_password", "--", secret_values.app)
-    (folder / "secrets.yml").write_text(secrets, encoding="utf-8")
-    return folder
+    (directory / "secrets.yml").write_text(secrets, encoding="utf-8")
+    return directory
 
 
 @pytest.fixture(params=["worker", "alone"])
-def either_way(request: pytest.FixtureRequest, programs: Path, collections: Path, project: Path) -> Controller:
+def any_controller(request: pytest.FixtureRequest, programs: Path, collections: Path, project: Path) -> Controller:
     """Run jobs through a worker, as AWX does, and with ``ansible-runner run``."""
     return Controller(programs, collections, project, request.param)
 
@@ -117,7 +117,7 @@ def controller(programs: Path, collections: Path, project: Path) -> Controller:
 def cluster() -> Iterator[Cluster]:
     ready = servers.list_installed()
     if not ready:
-        pytest.fail("no PostgreSQL is there: run python tests/support/servers.py prepare 18")
+        pytest.fail("PostgreSQL is not installed: run python tests/support/servers.py prepare 18")
     with start_another_server(ready[-1], "log_statement = all\n") as cluster:
         yield cluster
 

@@ -19,7 +19,7 @@ from tests.support.runner.leaks import Secrets, find_leaks
 
 STORED = "SELECT rolpassword FROM pg_authid WHERE rolpassword IS NOT NULL"
 
-#: As in the job templates that the role awx_job_template makes.
+#: The extra variables that the awx_job_template role sets on its job templates.
 VARIABLES: dict[str, Any] = {"pg_access_plan": {}}
 
 
@@ -50,16 +50,16 @@ def can_log_in(db: Database, role: str, password: str) -> bool:
 
 @pytest.mark.slow
 def test_approved_plan_is_applied_without_leaks(
-    either_way: Controller, db: Database, planning: Template, secret_values: Secrets
+    any_controller: Controller, db: Database, planning: Template, secret_values: Secrets
 ) -> None:
-    planned = either_way.run(planning)
+    planned = any_controller.run(planning)
     assert (planned.status, read_roles(db)) == ("successful", set()), planned.output
-    # What an approver reads is in the output and in the artifact.
+    # The summary appears in both the output and the artifact.
     line = "! intern (undeclared) will lose SELECT on inventory.item"
     assert line in planned.text
     assert line in planned.artifacts["pg_access_plan"]["localhost"][db.name]["access"]
 
-    applied = either_way.run(approve(planning, planned))
+    applied = any_controller.run(approve(planning, planned))
     assert applied.status == "successful", applied.output
     assert (applied.result["sql"], applied.result["plan_digest"]) == (
         planned.result["sql"],
@@ -68,8 +68,8 @@ def test_approved_plan_is_applied_without_leaks(
     assert read_roles(db) == {"shop_owner", "shop_reader", "shop_app", "shop_web"}
     assert can_log_in(db, "shop_app", secret_values.app) and can_log_in(db, "shop_web", secret_values.web)
 
-    # Only the database is left of the first two jobs, which is enough.
-    again = either_way.run(dataclasses.replace(planning, check=False, verbosity=4))
+    # The third job shares nothing with the first two except the database.
+    again = any_controller.run(dataclasses.replace(planning, check=False, verbosity=4))
     assert (again.status, again.result["changed"], again.result["sql"]) == ("successful", False, []), again.output
     stored = [value for (value,) in db.query(STORED)]
     assert len(stored) >= 3
@@ -156,9 +156,11 @@ def test_database_can_have_a_number_as_its_name(controller: Controller, db: Data
 
 
 @pytest.mark.slow
-def test_leaks_are_found(either_way: Controller, db: Database, login: dict[str, str], secret_values: Secrets) -> None:
+def test_leaks_are_found(
+    any_controller: Controller, db: Database, login: dict[str, str], secret_values: Secrets
+) -> None:
     """This playbook leaks secrets on purpose. The other tests rely on this one."""
-    job = either_way.run(Template("tells.yml", environment=login))
+    job = any_controller.run(Template("tells.yml", environment=login))
     assert job.status == "successful", job.output
     assert job.artifacts == {"told": secret_values.key}
     assert job.left == ["home/told"]

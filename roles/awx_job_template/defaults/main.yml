@@ -20,7 +20,7 @@ awx_job_template_readers: []
 awx_job_template_extra_vars: {}
 awx_job_template_approval: {}
 
-# More options of the modules that make the objects, or other values for them.
+# Additional or overriding options for the awx.awx modules that manage these objects.
 awx_job_template_credential_type: {}
 awx_job_template_inventory: {}
 awx_job_template_plan: {}

@@ -1,124 +1,111 @@
 ---
 argument_specs:
   main:
-    short_description: Make the objects in AWX that plan, approve and apply the access to PostgreSQL databases
+    short_description: Configure an AWX workflow that plans, approves and applies PostgreSQL access changes
     version_added: 1.0.0
     author:
       - The pg_access.reconcile authors (!UNKNOWN)
     description:
-      - >-
-        Makes, through the collection C(awx.awx), a credential type and a credential, a project, an inventory, two job
-        templates (one that plans and one that applies), and a workflow that goes from the plan over an approval to the
-        apply of exactly the approved plan.
-      - >-
-        How AWX is reached is up to the modules of C(awx.awx): the environment (C(CONTROLLER_HOST),
-        C(CONTROLLER_OAUTH_TOKEN) and so on) or the play's C(module_defaults) for C(group/awx.awx.controller).
-      - >-
-        Run again it changes nothing. In check mode it says what it would change; objects that refer to one that is not
-        there yet cannot be looked at then, and are summed up in the last task.
+      - Uses the C(awx.awx) collection to configure a credential type, a credential, a project, an inventory, plan and
+        apply job templates, and a workflow that applies a plan only after it has been approved.
+      - Configure the connection to AWX as for any C(awx.awx) module, with environment variables such as
+        C(CONTROLLER_HOST) and C(CONTROLLER_OAUTH_TOKEN), or with C(module_defaults) for C(group/awx.awx.controller).
+      - The role is idempotent and supports check mode. In check mode, objects that depend on a new object cannot be
+        compared, and the last task reports a single change for all of them.
     options:
       awx_job_template_organization:
         type: str
         default: Default
         description:
-          - The organization that everything belongs to. It has to be there.
+          - The organization that owns the objects. It must already exist.
       awx_job_template_name:
         type: str
         default: PostgreSQL access
         description:
-          - >-
-            The name of the project, the credential, the inventory and the workflow. Those of the job templates begin
-            with it.
-          - With another name the role makes another set of objects, such as for another cluster.
+          - The name of the project, credential, inventory and workflow, and the prefix of the job template names.
+          - Run the role again with a different name to create a separate set of objects, for example for another
+            cluster.
       awx_job_template_project:
         type: dict
         required: true
         description:
-          - >-
-            The project with the playbook and the manifests: options of C(awx.awx.project), such as C(scm_url),
-            C(scm_branch) and C(credential). It is a Git project that is updated before each job, unless they say
-            otherwise.
-          - With just C(name), a project that is there.
+          - Options of C(awx.awx.project) for the project that contains the playbook and manifests, such as C(scm_url),
+            C(scm_branch) and C(credential). By default, it is a Git project that is synced before each job.
+          - To use an existing project, set only C(name).
       awx_job_template_execution_environment:
         type: dict
         default: {}
         description:
-          - >-
-            The execution environment of both job templates: options of C(awx.awx.execution_environment), such as
+          - Options of C(awx.awx.execution_environment) for the execution environment of the job templates, such as
             C(name) and C(image).
-          - With just C(name), one that is there. Without, AWX takes the organization's.
+          - To use an existing execution environment, set only C(name). If omitted, AWX uses the organization's default.
       awx_job_template_credential:
         type: str
         default: "{{ awx_job_template_name }}"
         description:
-          - The credential with the login to PostgreSQL.
+          - The name of the credential that holds the PostgreSQL admin login.
       awx_job_template_credential_inputs:
-        # Raw, because a message about a wrong type would show the password in it.
+        # The type is raw, because Ansible's message about a wrong type would reveal the password.
         type: raw
         description:
-          - >-
-            What is in that credential: C(host), C(port), C(database), C(username), C(password), C(sslmode), C(ca),
-            C(certificate), C(private_key) and C(fingerprint_key). C(host) and C(username) are required; what is empty is left out.
-          - Without, the credential has to be there.
+          - The fields of the credential, which are C(host), C(port), C(database), C(username), C(password), C(sslmode),
+            C(ca), C(certificate), C(private_key) and C(fingerprint_key). C(host) and C(username) are required, and
+            empty values are ignored.
+          - If omitted, the credential must already exist.
       awx_job_template_update_secrets:
         type: bool
         default: false
         description:
-          - >-
-            Whether the password and the fingerprint key are sent when the credential is there already. AWX does not
-            show them, so with V(true) every run is a change.
+          - Whether to send the secret fields to an existing credential. AWX does not reveal stored secrets, so with
+            V(true) every run reports a change.
       awx_job_template_extra_credentials:
         type: list
         elements: str
         default: []
         description:
-          - >-
-            More credentials of both job templates, such as one of Ansible Vault. They have to be there, at most one of
-            each type.
+          - Additional credentials for the job templates, such as an Ansible Vault credential. They must already exist,
+            and AWX allows at most one of each type.
       awx_job_template_hosts:
         type: dict
         default:
           localhost: {}
         description:
-          - >-
-            The hosts of the inventory with their variables. All run in the execution environment, because only there
-            the credential arrives; each one is to have its own connection in its variables where there are several.
-          - >-
-            There has to be one. A host that is not named any more stays in the inventory, and jobs run for it, until
-            somebody deletes it in AWX or a limit leaves it out.
+          - The inventory hosts and their variables. At least one host is required.
+          - Every host uses a local connection, because the credential is available only in the execution environment.
+            With several hosts, put each one's PostgreSQL connection settings in its variables.
+          - A host that you remove from this variable remains in the inventory. Jobs run for it until you delete it in
+            AWX or exclude it with a limit.
       awx_job_template_playbook:
         type: str
         default: site.yml
         description:
-          - The playbook in the project with the task P(pg_access.reconcile.pg_role_reconcile#module).
+          - The playbook in the project that calls P(pg_access.reconcile.pg_role_reconcile#module).
       awx_job_template_limit:
         type: str
         default: ""
         description:
-          - The hosts that both job templates are limited to.
+          - A host pattern that limits the hosts of the job templates.
       awx_job_template_labels:
         type: list
         elements: str
         default: []
         description:
-          - Labels of the job templates and the workflow. They are made where they are not there.
+          - Labels for the job templates and the workflow. Missing labels are created.
       awx_job_template_databases:
         type: list
         elements: str
         default: []
         description:
-          - >-
-            The databases that a launch and a schedule can choose, in the variable C(database). The first one is the
-            default. If the list is empty, the credential or the playbook names the database.
-          - >-
-            Names such as V(0123) or V(on), which ansible-core 2.19 and later would take for something else than text,
-            are an error.
+          - The choices for the C(database) survey variable. The first one is the default. If the list is empty, the
+            credential or the playbook must specify the database.
+          - Names such as V(0123) or V(on) are rejected, because ansible-core 2.19 and later would not read them as
+            strings.
       awx_job_template_approvers:
         type: list
         elements: str
         default: []
         description:
-          - Teams that can approve plans, and read the jobs.
+          - Teams that can approve plans and read the jobs.
       awx_job_template_readers:
         type: list
         elements: str
@@ -129,75 +116,79 @@ argument_specs:
         type: dict
         default: {}
         description:
-          - More extra variables of both job templates. Everybody who may see a job sees them, so no secrets.
+          - Additional extra variables for all job templates. Do not include secrets, because anyone who can read a job
+            can see them.
       awx_job_template_approval:
         type: dict
         default: {}
         description:
-          - The approval between the plan and the apply.
+          - Settings of the approval node between the plan and apply jobs.
         options:
           name:
             type: str
             description:
-              - The name of this step. It begins with O(awx_job_template_name) unless given.
+              - The name of the node. The default starts with O(awx_job_template_name).
           description:
             type: str
             description:
-              - What people read before they approve.
+              - The text that approvers see.
           timeout:
             type: int
             description:
-              - After how many seconds the workflow fails without an answer. A day unless given, 0 is no end.
-      awx_job_template_lend:
+              - The number of seconds to wait for approval before the workflow fails. The default is one day, and V(0)
+                disables the timeout.
+      awx_job_template_temporary_access:
         type: dict
         description:
-          - A form with which people ask for access for some hours. It needs the playbooks C(lend.yml) and C(take_back.yml).
-          - Its jobs have the instance groups, the timeout and the notifications of errors of O(awx_job_template_apply), and its
-            workflow has the notifications of O(awx_job_template_workflow).
+          - Adds a workflow for requesting temporary access, job templates for revoking it, and a schedule that revokes
+            expired access.
+          - The project must contain the playbooks C(grant_temporary_access.yml), C(revoke_temporary_access.yml) and
+            C(revoke_expired.yml).
+          - The job templates inherit the instance groups, timeout and error notifications of O(awx_job_template_apply).
+            The workflow inherits the notifications of O(awx_job_template_workflow).
         options:
           groups:
             type: list
             elements: str
             required: true
             description:
-              - The groups that can be borrowed. The manifest has to lend them, too.
+              - The PostgreSQL groups that the survey offers. Each must have C(temporary_access) in the manifest.
           teams:
             type: list
             elements: str
             required: true
             description:
-              - The teams that can ask.
+              - Teams that can request access.
           credential:
             type: str
             required: true
             description:
-              - >-
-                A credential of the type I(Red Hat Ansible Automation Platform), with a token of a member of
-                O(awx_job_template_readers). The jobs ask AWX with it who has launched and approved them.
+              - A credential of type I(Red Hat Ansible Automation Platform) with the token of a member of
+                O(awx_job_template_readers). Jobs use it to look up their requester and approver in the AWX API.
       awx_job_template_credential_type:
         type: dict
         default: {}
         description:
-          - Options of C(awx.awx.credential_type) in the place of the role's own, such as C(name).
+          - Options of C(awx.awx.credential_type), such as C(name), that override the role's defaults.
       awx_job_template_inventory:
         type: dict
         default: {}
         description:
-          - Options of C(awx.awx.inventory) in the place of the role's own.
+          - Options of C(awx.awx.inventory) that override the role's defaults.
       awx_job_template_plan:
         type: dict
         default: {}
         description:
-          - >-
-            Options of C(awx.awx.job_template) for the template that plans, in the place of the role's own. Dicts such
-            as C(extra_vars) are joined with the role's.
+          - Options of C(awx.awx.job_template) that override the role's defaults for the plan job template. Dictionaries
+            such as C(extra_vars) are merged with the defaults.
       awx_job_template_apply:
         type: dict
         default: {}
         description:
-          - The same for the template that applies.
+          - Options of C(awx.awx.job_template) that override the role's defaults for the apply job template.
+            Dictionaries such as C(extra_vars) are merged with the defaults.
       awx_job_template_workflow:
         type: dict
         default: {}
         description:
-          - Options of C(awx.awx.workflow_job_template) in the place of the role's own.
+          - Options of C(awx.awx.workflow_job_template) that override the role's defaults.

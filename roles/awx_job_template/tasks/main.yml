@@ -5,92 +5,92 @@
     fail_msg: "{{ _awx_job_template_problems | join('\n') }}"
     quiet: true
 
-- name: Execution environment
+- name: Configure the execution environment
   awx.awx.execution_environment:
     name: "{{ _awx_job_template_execution_environment.name }}"
   module_defaults:
-    # Not as arguments, because the dict may hold any option of the module. So below.
+    # Here and below, module_defaults passes a dict that may contain any option of the module.
     awx.awx.execution_environment: "{{ _awx_job_template_execution_environment }}"
-  when: _awx_job_template_has_environment | bool
-  register: _awx_job_template_made_environment
+  when: _awx_job_template_manages_environment | bool
+  register: _awx_job_template_environment_result
 
-- name: Credential type
+- name: Configure the credential type
   awx.awx.credential_type:
     name: "{{ _awx_job_template_credential_type.name }}"
   module_defaults:
     awx.awx.credential_type: "{{ _awx_job_template_credential_type }}"
-  register: _awx_job_template_made_type
+  register: _awx_job_template_credential_type_result
 
-- name: Credential
+- name: Configure the credential
   awx.awx.credential:
-    name: "{{ _awx_job_template_own_credential.name }}"
-    credential_type: "{{ _awx_job_template_own_credential.credential_type }}"
+    name: "{{ _awx_job_template_credential.name }}"
+    credential_type: "{{ _awx_job_template_credential.credential_type }}"
   module_defaults:
-    awx.awx.credential: "{{ _awx_job_template_own_credential }}"
+    awx.awx.credential: "{{ _awx_job_template_credential }}"
   when:
-    - _awx_job_template_has_inputs | bool
-    - not _awx_job_template_lacks_type | bool
-  register: _awx_job_template_made_login
+    - _awx_job_template_manages_credential | bool
+    - not _awx_job_template_missing_credential_type | bool
+  register: _awx_job_template_credential_result
 
-- name: Project
+- name: Configure the project
   awx.awx.project:
     name: "{{ _awx_job_template_project.name }}"
   module_defaults:
     awx.awx.project: "{{ _awx_job_template_project }}"
-  when: _awx_job_template_has_project | bool
-  register: _awx_job_template_made_project
+  when: _awx_job_template_manages_project | bool
+  register: _awx_job_template_project_result
 
-- name: Inventory
+- name: Configure the inventory
   awx.awx.inventory:
     name: "{{ _awx_job_template_inventory.name }}"
     organization: "{{ _awx_job_template_inventory.organization }}"
   module_defaults:
     awx.awx.inventory: "{{ _awx_job_template_inventory }}"
-  register: _awx_job_template_made_inventory
+  register: _awx_job_template_inventory_result
 
-- name: Hosts
+- name: Configure the hosts
   awx.awx.host:
     name: "{{ item }}"
-    inventory: "{{ _awx_job_template_made_inventory.id | string }}"
+    inventory: "{{ _awx_job_template_inventory_result.id | string }}"
     enabled: true
     variables: "{{ _awx_job_template_host_variables | combine(awx_job_template_hosts[item] | default({}, true)) }}"
   loop: "{{ awx_job_template_hosts.keys() | list }}"
-  when: not _awx_job_template_lacks_inventory | bool
+  when: not _awx_job_template_missing_inventory | bool
 
-- name: Labels
+- name: Configure the labels
   awx.awx.label:
     name: "{{ item }}"
     organization: "{{ awx_job_template_organization }}"
   loop: "{{ awx_job_template_labels }}"
-  register: _awx_job_template_made_labels
+  register: _awx_job_template_labels_result
 
-- name: Job template of the plan
+- name: Configure the plan job template
   awx.awx.job_template:
     name: "{{ _awx_job_template_plan.name }}"
   module_defaults:
     awx.awx.job_template: "{{ _awx_job_template_plan }}"
-  when: not _awx_job_template_lacks_part | bool
-  register: _awx_job_template_made_plan
+  when: not _awx_job_template_missing_dependency | bool
+  register: _awx_job_template_plan_result
 
-- name: Job template of the apply
+- name: Configure the apply job template
   awx.awx.job_template:
     name: "{{ _awx_job_template_apply.name }}"
   module_defaults:
     awx.awx.job_template: "{{ _awx_job_template_apply }}"
-  when: not _awx_job_template_lacks_part | bool
-  register: _awx_job_template_made_apply
+  when: not _awx_job_template_missing_dependency | bool
+  register: _awx_job_template_apply_result
 
-- name: Workflow
+- name: Configure the workflow
   awx.awx.workflow_job_template:
     name: "{{ _awx_job_template_workflow.name }}"
   module_defaults:
     awx.awx.workflow_job_template: "{{ _awx_job_template_workflow }}"
-  when: not _awx_job_template_lacks_label | bool
-  register: _awx_job_template_made_workflow
+  when: not _awx_job_template_missing_label | bool
+  register: _awx_job_template_workflow_result
 
-- name: Steps of the workflow
+- name: Configure the workflow nodes
   awx.awx.workflow_job_template_node:
-    workflow_job_template: "{{ _awx_job_template_made_workflow.id | string }}"
+    workflow_job_template: "{{ _awx_job_template_workflow_result.id | string }}"
     organization: "{{ _awx_job_template_workflow.organization }}"
     identifier: "{{ item.identifier }}"
     unified_job_template: "{{ item.unified_job_template | default(omit) }}"
@@ -98,13 +98,13 @@
   loop: "{{ _awx_job_template_nodes }}"
   loop_control:
     label: "{{ item.identifier }}"
-  when: not _awx_job_template_lacks_template | bool
-  register: _awx_job_template_made_nodes
+  when: not _awx_job_template_missing_template | bool
+  register: _awx_job_template_nodes_result
 
-# A node can only be linked to one that exists.
-- name: Order of the steps
+# Linking is a separate task, because both nodes must already exist.
+- name: Link the workflow nodes
   awx.awx.workflow_job_template_node:
-    workflow_job_template: "{{ _awx_job_template_made_workflow.id | string }}"
+    workflow_job_template: "{{ _awx_job_template_workflow_result.id | string }}"
     organization: "{{ _awx_job_template_workflow.organization }}"
     identifier: "{{ item.identifier }}"
     success_nodes: "{{ item.success_nodes }}"
@@ -113,34 +113,34 @@
   loop: "{{ _awx_job_template_links }}"
   loop_control:
     label: "{{ item.identifier }}"
-  when: not _awx_job_template_lacks_node | bool
+  when: not _awx_job_template_missing_node | bool
 
 - name: Allow teams to read the jobs
   awx.awx.role:
     teams: "{{ awx_job_template_approvers + awx_job_template_readers }}"
     role: read
-    job_templates: "{{ [_awx_job_template_made_plan.id, _awx_job_template_made_apply.id] | map('string') | list }}"
+    job_templates: "{{ [_awx_job_template_plan_result.id, _awx_job_template_apply_result.id] | map('string') | list }}"
   when:
     - (awx_job_template_approvers + awx_job_template_readers) | length > 0
-    - not _awx_job_template_lacks_template | bool
+    - not _awx_job_template_missing_template | bool
 
 - name: Allow teams to approve plans
   awx.awx.role:
     teams: "{{ awx_job_template_approvers }}"
     role: approval
-    workflows: ["{{ _awx_job_template_made_workflow.id | string }}"]
+    workflows: ["{{ _awx_job_template_workflow_result.id | string }}"]
   when:
     - awx_job_template_approvers | length > 0
-    - not _awx_job_template_lacks_template | bool
+    - not _awx_job_template_missing_template | bool
 
-- name: Lend access
-  ansible.builtin.include_tasks: lend.yml
+- name: Configure temporary access
+  ansible.builtin.include_tasks: temporary_access.yml
   when:
-    - awx_job_template_lend is defined
-    - not _awx_job_template_lacks_part | bool
+    - awx_job_template_temporary_access is defined
+    - not _awx_job_template_missing_dependency | bool
 
-- name: Report what check mode could not compare
+- name: Report objects that check mode could not compare
   ansible.builtin.debug:
-    msg: Objects that refer to missing ones would be created or changed, too.
+    msg: Objects that depend on the new ones would also be created or updated.
   changed_when: true
-  when: _awx_job_template_lacks_node | bool
+  when: _awx_job_template_missing_node | bool

@@ -1,27 +1,27 @@
 ---
-# Every object as the arguments of the awx.awx module that makes it: first the role's own, further down with what the
-# user has put in their place. Objects refer to each other by ID as soon as there is one, because two organizations may
-# use the same name.
+# Each object is defined as the arguments of the awx.awx module that manages it. The *_defaults variables are merged with
+# the user's overrides further down. Objects refer to each other by ID once they have one, because names are unique only
+# within an organization.
 
-_awx_job_template_own_credential_type:
+_awx_job_template_credential_type_defaults:
   name: PostgreSQL (pg_access.reconcile)
-  description: A login to PostgreSQL for pg_access.reconcile, and the key that tells whether a password has changed
+  description: PostgreSQL admin login and password fingerprint key for pg_access.reconcile
   kind: cloud
   inputs:
-    # The type is written out because AWX adds it, and would be found to differ ever after.
+    # AWX fills in an omitted type, after which every run would report a change.
     fields:
       - id: host
         type: string
         label: Host
-        help_text: Name or address of the server, as the execution environment reaches it
+        help_text: Host name or address of the server, reachable from the execution environment
       - id: port
         type: string
         label: Port
-        help_text: 5432 when empty
+        help_text: Defaults to 5432
       - id: database
         type: string
         label: Database
-        help_text: For job templates that do not name one themselves
+        help_text: Used when the job does not specify a database
       - id: username
         type: string
         label: User
@@ -29,41 +29,41 @@ _awx_job_template_own_credential_type:
         type: string
         label: Password
         secret: true
-        help_text: One line
+        help_text: Must not contain line breaks
       - id: sslmode
         type: string
         label: TLS mode
-        # An empty answer becomes the first of them.
+        # AWX replaces an empty value with the first choice.
         choices: [verify-full, verify-ca, require, prefer, disable]
         default: verify-full
       - id: ca
         type: string
         label: CA certificates
         multiline: true
-        help_text: In PEM format, or the word "system" for the authorities that the execution environment trusts
+        help_text: In PEM format, or "system" to use the trust store of the execution environment
       - id: certificate
         type: string
         label: Client certificate
         multiline: true
-        help_text: For a login by certificate, in PEM format
+        help_text: In PEM format, for certificate authentication
       - id: private_key
         type: string
         label: Private key
         secret: true
         multiline: true
-        help_text: The key of the client certificate
+        help_text: The private key of the client certificate
       - id: fingerprint_key
         type: string
         label: Fingerprint key
         secret: true
-        help_text: A secret of at least 16 bytes on one line, the same one for ever; needed once roles have passwords
+        help_text: A single-line secret of at least 16 bytes, used to detect password changes. Changing it resends every password.
     required: [host, username]
   injectors:
-    # A variable that is set and empty breaks the connection where libpq wants a word or a number.
+    # Fall back to defaults where libpq expects a keyword or a number, because an empty value would break the connection.
     env:
       PGHOST: !unsafe "{{ host }}"
       PGPORT: !unsafe "{{ port | default('5432', true) }}"
-      # No default: a run that nobody told which database has to fail.
+      # There is no default, so that a job without a database fails.
       PGDATABASE: !unsafe "{{ database }}"
       PGUSER: !unsafe "{{ username }}"
       PGPASSWORD: !unsafe "{{ password }}"
@@ -77,43 +77,43 @@ _awx_job_template_own_credential_type:
       template.certificate: !unsafe "{{ certificate }}"
       template.private_key: !unsafe "{{ private_key }}"
 
-_awx_job_template_own_credential:
+_awx_job_template_credential:
   name: "{{ awx_job_template_credential }}"
-  description: The login that reconciles the access to PostgreSQL databases
+  description: Admin login for managing PostgreSQL access
   organization: "{{ awx_job_template_organization }}"
-  credential_type: "{{ _awx_job_template_made_type.id | default(_awx_job_template_credential_type.name) | string }}"
-  # AWX takes no number for the port. An empty TLS mode would come back as another value, and be a change in every run.
+  credential_type: "{{ _awx_job_template_credential_type_result.id | default(_awx_job_template_credential_type.name) | string }}"
+  # AWX requires the port as a string. It replaces an empty TLS mode, which would make every run report a change.
   inputs: >-
     {{ awx_job_template_credential_inputs | default({}, true)
        | combine({'port': awx_job_template_credential_inputs.port | default('', true) | string})
        | dict2items | rejectattr('value', 'in', ['', none]) | items2dict }}
   update_secrets: "{{ awx_job_template_update_secrets | bool }}"
 
-_awx_job_template_own_project:
+_awx_job_template_project_defaults:
   name: "{{ awx_job_template_name }}"
-  description: Manifests and playbook for the access to PostgreSQL databases
+  description: Manifests and playbooks for managing PostgreSQL access
   organization: "{{ awx_job_template_organization }}"
   scm_type: git
-  # What was merged is what is planned; a commit between plan and approval makes the apply refuse. A manual project
-  # cannot be updated.
+  # Always plan from the latest commit. A commit that changes the plan before the apply makes it stale. Manual projects
+  # cannot be synced.
   scm_update_on_launch: "{{ awx_job_template_project.scm_type | default('git') != 'manual' }}"
 
-_awx_job_template_own_execution_environment:
-  description: ansible-core with psycopg, for the access to PostgreSQL databases
+_awx_job_template_execution_environment_defaults:
+  description: ansible-core with psycopg, for managing PostgreSQL access
   organization: "{{ awx_job_template_organization }}"
 
-_awx_job_template_own_inventory:
+_awx_job_template_inventory_defaults:
   name: "{{ awx_job_template_name }}"
-  description: Where the access to PostgreSQL databases is reconciled from, which is the execution environment
+  description: Hosts for managing PostgreSQL access from the execution environment
   organization: "{{ awx_job_template_organization }}"
   kind: ""
 
-# The credential's variables reach only what runs in the execution environment.
+# Hosts are local, because the credential's environment variables exist only in the execution environment.
 _awx_job_template_host_variables:
   ansible_connection: local
   ansible_python_interpreter: !unsafe "{{ ansible_playbook_python }}"
 
-# What a launch may not change: no variables, no other login, no tags that leave a check out.
+# Disable all prompts, so that a launch cannot override variables, switch credentials or skip tasks.
 _awx_job_template_no_prompts:
   ask_inventory_on_launch: false
   ask_labels_on_launch: false
@@ -134,64 +134,64 @@ _awx_job_template_no_job_prompts:
   ask_timeout_on_launch: false
   ask_verbosity_on_launch: false
 
-_awx_job_template_own_both:
+_awx_job_template_job_defaults:
   organization: "{{ awx_job_template_organization }}"
-  inventory: "{{ _awx_job_template_made_inventory.id | default(_awx_job_template_inventory.name) | string }}"
+  inventory: "{{ _awx_job_template_inventory_result.id | default(_awx_job_template_inventory.name) | string }}"
   # With update_project, the module returns the ID of the update.
   project: >-
     {{ _awx_job_template_project.name if _awx_job_template_project.update_project | default(false)
-       else _awx_job_template_made_project.id | default(_awx_job_template_project.name) | string }}
+       else _awx_job_template_project_result.id | default(_awx_job_template_project.name) | string }}
   playbook: "{{ awx_job_template_playbook }}"
   credentials: >-
-    {{ [_awx_job_template_made_login.id | default(awx_job_template_credential) | string]
+    {{ [_awx_job_template_credential_result.id | default(awx_job_template_credential) | string]
        + awx_job_template_extra_credentials }}
   limit: "{{ awx_job_template_limit }}"
   labels: "{{ awx_job_template_labels }}"
   diff_mode: true
-  # The module's result of an earlier job would be taken for a fact.
+  # With a fact cache, a job could mistake an earlier job's result for its own.
   use_fact_cache: false
   allow_simultaneous: false
   become_enabled: false
   job_slice_count: 1
   survey_enabled: false
 
-# Without an environment of one's own AWX takes the organization's.
+# If no execution environment is set, AWX uses the organization's default.
 _awx_job_template_environment_reference: >-
-  {{ {'execution_environment': _awx_job_template_made_environment.id
+  {{ {'execution_environment': _awx_job_template_environment_result.id
       | default(_awx_job_template_execution_environment.name) | string}
      if awx_job_template_execution_environment else {} }}
 
-_awx_job_template_both: >-
-  {{ _awx_job_template_own_both | combine(_awx_job_template_no_prompts, _awx_job_template_no_job_prompts,
+_awx_job_template_job_options: >-
+  {{ _awx_job_template_job_defaults | combine(_awx_job_template_no_prompts, _awx_job_template_no_job_prompts,
      _awx_job_template_environment_reference) }}
 
-# An empty plan approves nothing. In the workflow, the artifact of the plan's job replaces it.
+# An empty pg_access_plan approves nothing. In the workflow, the plan job's artifact overrides it.
 _awx_job_template_extra_vars: >-
   {{ {'pg_access_plan': {}}
      | combine({'database': awx_job_template_databases | first} if awx_job_template_databases else {},
                awx_job_template_extra_vars) }}
 
-_awx_job_template_own_plan:
+_awx_job_template_plan_defaults:
   name: "{{ awx_job_template_name }}: plan"
-  description: Shows what would change, and changes nothing
+  description: Shows the plan without applying it
   job_type: check
   extra_vars: "{{ _awx_job_template_extra_vars }}"
 
-_awx_job_template_own_apply:
+_awx_job_template_apply_defaults:
   name: "{{ awx_job_template_name }}: apply"
-  description: Applies the approved plan, and no other
+  description: Applies the approved plan, and fails if it is stale
   job_type: run
   extra_vars: "{{ _awx_job_template_extra_vars }}"
 
-_awx_job_template_own_workflow:
+_awx_job_template_workflow_defaults:
   name: "{{ awx_job_template_name }}"
-  description: Asks for an approval only if something has to change, and then applies exactly the approved plan
+  description: Requests approval if there are changes, and then applies the approved plan
   organization: "{{ awx_job_template_organization }}"
   allow_simultaneous: false
   labels: "{{ awx_job_template_labels }}"
   survey_enabled: "{{ awx_job_template_databases | length > 0 }}"
 
-# Not required, so that schedules and the API need no answer.
+# The question is optional, so that schedules and API launches can omit it.
 _awx_job_template_survey:
   name: ""
   description: ""
@@ -204,40 +204,40 @@ _awx_job_template_survey:
       choices: "{{ awx_job_template_databases }}"
       default: "{{ awx_job_template_databases | first | default('') }}"
 
-_awx_job_template_own_approval:
+_awx_job_template_approval_defaults:
   name: "{{ awx_job_template_name }}: approve the plan"
-  description: Read the output of the plan first. Approve it to apply exactly that.
+  description: Review the output of the plan job. Approving applies exactly that plan.
   timeout: 86400
 
-# What the user has put in the place of the role's own values.
+# Defaults merged with the user's overrides
 
 _awx_job_template_execution_environment: >-
-  {{ _awx_job_template_own_execution_environment | combine(awx_job_template_execution_environment) }}
+  {{ _awx_job_template_execution_environment_defaults | combine(awx_job_template_execution_environment) }}
 _awx_job_template_credential_type: >-
-  {{ _awx_job_template_own_credential_type | combine(awx_job_template_credential_type, recursive=true) }}
-_awx_job_template_project: "{{ _awx_job_template_own_project | combine(awx_job_template_project) }}"
-_awx_job_template_inventory: "{{ _awx_job_template_own_inventory | combine(awx_job_template_inventory) }}"
+  {{ _awx_job_template_credential_type_defaults | combine(awx_job_template_credential_type, recursive=true) }}
+_awx_job_template_project: "{{ _awx_job_template_project_defaults | combine(awx_job_template_project) }}"
+_awx_job_template_inventory: "{{ _awx_job_template_inventory_defaults | combine(awx_job_template_inventory) }}"
 _awx_job_template_plan: >-
-  {{ _awx_job_template_both | combine(_awx_job_template_own_plan) | combine(awx_job_template_plan, recursive=true) }}
+  {{ _awx_job_template_job_options | combine(_awx_job_template_plan_defaults) | combine(awx_job_template_plan, recursive=true) }}
 _awx_job_template_apply: >-
-  {{ _awx_job_template_both | combine(_awx_job_template_own_apply) | combine(awx_job_template_apply, recursive=true) }}
+  {{ _awx_job_template_job_options | combine(_awx_job_template_apply_defaults) | combine(awx_job_template_apply, recursive=true) }}
 _awx_job_template_workflow: >-
-  {{ _awx_job_template_own_workflow | combine(_awx_job_template_no_prompts)
+  {{ _awx_job_template_workflow_defaults | combine(_awx_job_template_no_prompts)
      | combine({'survey_spec': _awx_job_template_survey} if awx_job_template_databases else {})
      | combine(awx_job_template_workflow, recursive=true) }}
 
 _awx_job_template_nodes:
   - identifier: try
-    unified_job_template: "{{ _awx_job_template_made_apply.id | default(_awx_job_template_apply.name) | string }}"
+    unified_job_template: "{{ _awx_job_template_apply_result.id | default(_awx_job_template_apply.name) | string }}"
   - identifier: plan
-    unified_job_template: "{{ _awx_job_template_made_plan.id | default(_awx_job_template_plan.name) | string }}"
+    unified_job_template: "{{ _awx_job_template_plan_result.id | default(_awx_job_template_plan.name) | string }}"
   - identifier: approve
-    approval_node: "{{ _awx_job_template_own_approval | combine(awx_job_template_approval) }}"
+    approval_node: "{{ _awx_job_template_approval_defaults | combine(awx_job_template_approval) }}"
   - identifier: apply
-    unified_job_template: "{{ _awx_job_template_made_apply.id | default(_awx_job_template_apply.name) | string }}"
+    unified_job_template: "{{ _awx_job_template_apply_result.id | default(_awx_job_template_apply.name) | string }}"
 
-# The first step succeeds if nothing has to change. Only the approval leads to the last one, so the links that must not be
-# there are listed as well.
+# The try node succeeds if no change needs approval. The empty lists remove manually added links, so that the approval
+# remains the only path to the apply node.
 _awx_job_template_links:
   - identifier: try
     success_nodes: []
@@ -252,80 +252,122 @@ _awx_job_template_links:
     always_nodes: []
     failure_nodes: []
 
-# Lent access.
+# Temporary access
 
-_awx_job_template_loan_survey: >-
-  {{ [{'question_name': 'Group', 'question_description': '', 'variable': 'group', 'type': 'multiplechoice',
-       'required': true, 'choices': awx_job_template_lend.groups, 'default': awx_job_template_lend.groups | first},
-      {'question_name': 'Hours', 'question_description': '', 'variable': 'hours', 'type': 'integer', 'required': true,
-       'min': 1, 'max': 8760, 'default': 1},
-      {'question_name': 'Reason', 'question_description': '', 'variable': 'reason', 'type': 'text', 'required': true,
-       'min': 1, 'max': 1000, 'default': ''}]
-     + (_awx_job_template_survey.spec if awx_job_template_databases else []) }}
-_awx_job_template_loan_templates:
-  - name: check a loan
-    description: Shows what a person could do, and changes nothing
-    playbook: lend.yml
+_awx_job_template_group_question:
+  question_name: Group
+  question_description: ""
+  variable: group
+  type: multiplechoice
+  required: true
+  choices: "{{ awx_job_template_temporary_access.groups }}"
+  default: "{{ awx_job_template_temporary_access.groups | first }}"
+
+_awx_job_template_member_question:
+  question_name: Member
+  question_description: The login whose temporary membership is revoked
+  variable: member
+  type: text
+  required: true
+  min: 1
+  max: 63
+  default: ""
+
+_awx_job_template_request_questions:
+  - "{{ _awx_job_template_group_question }}"
+  - question_name: Duration
+    question_description: With its unit, for example 2h
+    variable: duration
+    type: text
+    required: true
+    min: 2
+    max: 7
+    default: 1h
+  - question_name: Reason
+    question_description: For example, a ticket number
+    variable: reason
+    type: text
+    required: true
+    min: 1
+    max: 1000
+    default: ""
+
+_awx_job_template_expiry_project_name: "{{ awx_job_template_name }}: expiry playbook"
+
+_awx_job_template_access_templates:
+  - name: preview access
+    description: Shows the privileges that the requester would gain, without granting them
+    playbook: grant_temporary_access.yml
     job_type: check
     survey: []
-  - name: lend after an approval
-    description: Lends a group, if another person has approved it
-    playbook: lend.yml
+  - name: grant access
+    description: Grants a temporary membership that another user has approved
+    playbook: grant_temporary_access.yml
     job_type: run
     survey: []
-  - name: give back
-    description: Ends a loan of the person who launches it
-    playbook: take_back.yml
-    job_type: run
-    survey: ["{{ _awx_job_template_loan_survey | first }}"]
-  - name: take back
-    description: Ends a loan of another person
-    playbook: take_back.yml
+  - name: revoke my access
+    description: Revokes a temporary membership of the user who launches the job
+    playbook: revoke_temporary_access.yml
     job_type: run
     survey:
-      - "{{ _awx_job_template_loan_survey | first }}"
-      - {question_name: Login, question_description: "", variable: to, type: text, required: true, min: 1, max: 63, default: ""}
-  # No team can launch it, because AWX skips a schedule if its template has ten jobs that wait.
-  - name: end loans
-    description: Takes back what has ended
-    playbook: take_back.yml
+      - "{{ _awx_job_template_group_question }}"
+  - name: revoke access
+    description: Revokes a temporary membership of any user
+    playbook: revoke_temporary_access.yml
+    job_type: run
+    survey:
+      - "{{ _awx_job_template_group_question }}"
+      - "{{ _awx_job_template_member_question }}"
+  # No team may launch this template, because AWX skips a schedule whose template has ten pending jobs.
+  - name: revoke expired access
+    description: Revokes access whose recorded expiry has passed
+    playbook: revoke_expired.yml
     job_type: run
     survey: []
-    project: "{{ _awx_job_template_made_copy.id | default(_awx_job_template_both.project) | string }}"
-_awx_job_template_loan_job: >-
-  {{ _awx_job_template_both | combine(awx_job_template_apply | dict2items
+    project: "{{ _awx_job_template_expiry_project_result.id | default(_awx_job_template_job_options.project) | string }}"
+
+# The ID of each template by name. It is empty if check mode has not created the template.
+_awx_job_template_access_ids: >-
+  {{ dict(_awx_job_template_access_templates_result.results | map(attribute='item.name')
+          | zip(_awx_job_template_access_templates_result.results | map(attribute='id', default=''))) }}
+
+_awx_job_template_access_job_options: >-
+  {{ _awx_job_template_job_options | combine(awx_job_template_apply | dict2items
      | selectattr('key', 'in', ['instance_groups', 'timeout', 'notification_templates_error']) | items2dict) }}
-_awx_job_template_loan_workflow: >-
+_awx_job_template_request_options: >-
   {{ _awx_job_template_no_prompts
      | combine(awx_job_template_workflow | dict2items | selectattr('key', 'match', 'notification_') | items2dict) }}
-_awx_job_template_syncs: "{{ _awx_job_template_has_project | bool and _awx_job_template_project.scm_type != 'manual' }}"
-_awx_job_template_lacks_loan: >-
-  {{ _awx_job_template_made_loans.results | default([{}]) | selectattr('id', 'undefined') | length > 0 }}
+_awx_job_template_syncs_project: >-
+  {{ _awx_job_template_manages_project | bool and _awx_job_template_project.scm_type != 'manual' }}
+_awx_job_template_missing_access_template: >-
+  {{ _awx_job_template_access_templates_result.results | default([{}]) | selectattr('id', 'undefined') | length > 0 }}
 
-# Where only a name is given, the object is somebody else's and has to be there.
-_awx_job_template_has_project: "{{ awx_job_template_project.keys() | difference(['name']) | length > 0 }}"
-_awx_job_template_has_environment: >-
+# Conditions
+
+# An object that is given only by name is managed elsewhere and must already exist.
+_awx_job_template_manages_project: "{{ awx_job_template_project.keys() | difference(['name']) | length > 0 }}"
+_awx_job_template_manages_environment: >-
   {{ awx_job_template_execution_environment.keys() | difference(['name']) | length > 0 }}
-_awx_job_template_has_inputs: "{{ awx_job_template_credential_inputs | default(none) is not none }}"
+_awx_job_template_manages_credential: "{{ awx_job_template_credential_inputs | default(none) is not none }}"
 
-# In check mode what is not there yet gets no ID, and nothing that refers to it can be looked at.
-_awx_job_template_lacks_type: "{{ _awx_job_template_made_type.id is not defined }}"
-_awx_job_template_lacks_inventory: "{{ _awx_job_template_made_inventory.id is not defined }}"
-_awx_job_template_lacks_label: >-
-  {{ _awx_job_template_made_labels.results | default([]) | selectattr('id', 'undefined') | length > 0 }}
-_awx_job_template_lacks_part: >-
-  {{ _awx_job_template_lacks_type or _awx_job_template_lacks_inventory or _awx_job_template_lacks_label
-     or (_awx_job_template_has_project and _awx_job_template_made_project.id is not defined)
-     or (_awx_job_template_has_environment and _awx_job_template_made_environment.id is not defined)
-     or (_awx_job_template_has_inputs and _awx_job_template_made_login.id is not defined) }}
-_awx_job_template_lacks_template: >-
-  {{ _awx_job_template_made_plan.id is not defined or _awx_job_template_made_apply.id is not defined
-     or _awx_job_template_made_workflow.id is not defined }}
-_awx_job_template_lacks_node: >-
-  {{ _awx_job_template_lacks_template
-     or _awx_job_template_made_nodes.results | selectattr('id', 'undefined') | length > 0 }}
+# In check mode, a new object has no ID, so the objects that refer to it cannot be compared.
+_awx_job_template_missing_credential_type: "{{ _awx_job_template_credential_type_result.id is not defined }}"
+_awx_job_template_missing_inventory: "{{ _awx_job_template_inventory_result.id is not defined }}"
+_awx_job_template_missing_label: >-
+  {{ _awx_job_template_labels_result.results | default([]) | selectattr('id', 'undefined') | length > 0 }}
+_awx_job_template_missing_dependency: >-
+  {{ _awx_job_template_missing_credential_type or _awx_job_template_missing_inventory or _awx_job_template_missing_label
+     or (_awx_job_template_manages_project and _awx_job_template_project_result.id is not defined)
+     or (_awx_job_template_manages_environment and _awx_job_template_environment_result.id is not defined)
+     or (_awx_job_template_manages_credential and _awx_job_template_credential_result.id is not defined) }}
+_awx_job_template_missing_template: >-
+  {{ _awx_job_template_plan_result.id is not defined or _awx_job_template_apply_result.id is not defined
+     or _awx_job_template_workflow_result.id is not defined }}
+_awx_job_template_missing_node: >-
+  {{ _awx_job_template_missing_template
+     or _awx_job_template_nodes_result.results | selectattr('id', 'undefined') | length > 0 }}
 
-# Mistakes that AWX would accept without a word.
+# Configuration errors that AWX would silently accept.
 _awx_job_template_problems: >-
   {{ {'organization': awx_job_template_organization,
       'name': awx_job_template_name,
@@ -341,5 +383,5 @@ _awx_job_template_problems: >-
       'plan': awx_job_template_plan,
       'apply': awx_job_template_apply,
       'workflow': awx_job_template_workflow}
-     | pg_access.reconcile.awx_problems(_awx_job_template_credential_type,
-                                        query('ansible.builtin.varnames', '^awx_job_template_')) }}
+     | pg_access.reconcile._awx_problems(_awx_job_template_credential_type,
+                                         query('ansible.builtin.varnames', '^awx_job_template_')) }}

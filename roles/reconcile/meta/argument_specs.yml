@@ -7,146 +7,146 @@ argument_specs:
     author:
       - The pg_access.reconcile authors (!UNKNOWN)
     description:
-      - Runs the task P(pg_access.reconcile.pg_role_reconcile#module), which documents the options.
-      - Its result is in C(reconcile_result).
+      - Calls P(pg_access.reconcile.pg_role_reconcile#module). See that module for the options.
+      - The result is registered as C(reconcile_result).
     options:
       reconcile_manifest:
         type: raw
         description:
-          - The option C(manifest) of the task.
+          - The C(manifest) option of the module.
       reconcile_databases:
         type: raw
         description:
-          - The option C(databases) of the task.
+          - The C(databases) option of the module.
       reconcile_mode:
         type: raw
         description:
-          - The option C(reconciliation_mode) of the task.
+          - The C(reconciliation_mode) option of the module.
       reconcile_adopt_schema_owners:
         type: raw
         description:
-          - The option C(adopt_schema_owners) of the task.
+          - The C(adopt_schema_owners) option of the module.
       reconcile_plan:
         type: raw
         description:
-          - The option C(plan) of the task.
+          - The C(plan) option of the module.
       reconcile_output_dir:
         type: raw
         description:
-          - The option C(output_dir) of the task.
+          - The C(output_dir) option of the module.
       reconcile_note_usage:
         type: raw
         description:
-          - The option C(note_usage) of the task.
+          - The C(note_usage) option of the module.
       reconcile_standbys:
         type: raw
         description:
-          - The option C(standbys) of the task.
+          - The C(standbys) option of the module.
       reconcile_lend:
         type: raw
         description:
-          - The option C(lend) of the task.
+          - The C(lend) option of the module.
       reconcile_state_db:
         type: raw
         description:
-          - The option C(state_db) of the task.
+          - The C(state_db) option of the module.
       reconcile_state_owner:
         type: raw
         description:
-          - The option C(state_owner) of the task.
+          - The C(state_owner) option of the module.
       reconcile_passwords:
         type: raw
         description:
-          - The option C(passwords) of the task.
+          - The C(passwords) option of the module.
       reconcile_update_password:
         type: raw
         description:
-          - The option C(update_password) of the task.
+          - The C(update_password) option of the module.
       reconcile_fingerprint_key:
         type: raw
         description:
-          - The option C(fingerprint_key) of the task.
+          - The C(fingerprint_key) option of the module.
       reconcile_allow_cleartext:
         type: raw
         description:
-          - The option C(allow_cleartext) of the task.
+          - The C(allow_cleartext) option of the module.
       reconcile_max_revokes:
         type: raw
         description:
-          - The option C(max_revokes) of the task.
+          - The C(max_revokes) option of the module.
       reconcile_max_member_removals:
         type: raw
         description:
-          - The option C(max_member_removals) of the task.
+          - The C(max_member_removals) option of the module.
       reconcile_expected_system_identifier:
         type: raw
         description:
-          - The option C(expected_system_identifier) of the task.
+          - The C(expected_system_identifier) option of the module.
       reconcile_trial_apply:
         type: raw
         description:
-          - The option C(trial_apply) of the task.
+          - The C(trial_apply) option of the module.
       reconcile_lock_timeout:
         type: raw
         description:
-          - The option C(lock_timeout) of the task.
+          - The C(lock_timeout) option of the module.
       reconcile_statement_timeout:
         type: raw
         description:
-          - The option C(statement_timeout) of the task.
+          - The C(statement_timeout) option of the module.
       reconcile_explain:
         type: raw
         description:
-          - The option C(explain) of the task.
+          - The C(explain) option of the module.
       reconcile_facts:
         type: raw
         description:
-          - The option C(facts) of the task.
+          - The C(facts) option of the module.
       reconcile_login_host:
         type: raw
         description:
-          - The option C(login_host) of the task.
+          - The C(login_host) option of the module.
       reconcile_login_port:
         type: raw
         description:
-          - The option C(login_port) of the task.
+          - The C(login_port) option of the module.
       reconcile_login_user:
         type: raw
         description:
-          - The option C(login_user) of the task.
+          - The C(login_user) option of the module.
       reconcile_login_password:
         type: raw
         description:
-          - The option C(login_password) of the task.
+          - The C(login_password) option of the module.
       reconcile_login_db:
         type: raw
         description:
-          - The option C(login_db) of the task.
+          - The C(login_db) option of the module.
       reconcile_login_unix_socket:
         type: raw
         description:
-          - The option C(login_unix_socket) of the task.
+          - The C(login_unix_socket) option of the module.
       reconcile_ssl_mode:
         type: raw
         description:
-          - The option C(ssl_mode) of the task.
+          - The C(ssl_mode) option of the module.
       reconcile_ca_cert:
         type: raw
         description:
-          - The option C(ca_cert) of the task.
+          - The C(ca_cert) option of the module.
       reconcile_ssl_cert:
         type: raw
         description:
-          - The option C(ssl_cert) of the task.
+          - The C(ssl_cert) option of the module.
       reconcile_ssl_key:
         type: raw
         description:
-          - The option C(ssl_key) of the task.
+          - The C(ssl_key) option of the module.
       reconcile_connect_params:
         type: raw
         description:
-          - The option C(connect_params) of the task.
+          - The C(connect_params) option of the module.
       reconcile_session_role:
         type: raw
         description:
-          - The option C(session_role) of the task.
+          - The C(session_role) option of the module.

@@ -187,7 +187,7 @@ def test_unmanaged_schemas_are_explained_too(inventory: Database) -> None:
     entry = find_entry(result, "app", "table", "t", privilege="SELECT")
     assert (entry["object"]["schema"], entry["status"], entry["entry"]) == (
         "other",
-        "skipped_changes",
+        "skipped",
         "unmanaged_privilege",
     )
     assert find_entry(result, "app", "table", "t", privilege="UPDATE")["object"]["columns"] == ["a", "b"]

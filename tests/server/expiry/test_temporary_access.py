@@ -556,12 +556,14 @@ def test_group_that_could_lock_the_notes_for_good_is_not_lent(server: Cluster, r
         assert "pg_write_all_data can lock the state store" in lend(db).text
 
 
-def test_commands_of_the_page_lend_and_take_back(shop: Database, tmp_path: Path) -> None:
+def test_documented_commands_grant_and_revoke(shop: Database, tmp_path: Path) -> None:
     """The name of the manifest says which database it is about."""
     (tmp_path / f"{shop.name}.yml").write_text(MANIFEST, encoding="utf-8")
-    command = next(fence.text for fence in read_fences("temporary-access.md") if "reconcile.lend " in fence.text)
+    command = next(
+        fence.text for fence in read_fences("temporary-access.md") if "reconcile.grant_temporary_access " in fence.text
+    )
     words = command.replace("\\", "").replace("access/shop", str(tmp_path / shop.name)).split()[2:]
-    for playbook, lent in ((words[0], True), ("pg_access.reconcile.take_back", False)):
+    for playbook, granted in ((words[0], True), ("pg_access.reconcile.revoke_temporary_access", False)):
         played = play(shop, tmp_path, playbook, *words[1:], "-e", f"state_db={shop.name}")
         assert played.status == 0, played.output
-        assert may_update(shop) is lent
+        assert may_update(shop) is granted

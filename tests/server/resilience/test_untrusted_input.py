@@ -57,7 +57,7 @@ def test_worker_imports_nothing_from_the_playbook_directory(
     assert "changed=1" in run.stdout, run.stdout + run.stderr
 
 
-@pytest.mark.parametrize("playbook", ["site.yml", "pg_access.reconcile.check_guarantees"])
+@pytest.mark.parametrize("playbook", ["site.yml", "pg_access.reconcile.check_assertions"])
 def test_project_may_be_a_symlink_but_its_manifests_may_not_escape(db: Database, tmp_path: Path, playbook: str) -> None:
     files = {"private/vars.yml": PRIVATE, "access/app.yml": "roles: [{name: app}]"}
     write_project(tmp_path / "release", files, {TASK: {"login_db": db.name, "manifest": "{{ manifest }}"}})
@@ -86,7 +86,7 @@ def test_duplicate_uid_does_not_block_offboarding(db: Database, tmp_path: Path) 
     def sync(uids: dict[str, str]) -> dict[str, Any]:
         users = [{"dn": f"cn={name}", "uid": uid} for name, uid in uids.items()]
         group = {"dn": "cn=dba", "cn": "dba", "member": [user["dn"] for user in users]}
-        manifest = "{{ entries | pg_access.reconcile.ldap_people({'dba': 'admins'}, 'staff') }}"
+        manifest = "{{ entries | pg_access.reconcile.ldap_manifest({'dba': 'admins'}, 'staff') }}"
         return {TASK: {"login_db": db.name, "manifest": manifest}, "vars": {"entries": [*users, group]}}
 
     db.sql("CREATE ROLE admins")

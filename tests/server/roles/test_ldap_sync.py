@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run the playbook for people from a directory against an LDAP server with 5,000 people in 200 nested groups."""
+"""Run the ldap_sync playbook against an LDAP server with 5,000 users in 200 nested groups."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ def directory() -> Iterator[slapd.Directory]:
 def play(db: Database, directory: slapd.Directory, folder: Path, *words: str) -> str:
     """Run the playbook, and return its output."""
     page = (CHECKOUT / "docs" / "temporary-access.md").read_text(encoding="utf-8")
-    shown = re.search(r"^```yaml\n(# people.yml\n.*?)^```", page, re.M | re.S)
+    shown = re.search(r"^```yaml\n(# ldap.yml\n.*?)^```", page, re.M | re.S)
     assert shown
     variables = {
         **yaml.safe_load(shown[1]),
@@ -112,7 +112,7 @@ def play(db: Database, directory: slapd.Directory, folder: Path, *words: str) ->
         "PGUSER": "postgres",
     }
     program = str(Path(sys.executable).with_name("ansible-playbook"))
-    command = [program, "pg_access.reconcile.ldap_people", "-e", json.dumps(variables), *words]
+    command = [program, "pg_access.reconcile.ldap_sync", "-e", json.dumps(variables), *words]
     done = subprocess.run(command, env=environment, cwd=folder, capture_output=True, text=True, check=False)
     return done.stdout + done.stderr
 
@@ -141,7 +141,7 @@ def test_people_of_a_company(db: Database, directory: slapd.Directory, tmp_path:
     # Answers that must take nothing away: none, a part, and an error.
     full = company.people
     for people, limit, message in (
-        ([], "unlimited", "there are no people in the directory's answer"),
+        ([], "unlimited", "search results contain no active users"),
         (full[::2], "unlimited", "staff would lose"),
         (full, "1000", "Size limit exceeded"),
     ):

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run the collection's playbooks by name, without a playbook or inventory of one's own."""
+"""Run the collection's playbooks by name, without a project or an inventory."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def main() -> None:
         sandbox.environment["PWD"] = str(sandbox.folder)
         check_who_can(sandbox)
         check_export(sandbox)
-        check_guarantees(sandbox)
+        check_assertions(sandbox)
 
 
 def play(sandbox: Sandbox, name: str, *words: str, check: bool = True) -> Run:
@@ -51,7 +51,7 @@ def check_who_can(sandbox: Sandbox) -> None:
 
 
 def check_export(sandbox: Sandbox) -> None:
-    """The export has the current state, and is written once."""
+    """The export describes the database, and a second run changes nothing."""
     target = sandbox.path("exported-shop.yml")
     assert [count_changes(play(sandbox, "export")) for _time in range(2)] == [1, 0]
     assert target.stat().st_mode & 0o777 == 0o600
@@ -59,20 +59,20 @@ def check_export(sandbox: Sandbox) -> None:
     assert [role["name"] for role in manifest["roles"]] == ["app", "pgloader_pg"], manifest
 
 
-def check_guarantees(sandbox: Sandbox) -> None:
-    """A merge request is judged without a server."""
+def check_assertions(sandbox: Sandbox) -> None:
+    """Assertions are evaluated without a server."""
     grant = "grants: [{role: etl, privileges: UPDATE, object: {type: table, schema: shop, name: orders}}]\n"
-    guarantee = "assertions: [{only: web, may: write, object: {schema: shop}}]\n"
+    assertion = "assertions: [{only: web, may: write, object: {schema: shop}}]\n"
     manifest = sandbox.write(
-        "shop.yml", "roles: [{name: etl, login: true}, {name: web, login: true}]\n" + grant + guarantee
+        "shop.yml", "roles: [{name: etl, login: true}, {name: web, login: true}]\n" + grant + assertion
     )
     words = ["-e", f"manifest={manifest}"]
-    broken = sandbox.play(Path(f"{NAME}.check_guarantees"), *words, check=False)
-    assert broken.status != 0 and "has UPDATE on shop.orders, see shop.yml: grants[0] (line 2)" in broken.output, (
-        broken.output
+    failed = sandbox.play(Path(f"{NAME}.check_assertions"), *words, check=False)
+    assert failed.status != 0 and "has UPDATE on shop.orders, see shop.yml: grants[0] (line 2)" in failed.output, (
+        failed.output
     )
-    sandbox.write("shop.yml", grant.replace("etl", "web") + guarantee)
-    assert "All assertions are true (1)." in sandbox.play(Path(f"{NAME}.check_guarantees"), *words).output
+    sandbox.write("shop.yml", grant.replace("etl", "web") + assertion)
+    assert "All assertions passed (1)." in sandbox.play(Path(f"{NAME}.check_assertions"), *words).output
 
 
 if __name__ == "__main__":

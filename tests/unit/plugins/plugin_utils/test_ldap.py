@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check what answers of directories mean."""
+"""Test the conversion of LDAP search results to a manifest."""
 
 from __future__ import annotations
 
@@ -10,11 +10,15 @@ from typing import Any
 from unittest import mock
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils.ldap import BadAnswer, make_manifest, normalize
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._ldap import (
+    InvalidSearchResults,
+    build_manifest,
+    normalize_dn,
+)
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
 
 
-def person(login: str, **more: Any) -> dict[str, Any]:
+def user(login: str, **more: Any) -> dict[str, Any]:
     return {"dn": f"cn={login},ou=people", "objectClass": ["top", "person"], "cn": login, "uid": login, **more}
 
 
@@ -24,7 +28,7 @@ def group(name: str, *members: str, **more: Any) -> dict[str, Any]:
 
 
 def list_editors(*entries: dict[str, Any], name: str = "editors") -> list[Any]:
-    manifest = make_manifest(list(entries), {name: "shop_editor"}, "staff")
+    manifest = build_manifest(list(entries), {name: "shop_editor"}, "staff")
     assert manifest["memberships"][0]["members"] == manifest["memberships"][1]["members"]
     read(manifest)
     members: list[Any] = manifest["memberships"][0]["members"]
@@ -32,9 +36,9 @@ def list_editors(*entries: dict[str, Any], name: str = "editors") -> list[Any]:
 
 
 def test_manifest_has_logins_and_groups() -> None:
-    entries = [person("alice"), person("bob"), person("carol"), group("editors", "cn=alice,ou=people")]
+    entries = [user("alice"), user("bob"), user("carol"), group("editors", "cn=alice,ou=people")]
     entries.append(group("readers", "cn=alice,ou=people", "cn=bob,ou=people"))
-    assert make_manifest(entries, {"editors": "shop_editor", "readers": "shop_reader"}, "staff", ignore="Carol") == {
+    assert build_manifest(entries, {"editors": "shop_editor", "readers": "shop_reader"}, "staff", ignore="Carol") == {
         "roles": [{"name": "staff"}],
         "memberships": [
             {
@@ -50,45 +54,45 @@ def test_manifest_has_logins_and_groups() -> None:
     }
 
 
-def test_groups_in_groups_also_in_circles() -> None:
-    entries = [person("alice"), person("bob"), group("editors", "cn=alice,ou=people", "cn=inner,ou=groups")]
+def test_nested_and_cyclic_groups() -> None:
+    entries = [user("alice"), user("bob"), group("editors", "cn=alice,ou=people", "cn=inner,ou=groups")]
     assert list_editors(*entries, group("inner", "cn=editors,ou=groups", "cn=bob,ou=people")) == ["alice", "bob"]
 
 
-def test_groups_of_active_directory() -> None:
-    """Groups have a login name, too, and large ones do not list all members."""
-    alice = {**person("Alice", sAMAccountName="Alice", memberOf="CN=Inner,OU=Groups"), "uid": "other"}
-    gone = person("bob", sAMAccountName="bob", memberOf="CN=Inner,OU=Groups", userAccountControl="514")
-    machine = {**person("db1$", memberOf="CN=Inner,OU=Groups"), "objectClass": ["person", "computer"]}
+def test_active_directory_groups() -> None:
+    """Groups also have a sAMAccountName, and the member lists of large groups are truncated."""
+    alice = {**user("Alice", sAMAccountName="Alice", memberOf="CN=Inner,OU=Groups"), "uid": "other"}
+    gone = user("bob", sAMAccountName="bob", memberOf="CN=Inner,OU=Groups", userAccountControl="514")
+    machine = {**user("db1$", memberOf="CN=Inner,OU=Groups"), "objectClass": ["person", "computer"]}
     inner = {"dn": "CN=Inner,OU=Groups", "objectClass": ["top", "group"], "sAMAccountName": "Inner"}
     outer = {**inner, "dn": "CN=Editors,OU=Groups", "cn": "Editors", "sAMAccountName": "Editors"}
     assert list_editors(alice, gone, machine, {**inner, "memberOf": "CN=Editors,OU=Groups"}, outer) == ["alice"]
-    with pytest.raises(BadAnswer, match="has more members than the directory returns"):
-        list_editors(person("alice"), {**outer, "member;range=0-1499": ["cn=alice,ou=people"]})
+    with pytest.raises(InvalidSearchResults, match=r"member list of group .* is truncated"):
+        list_editors(user("alice"), {**outer, "member;range=0-1499": ["cn=alice,ou=people"]})
 
 
 def test_posix_groups_list_logins() -> None:
     entry = {"dn": "cn=editors,ou=groups", "objectClass": "posixGroup", "cn": "editors", "memberUid": ["Alice", "gone"]}
-    assert list_editors(person("alice"), entry) == ["alice"]
-    people = [person(name, uid=[name, "alice", f"{name}2"]) for name in ("carol", "dave")]
-    assert list_editors(person("alice"), *people, {**entry, "memberUid": ["dave2", "alice"]}) == ["alice"]
-    assert list_editors(person("bob"), *people, {**entry, "memberUid": ["bob", "alice"]}) == ["bob"]
+    assert list_editors(user("alice"), entry) == ["alice"]
+    users = [user(name, uid=[name, "alice", f"{name}2"]) for name in ("carol", "dave")]
+    assert list_editors(user("alice"), *users, {**entry, "memberUid": ["dave2", "alice"]}) == ["alice"]
+    assert list_editors(user("bob"), *users, {**entry, "memberUid": ["bob", "alice"]}) == ["bob"]
 
 
 @pytest.mark.parametrize(
-    ("state", "lasting"),
+    ("state", "active"),
     [
         ({"nsAccountLock": "TRUE"}, {"nsAccountLock": "FALSE"}),
         ({"pwdAccountLockedTime": "000001010000Z"}, {"pwdAccountLockedTime": "20260101000000Z"}),
     ],
 )
-def test_disabled_accounts_are_left_out(state: dict[str, str], lasting: dict[str, str]) -> None:
-    people = person("alice", **state), person("bob", **lasting)
-    assert list_editors(*people, group("editors", "cn=alice,ou=people", "cn=bob,ou=people")) == ["bob"]
+def test_disabled_accounts_are_omitted(state: dict[str, str], active: dict[str, str]) -> None:
+    users = user("alice", **state), user("bob", **active)
+    assert list_editors(*users, group("editors", "cn=alice,ou=people", "cn=bob,ou=people")) == ["bob"]
 
 
 @pytest.mark.parametrize(
-    ("state", "lasting"),
+    ("state", "active"),
     [
         ({"accountExpires": "132539328000000000"}, {"accountExpires": "9223372036854775807"}),
         ({"accountExpires": "132539328000000000"}, {"accountExpires": "0"}),
@@ -96,39 +100,39 @@ def test_disabled_accounts_are_left_out(state: dict[str, str], lasting: dict[str
         ({"krbPrincipalExpiration": "20210101000000Z"}, {"krbPrincipalExpiration": "99990101000000.0Z"}),
     ],
 )
-def test_accounts_that_expire_have_an_end(state: dict[str, str], lasting: dict[str, str]) -> None:
+def test_account_expiry_becomes_until(state: dict[str, str], active: dict[str, str]) -> None:
     editors = group("editors", "cn=alice,ou=people", "cn=bob,ou=people")
-    entries = person("alice", **state), person("bob", **lasting), editors
-    # A day after the end, if the clock is right.
+    entries = user("alice", **state), user("bob", **active), editors
+    # One day after the expiry, which is within the clock tolerance.
     with mock.patch("time.time", return_value=18629 * 86_400):
         assert list_editors(*entries) == [{"name": "alice", "until": "2021-01-01T00:00:00+00:00"}, "bob"]
-    assert list_editors(*entries, person("another", uid="alice")) == ["bob"]
+    assert list_editors(*entries, user("another", uid="alice")) == ["bob"]
 
 
 @pytest.mark.parametrize(
     "other", ["CN=Doe\\, Zo\u00eb,OU=People", "cn=doe\\2c zo\\c3\\ab , ou = people", "cn=Doe\\2C  Zo\u00eb,ou=people"]
 )
-def test_spellings_of_a_dn(other: str) -> None:
-    assert normalize(other) == normalize("cn=doe\\, zo\u00eb,ou=people")
-    assert normalize("cn=doe,cn=zo\u00eb,ou=people") != normalize(other)
+def test_equivalent_dns_are_equal(other: str) -> None:
+    assert normalize_dn(other) == normalize_dn("cn=doe\\, zo\u00eb,ou=people")
+    assert normalize_dn("cn=doe,cn=zo\u00eb,ou=people") != normalize_dn(other)
 
 
-def test_dns_that_only_look_alike() -> None:
-    assert normalize(r"cn=a\\,ou=b") != normalize(r"cn=a\,ou=b")
-    assert normalize("cn=Hans Strau\u00df") != normalize("cn=Hans Strauss")
-    assert normalize("cn=al\\5Cice") == normalize("cn=al\\\\ice") != normalize("cn=alice")
+def test_similar_dns_stay_distinct() -> None:
+    assert normalize_dn(r"cn=a\\,ou=b") != normalize_dn(r"cn=a\,ou=b")
+    assert normalize_dn("cn=Hans Strau\u00df") != normalize_dn("cn=Hans Strauss")
+    assert normalize_dn("cn=al\\5Cice") == normalize_dn("cn=al\\\\ice") != normalize_dn("cn=alice")
 
 
 @pytest.mark.parametrize(
     ("entries", "name", "message"),
     [
-        ([], "editors", "there are no people"),
-        ([person("alice"), group("editors", "x")], "editor", "there is no group editor .* Did you mean editors?"),
-        ([person("a"), group("e", "x"), group("e", "x", dn="cn=e,ou=old")], "e", "several groups are called e"),
+        ([], "editors", "no active users"),
+        ([user("alice"), group("editors", "x")], "editor", 'group "editor" is not .* you meant "editors"'),
+        ([user("a"), group("e", "x"), group("e", "x", dn="cn=e,ou=old")], "e", 'group name "e" is ambiguous'),
     ],
 )
-def test_answers_that_are_no_list_of_members(entries: list[Any], name: str, message: str) -> None:
-    with pytest.raises(BadAnswer, match=message):
+def test_incomplete_or_ambiguous_results_are_rejected(entries: list[Any], name: str, message: str) -> None:
+    with pytest.raises(InvalidSearchResults, match=message):
         list_editors(*entries, name=name)
 
 
@@ -139,32 +143,32 @@ BOSS, IVY, BOB = (f"cn={name},ou=people" for name in ("boss", "ivy", "bob"))
 @pytest.mark.parametrize("attribute", ["member", "uniqueMember"])
 def test_member_matches_only_dns(attribute: str, uid: Any) -> None:
     editors = group("editors", **{attribute: [BOSS, "bob"]})
-    assert list_editors(person("boss"), person("ivy", uid=uid), person("bob"), editors) == ["boss"]
+    assert list_editors(user("boss"), user("ivy", uid=uid), user("bob"), editors) == ["boss"]
 
 
 def test_member_of_is_not_redirected_by_a_uid() -> None:
-    boss = person("boss", memberOf="cn=editors,ou=groups")
-    assert list_editors(boss, person("ivy", uid=["ivy", BOSS]), group("editors")) == ["boss"]
+    boss = user("boss", memberOf="cn=editors,ou=groups")
+    assert list_editors(boss, user("ivy", uid=["ivy", BOSS]), group("editors")) == ["boss"]
 
 
 @pytest.mark.parametrize("value", [IVY, "cn=inner,ou=groups", "former_boss"])
 def test_member_uid_matches_only_logins(value: str) -> None:
-    ivy = person("ivy", uid=["ivy", "former_boss"])
+    ivy = user("ivy", uid=["ivy", "former_boss"])
     editors = group("editors", memberUid=["bob", value])
-    assert list_editors(ivy, person("bob"), group("inner", IVY), editors) == ["bob"]
+    assert list_editors(ivy, user("bob"), group("inner", IVY), editors) == ["bob"]
 
 
 @pytest.mark.parametrize("state", [{}, {"nsAccountLock": "TRUE"}, {"shadowExpire": "1"}])
 @pytest.mark.parametrize("members", [{"member": [IVY, BOB]}, {"member": [BOSS, BOB]}, {"memberUid": ["boss", "bob"]}])
 def test_duplicate_login_is_granted_to_neither_user(members: dict[str, Any], state: dict[str, str]) -> None:
-    entries = [person("boss", **state), person("ivy", uid="Boss"), person("bob"), group("editors", **members)]
+    entries = [user("boss", **state), user("ivy", uid="Boss"), user("bob"), group("editors", **members)]
     assert list_editors(*entries) == ["bob"]
     assert list_editors(*reversed(entries)) == ["bob"]
 
 
 def test_overlapping_searches_skip_only_users_whose_entries_disagree() -> None:
-    first = [person("bob"), person("ivy"), person("boss")]
-    second = [person("bob"), person("ivy", uid="other"), person("boss", nsAccountLock="TRUE")]
+    first = [user("bob"), user("ivy"), user("boss")]
+    second = [user("bob"), user("ivy", uid="other"), user("boss", nsAccountLock="TRUE")]
     assert list_editors(*first, *second, group("editors", BOB, IVY, BOSS)) == ["bob"]
 
 
@@ -178,8 +182,8 @@ def test_overlapping_searches_skip_only_users_whose_entries_disagree() -> None:
     ],
 )
 def test_invalid_user_does_not_block_the_others(attributes: dict[str, Any]) -> None:
-    assert list_editors(person("ivy", **attributes), person("bob"), group("editors", IVY, BOB)) == ["bob"]
+    assert list_editors(user("ivy", **attributes), user("bob"), group("editors", IVY, BOB)) == ["bob"]
 
 
 def test_user_entry_cannot_act_as_a_group() -> None:
-    assert list_editors(person("boss", member=IVY), person("ivy"), group("editors", BOSS)) == ["boss"]
+    assert list_editors(user("boss", member=IVY), user("ivy"), group("editors", BOSS)) == ["boss"]

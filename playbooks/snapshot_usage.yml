@@ -1,10 +1,12 @@
 ---
-# ansible-playbook pg_access.reconcile.note_usage -e login_db=shop
-- name: Note which privileges are used
+# Record which privileges were used since the previous snapshot. Requires pg_stat_statements.
+#
+#   ansible-playbook pg_access.reconcile.snapshot_usage -e login_db=shop
+- name: Take a usage snapshot
   hosts: localhost
   gather_facts: false
   tasks:
-    - name: Note which privileges were used since the last run
+    - name: Record privilege usage in the state store
       pg_access.reconcile.pg_role_reconcile:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"

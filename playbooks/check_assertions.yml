@@ -1,0 +1,28 @@
+---
+# Evaluate the assertions of a manifest without connecting to a server, for example in CI.
+#
+#   ansible-playbook pg_access.reconcile.check_assertions -e manifest=access/shop.yml
+- name: Check the assertions of a manifest
+  hosts: localhost
+  connection: local
+  gather_facts: false
+  vars:
+    # Resolve relative paths against the current directory, because the playbook is inside the collection.
+    _cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
+    _manifests: >-
+      {{ [manifest | mandatory('The manifest variable is required. Add -e manifest=FILE.')]
+         | flatten | map('regex_replace', '^(?!/)', _cwd) }}
+    _contents: "{{ lookup('pg_access.reconcile._manifest_files', *_manifests) }}"
+  tasks:
+    - name: Report the limits of an offline check
+      ansible.builtin.debug:
+        msg: Undeclared privileges, table owners, functions, views and foreign keys are not evaluated without a server.
+
+    - name: Evaluate the assertions
+      ansible.builtin.assert:
+        that: _failures | length == 0
+        fail_msg: "{{ _failures }}"
+        success_msg: "All assertions passed ({{ _assertions | length }})."
+      vars:
+        _assertions: "{{ _contents.values() | map('from_yaml') | map(attribute='assertions', default=[]) | flatten }}"
+        _failures: "{{ _contents | pg_access.reconcile.failed_assertions }}"

@@ -1,0 +1,42 @@
+---
+# Grant a login temporary membership in a group, or renew an active one.
+#
+#   ansible-playbook pg_access.reconcile.grant_temporary_access -e manifest=access/shop.yml \
+#     -e group=shop_editor -e member=alice -e duration=2h -e reason=INC-4711
+- name: Grant temporary access
+  hosts: localhost
+  connection: local
+  gather_facts: false
+  vars:
+    # Resolve relative paths against the current directory, because the playbook is inside the collection.
+    _cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
+    _manifests: >-
+      {{ [manifest | mandatory('The manifest variable is required. Add -e manifest=FILE.')]
+         | flatten | map('regex_replace', '^(?!/)', _cwd) }}
+    # Unless the environment selects a database, access/shop.yml implies the database shop.
+    _default_db: >-
+      {{ '' if lookup('ansible.builtin.env', 'PGDATABASE') or lookup('ansible.builtin.env', 'PGSERVICE')
+         else _manifests | first | regex_replace('/$', '') | basename | splitext | first }}
+  tasks:
+    - name: Validate the duration
+      ansible.builtin.assert:
+        that: duration | default('') | string is match('[1-9][0-9]*h$')
+        fail_msg: The duration variable must be a number of hours with its unit. Add -e duration=2h, for example.
+        quiet: true
+
+    - name: Grant the temporary membership
+      pg_access.reconcile.pg_role_reconcile:
+        login_host: "{{ login_host | default(omit) }}"
+        login_port: "{{ login_port | default(omit) }}"
+        login_user: "{{ login_user | default(omit) }}"
+        login_db: "{{ login_db | default(_default_db) }}"
+        state_db: "{{ state_db | default(omit) }}"
+        state_owner: "{{ state_owner | default(omit) }}"
+        manifest: "{{ _manifests }}"
+        lend:
+          group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"
+          to: "{{ member | mandatory('The member variable is required. Add -e member=LOGIN.') }}"
+          hours: "{{ duration | replace('h', '') }}"
+          reason: "{{ reason | default('', true) | string }}"
+          asked_by: "{{ requested_by | default(lookup('ansible.builtin.env', 'USER')) }}"
+          approved_by: "{{ approved_by | default(omit) }}"

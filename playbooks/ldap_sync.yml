@@ -1,0 +1,53 @@
+---
+# Apply a manifest together with the users and group memberships from an LDAP directory.
+# The bind password is read from the LDAP_PASSWORD environment variable.
+#
+#   ansible-playbook pg_access.reconcile.ldap_sync -e @ldap.yml -e manifest=access/shop.yml
+- name: Synchronize PostgreSQL roles with an LDAP directory
+  hosts: localhost
+  connection: local
+  gather_facts: false
+  vars:
+    # Resolve relative paths against the current directory, because the playbook is inside the collection.
+    _cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
+    _manifests: >-
+      {{ [manifest | mandatory('The manifest variable is required. Add -e manifest=FILE.')]
+         | flatten | map('regex_replace', '^(?!/)', _cwd) }}
+  tasks:
+    - name: Search for users and groups
+      community.general.ldap_search:
+        server_uri: "{{ ldap_uri }}"
+        bind_dn: "{{ ldap_bind_dn | default('') }}"
+        bind_pw: "{{ lookup('ansible.builtin.env', 'LDAP_PASSWORD') }}"
+        dn: "{{ ldap_base }}"
+        scope: children
+        # These classes cover Active Directory, FreeIPA and OpenLDAP.
+        filter: >-
+          (|(objectClass=person)(objectClass=group)(objectClass=groupOfNames)(objectClass=groupOfUniqueNames)(objectClass=posixGroup))
+        attrs: [objectClass, cn, uid, sAMAccountName, member, uniqueMember, memberUid, memberOf,
+                userAccountControl, nsAccountLock, pwdAccountLockedTime, accountExpires, shadowExpire, krbPrincipalExpiration]
+        page_size: 500
+        # Active Directory returns referrals to parts of the forest that require another bind.
+        referrals_chasing: disabled
+      vars:
+        # python-ldap is often installed only for the system interpreter.
+        ansible_python_interpreter: "{{ ldap_python | default(ansible_playbook_python) }}"
+      register: _search
+
+    - name: Reconcile roles and privileges
+      pg_access.reconcile.pg_role_reconcile:
+        login_host: "{{ login_host | default(omit) }}"
+        login_port: "{{ login_port | default(omit) }}"
+        login_user: "{{ login_user | default(omit) }}"
+        login_db: "{{ login_db | default(omit) }}"
+        state_db: "{{ state_db | default(omit) }}"
+        state_owner: "{{ state_owner | default(omit) }}"
+        max_member_removals: "{{ max_member_removals | default(omit) }}"
+        output_dir: "{{ output_dir | regex_replace('^(?!/)', _cwd) if output_dir is defined else omit }}"
+        plan: "{{ plan | regex_replace('^(?!/)', _cwd) if plan is defined else omit }}"
+        manifest: "{{ _manifests + [_ldap_manifest] }}"
+      vars:
+        _ldap_manifest: >-
+          {{ _search.results
+             | pg_access.reconcile.ldap_manifest(ldap_groups, ldap_users_group, ignore=ldap_ignore | default([]),
+                                                 terminate_sessions=ldap_terminate_sessions | default(false) | bool) }}

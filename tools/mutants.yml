@@ -865,12 +865,14 @@ planner/plan.py:
     with: and False
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_privileges_that_drop_owned_revokes_are_not_reported_as_kept
 
-export/roles.py:
+export/memberships.py:
   - fault: An export leaves out that a member may not SET ROLE
-    in: _member
+    in: _build_member
     replace: if all(row.set is False for row in rows)
     with: if not rows
     tests: tests/unit/plugins/module_utils/_engine/export/test_export_manifest.py::test_a_member_that_may_not_set_the_role_stays_one
+
+export/roles.py:
   - fault: An export writes a verifier from a role's comment into a file
     in: _SECRET_TEXT
     replace: 'SCRAM-SHA-256\$|'

@@ -22,10 +22,8 @@ def test_missing_schema_is_reported(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA inventory; GRANT USAGE ON SCHEMA inventory TO r; CREATE SCHEMA other")
     db.sql(WEIRD.format(s="inventory"), 'GRANT EXECUTE ON FUNCTION inventory."Weird(Name)"() TO r')
     (text,) = read_warnings(db, tmp_path)
-    assert text.startswith(
-        "schema inventory is not in the manifest: the whole schema, because a manifest cannot hold this: "
-    )
-    assert "r has EXECUTE on function" in text and "Weird(Name)" in text
+    assert text.startswith('schema "inventory" was not exported: a manifest cannot express that ')
+    assert 'role "r" has EXECUTE on function' in text and "Weird(Name)" in text
 
 
 def test_five_of_many_missing_schemas_are_named(db: Database, tmp_path: Path) -> None:
@@ -34,8 +32,8 @@ def test_five_of_many_missing_schemas_are_named(db: Database, tmp_path: Path) ->
         db.sql(f"CREATE SCHEMA s{number}", WEIRD.format(s=f"s{number}"))
         db.sql(f'GRANT EXECUTE ON FUNCTION s{number}."Weird(Name)"() TO r')
     warnings = read_warnings(db, tmp_path)
-    assert [text.split(" ", 2)[1] for text in warnings[:5]] == [f"s{number}" for number in range(5)]
-    assert warnings[5:] == ["2 more schemas are not in the manifest"]
+    assert [text.split(" ", 2)[1] for text in warnings[:5]] == [f'"s{number}"' for number in range(5)]
+    assert warnings[5:] == ["2 more schemas were not exported"]
 
 
 def summarize_omissions(db: Database, tmp_path: Path, **filters: list[str]) -> list[str]:

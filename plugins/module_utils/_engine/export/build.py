@@ -4,221 +4,219 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Write what the catalog has as a manifest.
+"""Build a manifest from the catalog.
 
-Applied where it came from, the manifest changes nothing. What it cannot hold is listed, and is left out in such a way
-that a reconcile leaves it alone as well.
+Applying the manifest to the database that it came from changes nothing. Whatever it cannot express is reported, and is
+omitted in such a manner that reconciliation does not change it either.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
-from typing import Any, Callable
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, NamedTuple
 
-from ..common.names import can_be_named
+from ..common.grouping import group_by
+from ..common.names import can_be_named, describe_object
 from ..common.privileges import is_system_schema
-from ..model.acl import default_acl
 from ..model.policy import Policy
 from ..model.records import Records
-from ..model.snapshot import DefaultAcl, Snapshot
+from ..model.snapshot import DefaultAcl, Schema, Snapshot
 from ..planner.diff.privileges.future_objects import Creators
-from ..result.grant_entries import MANIFEST_TYPES
-from .defaults import SchemaDefaults, default_entries
-from .grants import Grants, Said
-from .model import ExportedManifest, Skipped
-from .names import Roles, matches, role_name
-from .options import Selection
+from ..result.grant_entries import MANIFEST_TYPES, GrantEntries
+from .defaults import DefaultPrivilegeExporter, SchemaDefaults
+from .grants import GrantExporter
+from .memberships import export_memberships
+from .model import ExportedManifest, Omission, Selection
 from .queries import Extras
-from .roles import Attributes, membership_entries, unread_records
+from .role_filter import RoleFilter
+from .roles import RoleExporter, report_unreadable_fingerprints
+
+
+class _SchemaOptions(NamedTuple):
+    """The keys of a ``schemas`` entry other than the name. Schemas with equal options share an entry."""
+
+    owner: str | None
+    creators: tuple[str, ...] | None
 
 
 def build_manifest(
-    state: Snapshot, extras: Extras, choice: Selection, leaks: Callable[[str], bool], records: Records
+    state: Snapshot, extras: Extras, selection: Selection, leaks: Callable[[str], bool], records: Records
 ) -> ExportedManifest:
-    """The manifest of a state, what it does not hold, and what exists. ``leaks``: whether a text holds a secret."""
-    return _Export(state, extras, choice, leaks, records).flat()
+    """Return the manifest for a database, and everything that it omits.
+
+    Args:
+        state: The catalog, including the objects of all schemas.
+        extras: The additional catalog data.
+        selection: The schemas and roles to export.
+        leaks: Returns whether a string contains one of the task's secrets.
+        records: The contents of the state store.
+    """
+    return _ManifestBuilder(state, extras, selection).build(leaks, records)
 
 
-class _Export:
-    def __init__(
-        self, state: Snapshot, extras: Extras, choice: Selection, leaks: Callable[[str], bool], records: Records
-    ) -> None:
+def count_entries(manifest: Mapping[str, Any]) -> dict[str, int]:
+    """Return the number of roles, memberships, schemas, grants and default privileges in an exported manifest."""
+    counts = dict.fromkeys(("roles", "external_roles", "memberships", "schemas", "grants", "default_privileges"), 0)
+    for role in manifest.get("roles", ()):
+        section = "external_roles" if role.get("external") else "roles"
+        counts[section] += 1
+    for entry in manifest.get("memberships", ()):
+        counts["memberships"] += _count_names(entry["role"]) * len(entry["members"])
+    for entry in manifest.get("schemas", ()):
+        counts["schemas"] += _count_names(entry["name"])
+    counts["grants"] = len(manifest.get("grants", ()))
+    for entry in manifest.get("default_privileges", ()):
+        counts["default_privileges"] += len(entry["grant"])
+    return counts
+
+
+class _ManifestBuilder:
+    def __init__(self, state: Snapshot, extras: Extras, selection: Selection) -> None:
         self._state = state
         self._extras = extras
-        self._choice = choice
-        self._leaks = leaks
-        self._records = records
-        self._roles = Roles(state, choice)
-        self._grants = Grants(state, extras, self._roles)
-        self._creators = Creators(Policy(), state)
-        self._skipped: list[Skipped] = []
-        self._defaults: dict[int, list[DefaultAcl]] = defaultdict(list)
-        for row in state.default_acls:
-            if row.schema is not None:
-                self._defaults[row.schema].append(row)
+        self._selection = selection
+        self._roles = RoleFilter(state, selection)
+        self._grant_exporter = GrantExporter(state, extras, self._roles)
+        self._default_exporter = DefaultPrivilegeExporter(state, self._roles)
+        self._implicit_creators = Creators(Policy(), state)
+        self._default_acls = group_by(state.default_acls, lambda row: row.schema)
 
-    def flat(self) -> ExportedManifest:
-        said = self._grants.outside()
-        self._skipped += said.skipped
-        lines = said.lines
-        declared: dict[tuple[tuple[str, Any], ...], list[str]] = defaultdict(list)
-        exported: set[int] = set()
-        covered: set[tuple[int, int, str, int, str]] = set()
-        for oid in self._schemas():
-            of_extension = oid in self._extras.extension_schemas
-            defaults = SchemaDefaults(self._state, oid, self._roles, declared=not of_extension)
-            found = self._schema(oid, defaults)
-            if found is None:
-                continue
-            lines.update(found.lines)
-            exported.add(oid)
-            covered.update((oid, *entry) for entry in defaults.covered)
-            if not of_extension and not (found.empty and self._is_untouched(oid)):
-                declared[self._describe(oid, defaults)].append(self._state.schemas[oid].name)
-        rows = [row for row in self._state.default_acls if self._is_wanted(row, exported)]
-        default_lines, skipped = default_entries(self._state, rows, self._roles, covered)
-        self._skipped += skipped
-        self._uncovered()
-        self._toast()
-        # Last, because only now it is known who is named.
-        memberships, left = membership_entries(self._state, self._roles)
-        self._skipped += left
-        manifest: dict[str, Any] = {
-            "schemas": [
-                {"name": names if len(names) > 1 else names[0], **dict(rest)} for rest, names in declared.items()
-            ],
-            "roles": self._declared_roles(),
+        self._grants = GrantEntries()
+        self._omissions: list[Omission] = []
+        self._declared_schemas: dict[_SchemaOptions, list[str]] = defaultdict(list)
+        self._object_counts: dict[tuple[str, str], int] = defaultdict(int)
+
+    def build(self, leaks: Callable[[str], bool], records: Records) -> ExportedManifest:
+        self._export_privileges()
+        memberships, omitted_memberships = export_memberships(self._state, self._roles)
+        self._omissions.extend(omitted_memberships)
+        declared_names = set()
+        for names in self._declared_schemas.values():
+            declared_names.update(names)
+
+        sections: dict[str, Any] = {
+            "schemas": list(self._build_schema_entries()),
+            "roles": self._export_roles(leaks, records),
             "memberships": memberships,
-            "grants": lines.join(self._count(exported), {name for names in declared.values() for name in names}),
-            "default_privileges": default_lines,
-            "ignore_roles": self._roles.ignore_patterns(),
+            "grants": self._grants.join(self._object_counts, declared_names),
+            "default_privileges": self._default_exporter.list_entries(),
+            "ignore_roles": self._roles.list_ignore_patterns(),
         }
-        manifest = {section: value for section, value in manifest.items() if value}
-        # A file without any section would be refused.
-        return ExportedManifest(manifest or {"roles": []}, tuple(sorted(self._skipped, key=_order)))
+        manifest = {name: entries for name, entries in sections.items() if entries}
+        if not manifest:
+            # A manifest without any section is invalid.
+            manifest = {"roles": []}
+        return ExportedManifest(manifest, tuple(sorted(self._omissions, key=_get_sort_key)))
 
-    def _schemas(self) -> list[int]:
-        """The schemas that are asked for, in the order of their names."""
-        found = []
+    def _export_privileges(self) -> None:
+        outside = self._grant_exporter.export_outside_schemas()
+        self._grants = outside.entries
+        self._omissions.extend(outside.omissions)
         for schema in sorted(self._state.schemas.values(), key=lambda schema: schema.name):
-            if is_system_schema(schema.name):
-                continue
-            if self._choice.schemas is not None and not matches(schema.name, self._choice.schemas):
-                continue
-            if not self._roles.narrowed or self._concerns(schema.oid):
-                found.append(schema.oid)
-        return found
+            if self._is_selected(schema):
+                self._export_schema(schema)
+        for row in self._default_acls.get(None, ()):
+            if self._is_relevant(row):
+                self._default_exporter.add(row)
+        self._omissions.extend(self._default_exporter.omissions)
+        self._omissions.extend(self._grant_exporter.report_uncovered_types(self._selection))
+        self._omissions.extend(self._grant_exporter.report_toast_tables())
 
-    def _concerns(self, schema: int) -> bool:
-        """Whether a role that is asked for has anything to do with a schema."""
-        chosen = self._roles.chosen
-        return self._grants.concerns(schema) or any(
-            chosen(oid) for row in self._defaults[schema] for oid in (row.owner, *row.acl.grantees())
-        )
+    def _is_selected(self, schema: Schema) -> bool:
+        if is_system_schema(schema.name) or not self._selection.includes_schema(schema.name):
+            return False
+        if self._grant_exporter.is_relevant(schema.oid):
+            return True
+        return any(self._is_relevant(row) for row in self._default_acls.get(schema.oid, ()))
 
-    def _schema(self, oid: int, defaults: SchemaDefaults) -> Said | None:
-        """The rules on a schema and in it; None where it has to stay out as a whole, because something in it cannot be
-        written and would be taken for drift.
-        """
-        name = self._state.schemas[oid].name
-        said = self._grants.of_schema(oid, defaults)
-        why = said.unspeakable
-        if not can_be_named(name):
-            why = ["its name"]
-        if why:
-            more = f", and {len(why) - 1} more" if len(why) > 1 else ""
-            about: dict[str, Any] = {"type": "schema", "schema": None, "name": name, "columns": []}
-            what = f"the whole schema, because a manifest cannot hold this: {why[0]}{more}"
-            self._skipped.append(Skipped("schema", None, about, what, "name"))
-            return None
-        self._skipped += said.skipped
-        return said
+    def _is_relevant(self, row: DefaultAcl) -> bool:
+        return self._roles.is_relevant([row.owner, *row.acl.grantees()])
 
-    def _describe(self, oid: int, defaults: SchemaDefaults) -> tuple[tuple[str, Any], ...]:
-        """Return what an entry says about a schema beside its name."""
-        schema = self._state.schemas[oid]
-        entry: list[tuple[str, Any]] = []
-        if self._roles.speakable(schema.owner) and not self._roles.reserved(schema.owner):
-            entry.append(("owner", self._roles.name(schema.owner)))
-        names = sorted(map(self._roles.name, defaults.creators))
-        if defaults.needs_creators and names != self._creators.find(schema.name):
-            entry.append(("creators", names[0] if len(names) == 1 else tuple(names)))
-        return tuple(entry)
+    def _export_schema(self, schema: Schema) -> None:
+        """Export a schema, or omit all of it if a privilege that cannot be expressed would be treated as drift."""
+        declared = schema.oid not in self._extras.extension_schemas
+        defaults = SchemaDefaults(self._state, schema.oid, self._roles, declared=declared)
+        grants = self._grant_exporter.export_schema(schema.oid, defaults)
+        if not can_be_named(schema.name):
+            self._omit_schema(schema, "a manifest cannot contain its name")
+            return
+        if grants.blockers:
+            description = f"a manifest cannot express that {grants.blockers[0]}"
+            if len(grants.blockers) > 1:
+                description += f" (and {len(grants.blockers) - 1} more)"
+            self._omit_schema(schema, description)
+            return
 
-    def _is_untouched(self, oid: int) -> bool:
-        """Return whether a schema is ``public`` as PostgreSQL makes it, with nothing in it."""
-        schema = self._state.schemas[oid]
-        return schema.name == "public" and self._roles.reserved(schema.owner) and not self._grants.groups(oid)
+        self._grants.update(grants.entries)
+        self._omissions.extend(grants.omissions)
+        for row in self._default_acls.get(schema.oid, ()):
+            self._default_exporter.add(row, defaults.covered)
+        for group in self._grant_exporter.get_groups(schema.oid):
+            if group.column is None and not group.extension:
+                self._object_counts[schema.name, MANIFEST_TYPES[group.kind]] += group.members.count
+        is_unused = grants.is_empty and self._is_empty_public_schema(schema)
+        if declared and not is_unused:
+            self._declared_schemas[self._find_options(schema, defaults)].append(schema.name)
 
-    def _is_wanted(self, row: DefaultAcl, exported: set[int]) -> bool:
-        if row.schema is not None:
-            return row.schema in exported
-        return not self._roles.narrowed or any(self._roles.chosen(oid) for oid in (row.owner, *row.acl.grantees()))
+    def _omit_schema(self, schema: Schema, description: str) -> None:
+        target = describe_object("schema", None, schema.name)
+        self._omissions.append(Omission("schema", None, target, description, "name"))
 
-    def _declared_roles(self) -> list[dict[str, Any]]:
-        attributes = Attributes(self._state, self._extras, self._leaks)
-        entries = [attributes.entry(role) for role in self._roles.declared()]
-        self._skipped += attributes.skipped
-        if attributes.without_login:
-            self._skipped += unread_records(self._records)
-        for oid in sorted(self._roles.unspeakable):
-            what = "a name that a manifest cannot hold; ignore_roles keeps runs away from the role"
-            self._skipped.append(Skipped("role", role_name(self._state, oid), None, what, "name"))
+    def _is_empty_public_schema(self, schema: Schema) -> bool:
+        """Return whether a schema is the one that initdb creates, and contains no objects."""
+        if schema.name != "public" or not self._roles.is_reserved(schema.owner):
+            return False
+        return not self._grant_exporter.get_groups(schema.oid)
+
+    def _find_options(self, schema: Schema, defaults: SchemaDefaults) -> _SchemaOptions:
+        owner = None
+        if self._roles.can_name(schema.owner) and not self._roles.is_reserved(schema.owner):
+            owner = self._roles.get_name(schema.owner)
+        creators = sorted(map(self._roles.get_name, defaults.creators))
+        if defaults.has_wildcards and creators != self._implicit_creators.find(schema.name):
+            return _SchemaOptions(owner, tuple(creators))
+        return _SchemaOptions(owner, None)
+
+    def _build_schema_entries(self) -> Iterator[dict[str, Any]]:
+        for options, names in self._declared_schemas.items():
+            entry = {"name": _unwrap_single(names)}
+            if options.owner is not None:
+                entry["owner"] = options.owner
+            if options.creators is not None:
+                entry["creators"] = _unwrap_single(options.creators)
+            yield entry
+
+    def _export_roles(self, leaks: Callable[[str], bool], records: Records) -> list[dict[str, Any]]:
+        exporter = RoleExporter(self._state, self._extras, leaks)
+        roles = self._roles.list_declared()
+        entries = [exporter.build_entry(role) for role in roles]
+        self._omissions.extend(exporter.omissions)
+        if not all(role.login for role in roles):
+            self._omissions.extend(report_unreadable_fingerprints(records))
+        for oid in sorted(self._roles.with_invalid_name):
+            description = "a role whose name a manifest cannot contain (added to ignore_roles)"
+            self._omissions.append(Omission("role", self._roles.get_name(oid), None, description, "name"))
         return entries
 
-    def _uncovered(self) -> None:
-        for schema, name, what, owner, acl in self._extras.uncovered:
-            if self._choice.schemas is not None and not matches(schema, self._choice.schemas):
-                continue
-            about = {"type": "type", "schema": schema, "name": name, "columns": []}
-            usual = default_acl("type", owner, self._state.server.version)
-            for grantee in sorted({*acl.grantees(), *usual.grantees()}):
-                if self._roles.narrowed and not self._roles.chosen(grantee):
-                    continue
-                role = str(grantee) if self._roles.dangling(grantee) else role_name(self._state, grantee)
-                held, then = acl.of(grantee), usual.of(grantee)
-                more = sorted(name for name in held if name not in then)
-                less = sorted(then.keys() - held.keys())
-                if more:
-                    text = f"{', '.join(more)} on the {what}"
-                    self._skipped.append(Skipped("grant", role, about, text, "uncovered_type"))
-                if less:
-                    text = f"{', '.join(less)} on the {what}, revoked"
-                    self._skipped.append(Skipped("grant", role, about, text, "uncovered_type"))
 
-    def _toast(self) -> None:
-        for name, column, owner, acl in self._extras.toast:
-            columns = [] if column is None else [column]
-            about = {"type": "table", "schema": "pg_toast", "name": name, "columns": columns}
-            for grantee, held in sorted(acl.grantees().items()):
-                if grantee == owner or (self._roles.narrowed and not self._roles.chosen(grantee)):
-                    continue
-                role = str(grantee) if self._roles.dangling(grantee) else role_name(self._state, grantee)
-                place = "the TOAST table" if column is None else "a column of the TOAST table"
-                self._skipped.append(
-                    Skipped("grant", role, about, f"{', '.join(sorted(held))} on {place}", "toast_table")
-                )
-
-    def _count(self, schemas: Iterable[int]) -> Mapping[tuple[str, str], int]:
-        """Return how many objects there are by schema and type, without those of extensions."""
-        counts: dict[tuple[str, str], int] = defaultdict(int)
-        for oid in schemas:
-            for group in self._grants.groups(oid):
-                if group.column is None and not group.extension:
-                    counts[self._state.schemas[oid].name, MANIFEST_TYPES[group.kind]] += group.members.count
-        return counts
+def _unwrap_single(names: list[str] | tuple[str, ...]) -> Any:
+    return names[0] if len(names) == 1 else names
 
 
-def _order(item: Skipped) -> tuple[str, ...]:
-    about = item.object or {}
+def _count_names(value: str | list[str]) -> int:
+    return len(value) if isinstance(value, list) else 1
+
+
+def _get_sort_key(omission: Omission) -> tuple[str, ...]:
+    target = omission.object or {}
     return (
-        item.kind,
-        item.role or "",
-        str(about.get("type") or ""),
-        str(about.get("schema") or ""),
-        str(about.get("name") or ""),
-        ",".join(about.get("columns") or ()),
-        item.reason,
-        item.description,
+        omission.kind,
+        omission.role or "",
+        target.get("type") or "",
+        target.get("schema") or "",
+        target.get("name") or "",
+        ",".join(target.get("columns") or ()),
+        omission.reason,
+        omission.description,
     )

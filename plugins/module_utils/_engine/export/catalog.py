@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Everything that an export reads, in one transaction that sees one snapshot, and the proof of what came out of it."""
+"""Read the catalog for an export, and verify the exported manifest against the same transaction snapshot."""
 
 from __future__ import annotations
 
@@ -30,28 +30,36 @@ from .queries import Extras, read_extras
 
 
 def read_catalog(connection: Connection) -> tuple[Snapshot, Extras]:
-    """The whole state of the connected database: five or six round trips. With 10,000 tables that have equal ACLs they
-    take some 0.2 s, because the server groups what is alike.
+    """Read all roles and all objects of the connected database, in five or six round trips.
+
+    This takes about 0.2 s for 10,000 tables with equal ACLs, because the server groups equivalent objects.
     """
     state = read_cluster(connection, [])
     extras = read_extras(connection, list(state.schemas))
     groups, default_acls, _triggers = read_objects(connection, list(state.schemas))
     named = read_schemaless_objects_with_acl(connection)
-    asked = {fold_name(name) for role in state.roles.values() for name in role.config}
-    settings = read_settings(connection, asked) if asked else {}
+    parameters: set[str] = set()
+    for role in state.roles.values():
+        parameters.update(map(fold_name, role.config))
+    settings = read_settings(connection, parameters) if parameters else {}
     state = replace(state, groups=groups, named=named, default_acls=default_acls, settings=settings)
     return state, extras
 
 
 def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
-    """Make the plan that a reconcile would make of the manifest, on the same snapshot.
+    """Verify that applying an exported manifest to its own database would change nothing.
 
-    Raises Failure unless it is empty, and where Ansible would evaluate a text from the database.
+    Args:
+        connection: The connection, still in the transaction that read the catalog.
+        manifest: The exported manifest.
+
+    Raises:
+        Failure: The manifest is invalid, its plan is not empty, or it contains a string that Ansible would template.
     """
-    message = "The exported manifest does not describe the database exactly, so it is not returned"
-    hint = "This is a fault of the collection: please report it. Exporting fewer schemas or roles may help meanwhile."
+    message = "the exported manifest does not match the database"
+    hint = "Please report this bug. As a workaround, export fewer schemas or roles."
     if any(map(is_evaluated, iter_leaves(manifest, keys=True))):
-        raise Failure("not_converged", "Ansible would evaluate a text in the exported manifest", hint=hint)
+        raise Failure("not_converged", "the exported manifest contains a string that Ansible would template", hint=hint)
     try:
         policy = build_policy(manifest)
     except ManifestInvalid as invalid:
@@ -61,6 +69,8 @@ def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
     plan = outcome.plan
     if not (plan.changes or plan.suppressed or outcome.problems):
         return
-    left = [write_sql(change, brief=True) for change in (*plan.changes, *plan.suppressed)]
-    problems = list(outcome.problems) or [Problem(message=f"a run would do this: {text}") for text in left]
-    raise Failure("not_converged", message, problems=problems, hint=hint, plan=left)
+    statements = [write_sql(change, brief=True) for change in (*plan.changes, *plan.suppressed)]
+    problems = list(outcome.problems)
+    if not problems:
+        problems = [Problem(message=f"applying the manifest would run: {statement}") for statement in statements]
+    raise Failure("not_converged", message, problems=problems, hint=hint, plan=statements)

@@ -4,200 +4,266 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Default privileges as rules, by owner and layer."""
+"""Export default privileges, either as part of wildcard grants or as ``default_privileges`` entries."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Set
-from typing import Any
+from collections.abc import Container, Iterable, Mapping
+from typing import Any, NamedTuple
 
-from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID
-from ..model.acl import default_acl
-from ..model.snapshot import DefaultAcl, Snapshot
+from ..common.names import describe_object
+from ..common.privileges import KINDS, PUBLIC_OID
+from ..model.acl import Acl, default_acl
+from ..model.snapshot import PUBLIC_REF, DefaultAcl, Snapshot
 from ..result.grant_entries import order_privileges
-from .model import Skipped
-from .names import Roles, role_name
+from .model import Omission
+from .role_filter import RoleFilter
 
-_KIND_ORDER: Mapping[str, int] = {name: number for number, name in enumerate(KINDS)}
+#: The kinds that can have default privileges in a schema.
+SCHEMA_KINDS = tuple(kind.name for kind in KINDS.values() if kind.default_acl and kind.in_schema)
+
+_KIND_ORDER = {name: position for position, name in enumerate(KINDS)}
+
+#: One grantee's privileges, each with its grantors and whether they granted the grant option. See ``Acl.of``.
+_Privileges = Mapping[str, Mapping[int, bool]]
+
+
+class DefaultPrivilege(NamedTuple):
+    """One privilege of one grantee on the objects of a kind that a role creates."""
+
+    creator: int
+    kind: str
+    grantee: int
+    privilege: str
 
 
 class SchemaDefaults:
-    """The default privileges for one schema, and which of them lines for existing objects say, too.
+    """The default privileges in one schema, and which of them wildcard grants already express.
 
-    ``creators``: the roles that have some, by OID. ``declared``: the manifest declares the schema. Lines for others
-    never have ``*``, because they cannot say who creates objects there.
+    Args:
+        state: The catalog.
+        schema: The schema's OID.
+        roles: The export's role filter.
+        declared: Whether the manifest declares the schema. Otherwise it cannot name the creators, so the schema gets no
+            wildcard grants.
+
+    Attributes:
+        creators: The OIDs of the roles that have default privileges for their objects in the schema.
+        covered: The default privileges that need no entry of their own.
+        has_wildcards: Whether any wildcard grant relies on ``creators``.
     """
 
-    def __init__(self, state: Snapshot, schema: int, roles: Roles, *, declared: bool) -> None:
+    def __init__(self, state: Snapshot, schema: int, roles: RoleFilter, *, declared: bool) -> None:
         self.declared = declared
-        #: Whether there is a line with ``*``.
-        self.needs_creators = False
-        #: What need not be said once more: creator, kind, grantee and privilege.
-        self.covered: set[tuple[int, str, int, str]] = set()
-        self._global = {(row.owner, row.kind): row.acl for row in state.default_acls if row.schema is None}
-        self._rows: dict[tuple[int, str], Mapping[int, Mapping[str, Mapping[int, bool]]]] = {}
+        self.covered: set[DefaultPrivilege] = set()
+        self.has_wildcards = False
+        # Both are keyed by creator and kind.
+        self._global_acls: dict[tuple[int, str], Acl] = {}
+        self._grantees: dict[tuple[int, str], Mapping[int, _Privileges]] = {}
         for row in state.default_acls:
-            if row.schema == schema and roles.speakable(row.owner) and row.kind in KINDS:
-                grantees = self._leave_out_own(row)
-                if grantees:
-                    self._rows[row.owner, row.kind] = grantees
-        self.creators = frozenset(owner for owner, _kind in self._rows)
-
-    #: The types that have default privileges in a schema.
-    kinds = tuple(kind.name for kind in KINDS.values() if kind.default_acl and kind.in_schema)
-
-    def _leave_out_own(self, row: DefaultAcl) -> Mapping[int, Mapping[str, Mapping[int, bool]]]:
-        """Return a row without what its owner has on its own objects in any case."""
-        usual = self._global.get((row.owner, row.kind))
-        every = KINDS[row.kind].privileges.keys() if usual is None else usual.of(row.owner).keys()
-        self.covered |= {(row.owner, row.kind, row.owner, name) for name in every}
-        grantees = dict(row.acl.grantees())
-        own = {name: grantors for name, grantors in grantees.pop(row.owner, {}).items() if name not in every}
-        return {**grantees, row.owner: own} if own else grantees
+            if row.schema is None:
+                self._global_acls[row.owner, row.kind] = row.acl
+        for row in state.default_acls:
+            if row.schema == schema and roles.can_name(row.owner) and row.kind in KINDS:
+                self._add_row(row)
+        self.creators = frozenset(creator for creator, _kind in self._grantees)
 
     def find_grantees(self, kind: str) -> set[int]:
-        """Return who has default privileges on a kind."""
-        return {grantee for creator in self.creators for grantee in self._rows.get((creator, kind), ())}
+        """Return the roles that have default privileges on a kind."""
+        grantees: set[int] = set()
+        for creator in self.creators:
+            grantees.update(self._grantees.get((creator, kind), ()))
+        return grantees
 
-    def find_given(self, kind: str, grantee: int) -> set[str]:
-        """Return the privileges that some creator gives a role on later objects."""
-        return {name for creator in self.creators for name in self._rows.get((creator, kind), {}).get(grantee, ())}
+    def find_privileges(self, kind: str, grantee: int) -> set[str]:
+        """Return a role's privileges on the future objects of any creator."""
+        privileges: set[str] = set()
+        for creator in self.creators:
+            privileges.update(self._get_privileges(creator, kind, grantee))
+        return privileges
 
-    def get_option(self, kind: str, grantee: int, privilege: str) -> bool | None:
-        """Return whether all creators give a privilege with the grant option, None if they do not agree."""
-        found = {
-            any(self._rows.get((creator, kind), {})[grantee][privilege].values())
-            if privilege in self._rows.get((creator, kind), {}).get(grantee, {})
-            else None
-            for creator in self.creators
-            if creator != grantee
-        }
-        return found.pop() if len(found) == 1 and self.declared else None
+    def find_common_option(self, kind: str, grantee: int, privilege: str) -> bool | None:
+        """Return the grant option with which all other creators grant a default privilege.
 
-    def cover(self, kind: str, grantee: int, privilege: str) -> None:
-        """Remember that a line with ``*`` gives this."""
-        self.needs_creators = True
-        self.covered |= {(creator, kind, grantee, privilege) for creator in self.creators}
+        Returns:
+            None if no wildcard grant can express the privilege, because a creator does not grant it, the creators
+            disagree on the grant option, or the schema is not declared.
+        """
+        options = set()
+        for creator in self.creators - {grantee}:
+            grantors = self._get_privileges(creator, kind, grantee).get(privilege)
+            if grantors is None:
+                return None
+            options.add(any(grantors.values()))
+        if len(options) != 1 or not self.declared:
+            return None
+        return options.pop()
+
+    def mark_covered(self, kind: str, grantee: int, privilege: str) -> None:
+        """Record that a wildcard grant expresses a default privilege."""
+        self.has_wildcards = True
+        for creator in self.creators:
+            self.covered.add(DefaultPrivilege(creator, kind, grantee, privilege))
         if kind == "table" and privilege == "INSERT":
-            self.cover("sequence", grantee, "USAGE")  # it comes with INSERT
+            # In a manifest, INSERT on tables implies USAGE on sequences.
+            self.mark_covered("sequence", grantee, "USAGE")
 
-    def covers(self, kind: str, grantee: int, privilege: str) -> bool:
-        """Return whether a line with ``*`` gives this."""
-        return all((creator, kind, grantee, privilege) in self.covered for creator in self.creators)
+    def is_covered(self, kind: str, grantee: int, privilege: str) -> bool:
+        """Return whether a default privilege needs no entry for any creator."""
+        return all(DefaultPrivilege(creator, kind, grantee, privilege) in self.covered for creator in self.creators)
 
-    def find_left(self) -> set[int]:
-        """Return who has default privileges that no line covers."""
-        return {
-            grantee
-            for (creator, kind), grantees in self._rows.items()
-            for grantee, held in grantees.items()
-            if any((creator, kind, grantee, name) not in self.covered for name in held)
-        }
+    def find_uncovered_grantees(self) -> set[int]:
+        """Return the roles that have default privileges that need an entry of their own."""
+        uncovered = set()
+        for (creator, kind), grantees in self._grantees.items():
+            for grantee, privileges in grantees.items():
+                if any(DefaultPrivilege(creator, kind, grantee, name) not in self.covered for name in privileges):
+                    uncovered.add(grantee)
+        return uncovered
 
-    def closed(self, kind: str, owners: Iterable[int]) -> bool:
-        """Return whether PUBLIC has nothing on later objects of these owners."""
-        layers = [self._global.get((owner, kind)) for owner in owners]
-        return self.declared and all(acl is not None and not acl.of(PUBLIC_OID) for acl in layers)
+    def excludes_public(self, kind: str, owners: Iterable[int]) -> bool:
+        """Return whether the schema is declared and PUBLIC has no privileges on the future objects of these owners."""
+        for owner in owners:
+            acl = self._global_acls.get((owner, kind))
+            if acl is None or acl.of(PUBLIC_OID):
+                return False
+        return self.declared
+
+    def _add_row(self, row: DefaultAcl) -> None:
+        """Add a row, without the privileges that the creator has on its own objects anyway."""
+        global_acl = self._global_acls.get((row.owner, row.kind))
+        implicit = set(KINDS[row.kind].privileges if global_acl is None else global_acl.of(row.owner))
+        for privilege in implicit:
+            self.covered.add(DefaultPrivilege(row.owner, row.kind, row.owner, privilege))
+
+        grantees = dict(row.acl.grantees())
+        own = grantees.pop(row.owner, {})
+        additional = {privilege: own[privilege] for privilege in own.keys() - implicit}
+        if additional:
+            grantees[row.owner] = additional
+        if grantees:
+            self._grantees[row.owner, row.kind] = grantees
+
+    def _get_privileges(self, creator: int, kind: str, grantee: int) -> _Privileges:
+        return self._grantees.get((creator, kind), {}).get(grantee, {})
 
 
-def default_entries(
-    state: Snapshot, rows: Iterable[DefaultAcl], roles: Roles, covered: Set[tuple[int, int, str, int, str]]
-) -> tuple[list[dict[str, Any]], list[Skipped]]:
-    """These rows as items of ``default_privileges``: by owner, the global layer first, then by schema."""
-    layers: dict[tuple[str, str], list[tuple[Any, ...]]] = defaultdict(list)
-    skipped: list[Skipped] = []
-    for row in rows:
-        schema = None if row.schema is None else state.schemas[row.schema].name
-        if not roles.speakable(row.owner):
-            continue
+class _Grant(NamedTuple):
+    """An item of ``grant`` in a ``default_privileges`` entry."""
+
+    role: str
+    kind: str
+    privileges: tuple[str, ...]
+    grant_option: bool = False
+    absent: bool = False
+
+    def get_sort_key(self) -> tuple[Any, ...]:
+        public_first = self.role != PUBLIC_REF.name
+        return public_first, self.role, _KIND_ORDER[self.kind], self.absent, self.grant_option, self.privileges
+
+    def to_dict(self) -> dict[str, Any]:
+        item: dict[str, Any] = {"role": self.role, "privileges": list(self.privileges), "on_type": self.kind}
+        if len(self.privileges) == 1:
+            item["privileges"] = self.privileges[0]
+        if self.grant_option:
+            item["with_grant_option"] = True
+        if self.absent:
+            item["state"] = "absent"
+        return item
+
+
+class DefaultPrivilegeExporter:
+    """Builds the entries of a manifest's ``default_privileges`` section.
+
+    Attributes:
+        omissions: The default privileges that a manifest cannot express.
+    """
+
+    def __init__(self, state: Snapshot, roles: RoleFilter) -> None:
+        self._state = state
+        self._roles = roles
+        self.omissions: list[Omission] = []
+        # By owner and schema name. The schema name is empty for global default privileges, which sort first.
+        self._grants: dict[tuple[str, str], list[_Grant]] = defaultdict(list)
+
+    def add(self, row: DefaultAcl, covered: Container[DefaultPrivilege] = ()) -> None:
+        """Add a row of pg_default_acl, except for the privileges in ``covered``."""
+        if not self._roles.can_name(row.owner):
+            return
         if row.kind not in KINDS:
-            about: dict[str, Any] = {"type": row.kind, "schema": schema, "name": None, "columns": []}
-            what = f"default privileges on a kind of object that this version does not know ({row.kind})"
-            skipped.append(Skipped("default_privilege", role_name(state, row.owner), about, what, "unknown_kind"))
-            continue
-        found, left = _of_row(state, row, schema, roles, covered)
-        skipped.extend(left)
-        if found:
-            layers[roles.name(row.owner), "" if schema is None else schema].extend(found)
-    return [_entry(owner, schema, found) for (owner, schema), found in sorted(layers.items())], skipped
+            self._omit(row, row.owner, f'default privileges on unsupported object type "{row.kind}"', "unknown_kind")
+            return
+        # A global row replaces the built-in default, whereas a schema's row only adds to it.
+        baseline = Acl()
+        if row.schema is None:
+            baseline = default_acl(row.kind, row.owner, self._state.server.version)
+        for grantee in sorted(row.acl.grantees().keys() | baseline.grantees().keys()):
+            self._add_grantee(row, grantee, baseline.of(grantee), covered)
+
+    def list_entries(self) -> list[dict[str, Any]]:
+        """Return the entries, ordered by owner and schema."""
+        entries = []
+        for (owner, schema), grants in sorted(self._grants.items()):
+            entry: dict[str, Any] = {"owner": owner}
+            if schema:
+                entry["schema"] = schema
+            entry["grant"] = [grant.to_dict() for grant in sorted(grants, key=_Grant.get_sort_key)]
+            entries.append(entry)
+        return entries
+
+    def _add_grantee(
+        self, row: DefaultAcl, grantee: int, baseline: _Privileges, covered: Container[DefaultPrivilege]
+    ) -> None:
+        held = row.acl.of(grantee)
+        if self._roles.is_dangling(grantee):
+            description = f"default privileges of a role that no longer exists: {', '.join(sorted(held))}"
+            self._omit(row, grantee, description, "dangling_grantee")
+            return
+        added = _find_added(row, grantee, baseline, covered)
+        unknown = (added[False] | added[True]) - KINDS[row.kind].privileges.keys()
+        if unknown:
+            description = f"unsupported default privileges: {', '.join(sorted(unknown))}"
+            self._omit(row, grantee, description, "unknown_privilege")
+            return
+        if not self._roles.can_name(grantee):
+            return
+
+        name = self._roles.get_name(grantee)
+        for grant_option, privileges in added.items():
+            if privileges:
+                self._append(row, _Grant(name, row.kind, order_privileges(privileges, row.kind), grant_option))
+        revoked = order_privileges(baseline.keys() - held.keys(), row.kind)
+        if revoked and grantee == row.owner:
+            description = f"default privileges that the owner revoked from itself: {', '.join(revoked)}"
+            self._omit(row, grantee, description, "owner_privileges")
+        elif revoked:
+            self._append(row, _Grant(name, row.kind, revoked, absent=True))
+
+    def _append(self, row: DefaultAcl, grant: _Grant) -> None:
+        self._grants[self._roles.get_name(row.owner), self._get_schema_name(row) or ""].append(grant)
+
+    def _omit(self, row: DefaultAcl, role: int, description: str, reason: str) -> None:
+        target = describe_object(row.kind, self._get_schema_name(row), None)
+        name = self._roles.get_reported_name(role)
+        self.omissions.append(Omission("default_privilege", name, target, description, reason))
+
+    def _get_schema_name(self, row: DefaultAcl) -> str | None:
+        if row.schema is None:
+            return None
+        return self._state.schemas[row.schema].name
 
 
-def _of_row(
-    state: Snapshot,
-    row: DefaultAcl,
-    schema: str | None,
-    roles: Roles,
-    covered: Set[tuple[int, int, str, int, str]],
-) -> tuple[list[tuple[Any, ...]], list[Skipped]]:
-    """What a row says as tuples: the grantee's name, the kind, whether present, whether with grant option, what."""
-    found: list[tuple[Any, ...]] = []
-    skipped: list[Skipped] = []
-    grantees = row.acl.grantees()
-    usual: Mapping[int, Mapping[str, Any]] = {}
-    if schema is None:
-        # A global row holds everything, beginning with what objects of this kind have anyway.
-        usual = default_acl(row.kind, row.owner, state.server.version).grantees()
-    about: dict[str, Any] = {"type": row.kind, "schema": schema, "name": None, "columns": []}
-    for grantee in sorted({*grantees, *usual}):
-        held, then = grantees.get(grantee, {}), usual.get(grantee, {})
-        gained = _find_gained(row, grantee, held, then, covered)
-        lost = {name for name in then if name not in held}
-        unknown = {name for names in gained.values() for name in names} - KINDS[row.kind].privileges.keys()
-        if roles.dangling(grantee):
-            what = f"{', '.join(sorted(held))} by default for a role that no longer exists"
-            skipped.append(Skipped("default_privilege", str(grantee), about, what, "dangling_grantee"))
-        elif unknown:
-            what = f"{', '.join(sorted(unknown))} by default, which this version does not know"
-            skipped.append(Skipped("default_privilege", role_name(state, grantee), about, what, "unknown_privilege"))
-        elif roles.speakable(grantee):
-            if lost and grantee == row.owner:
-                what = f"{', '.join(order_privileges(lost, row.kind))} by default that the owner has taken from itself"
-                skipped.append(Skipped("default_privilege", role_name(state, grantee), about, what, "owner_privileges"))
-                lost = set()
-            for option, names in sorted(gained.items()):
-                found.append((roles.name(grantee), row.kind, True, option, order_privileges(names, row.kind)))
-            if lost:
-                found.append((roles.name(grantee), row.kind, False, False, order_privileges(lost, row.kind)))
-    return found, skipped
-
-
-def _find_gained(
-    row: DefaultAcl,
-    grantee: int,
-    held: Mapping[str, Any],
-    built_in: Mapping[str, Any],
-    covered: Set[tuple[int, int, str, int, str]],
+def _find_added(
+    row: DefaultAcl, grantee: int, baseline: _Privileges, covered: Container[DefaultPrivilege]
 ) -> dict[bool, set[str]]:
-    """Return the privileges that neither the built-in defaults nor another entry grant, keyed by grant option."""
-    gained: dict[bool, set[str]] = defaultdict(set)
-    for name, grantors in held.items():
-        option = any(grantors.values())
-        if (row.schema or 0, row.owner, row.kind, grantee, name) in covered:
+    """Return the privileges that neither the built-in default nor another entry grants, keyed by grant option."""
+    added: dict[bool, set[str]] = {False: set(), True: set()}
+    for privilege, grantors in row.acl.of(grantee).items():
+        if DefaultPrivilege(row.owner, row.kind, grantee, privilege) in covered:
             continue
-        if name not in built_in or (option and grantee != row.owner):
-            gained[option].add(name)
-    return gained
-
-
-def _entry(owner: str, schema: str, found: list[tuple[Any, ...]]) -> dict[str, Any]:
-    entry: dict[str, Any] = {"owner": owner}
-    if schema:
-        entry["schema"] = schema
-    entry["grant"] = [_grant(*item) for item in sorted(found, key=_order)]
-    return entry
-
-
-def _order(item: tuple[Any, ...]) -> tuple[Any, ...]:
-    role, kind, present, option, privileges = item
-    return role != PUBLIC.upper(), role, _KIND_ORDER[kind], not present, option, privileges
-
-
-def _grant(role: str, kind: str, present: bool, option: bool, privileges: tuple[str, ...]) -> dict[str, Any]:
-    listed = privileges[0] if len(privileges) == 1 else list(privileges)
-    found: dict[str, Any] = {"role": role, "privileges": listed, "on_type": kind}
-    if option:
-        found["with_grant_option"] = True
-    if not present:
-        found["state"] = "absent"
-    return found
+        grant_option = any(grantors.values())
+        adds_option = grant_option and grantee != row.owner
+        if privilege not in baseline or adds_option:
+            added[grant_option].add(privilege)
+    return added

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The exported manifest as a file: written whole or not at all, and only where it differs."""
+"""Read the file that an export is about to replace, to detect changes and show a diff."""
 
 from __future__ import annotations
 
@@ -16,31 +16,37 @@ from ..common.failure import Failure
 from ..common.problems import Problem
 from ..common.read_file import read_whole
 
-#: What is shown in the place of a file that may have passwords in it.
-_HIDDEN = "(not shown: it may hold a password)\n"
+_REDACTED = "(not shown: it may contain a password)\n"
 
-_PASSWORD = re.compile(rb"passw", re.IGNORECASE)
+_PASSWORD_HINT = re.compile(rb"passw", re.IGNORECASE)
 
 
-class Before(NamedTuple):
-    """What a file holds, None where there is none."""
+class ExistingFile(NamedTuple):
+    """The content of a file, or None if the file does not exist."""
 
     content: bytes | None
 
     @property
     def shown(self) -> str:
-        """The content for a diff. An export holds no password, but one may have been added."""
+        """The content for a diff. An export contains no passwords, but the user may have added some."""
         if self.content is None:
             return ""
-        return _HIDDEN if _PASSWORD.search(self.content) else self.content.decode("utf-8", "replace")
+        if _PASSWORD_HINT.search(self.content):
+            return _REDACTED
+        return self.content.decode("utf-8", "replace")
 
 
-def read_existing_file(path: str) -> Before:
-    """What the file holds now. Raises Failure."""
+def read_existing_file(path: str) -> ExistingFile:
+    """Return the current content of ``dest``.
+
+    Raises:
+        Failure: The file exists but cannot be read.
+    """
     if not os.path.lexists(path):
-        return Before(None)
+        return ExistingFile(None)
     try:
-        return Before(read_whole(path)[0])
-    except (OSError, ValueError) as exc:
-        message = f"dest {path} cannot be read: {getattr(exc, 'strerror', None) or type(exc).__name__}"
+        return ExistingFile(read_whole(path)[0])
+    except (OSError, ValueError) as error:
+        cause = getattr(error, "strerror", None) or type(error).__name__
+        message = f'could not read file "{path}": {cause}'
         raise Failure("manifest_invalid", message, problems=[Problem(path="dest", message=message)]) from None

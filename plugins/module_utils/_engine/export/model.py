@@ -4,15 +4,45 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What an export hands from room to room, as plain data."""
+"""The input and output of an export."""
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from ..common.patterns import matches_any
 
-class Skipped(NamedTuple):
-    """Something that a manifest cannot express. ``object`` is as in results: type, schema, name, columns."""
+
+@dataclass(frozen=True)
+class Selection:
+    """The schemas and roles to export, as patterns.
+
+    Attributes:
+        schemas: The schemas to export, or None for all.
+        roles: The roles to export, or None for all.
+        ignore_roles: The roles that the manifest must not mention.
+    """
+
+    schemas: tuple[str, ...] | None = None
+    roles: tuple[str, ...] | None = None
+    ignore_roles: tuple[str, ...] = ()
+
+    def includes_schema(self, name: str) -> bool:
+        """Return whether a schema is selected."""
+        return self.schemas is None or matches_any(name, self.schemas)
+
+
+class Omission(NamedTuple):
+    """Something in the catalog that a manifest cannot express. It is an item of ``not_exported``.
+
+    Attributes:
+        kind: Its category, such as "grant" or "role".
+        role: The role concerned, or None for PUBLIC or no role.
+        object: The object concerned, as ``describe_object`` returns it.
+        description: A description for the user.
+        reason: A documented code.
+    """
 
     kind: str
     role: str | None
@@ -22,7 +52,7 @@ class Skipped(NamedTuple):
 
 
 class ExportedManifest(NamedTuple):
-    """The manifest, and what is not in it."""
+    """A manifest, and everything that it omits."""
 
     manifest: dict[str, Any]
-    skipped: tuple[Skipped, ...]
+    omissions: tuple[Omission, ...]

@@ -4,49 +4,56 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Say in a few lines what an export leaves out."""
+"""Summarize what an export omits."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
+from ..common.grouping import group_by
 from ..common.problems import MAX_NAME_LENGTH, join_names, truncate_text
-from .model import ExportedManifest, Skipped
+from .model import ExportedManifest, Omission
 
-#: How many schemas or other items are named.
-_NAMED = 5
-
-
-def list_warnings(flat: ExportedManifest) -> list[str]:
-    """The texts of warnings."""
-    return list(_schemas_left_out(flat))
+#: The maximum number of schemas with a warning of their own, and of names in a summary line.
+_MAX_NAMED = 5
 
 
-def summarize_omissions(skipped: Sequence[Skipped]) -> list[str]:
-    """What is not in the manifest as lines for people: of each reason the first few."""
-    by_reason: dict[str, list[str]] = {}
-    for item in skipped:
-        names = by_reason.setdefault(item.reason, [])
-        names.append(_name(item) if len(names) < _NAMED else "")
-    return [f"{reason}: {join_names(names, most=_NAMED)}" for reason, names in sorted(by_reason.items())]
+def list_warnings(exported: ExportedManifest) -> list[str]:
+    """Return warnings about the schemas that were omitted entirely."""
+    warnings = []
+    for omission in exported.omissions:
+        if omission.kind == "schema" and omission.object is not None:
+            warnings.append(f'schema "{omission.object["name"]}" was not exported: {omission.description}')
+    remaining = len(warnings) - _MAX_NAMED
+    del warnings[_MAX_NAMED:]
+    if remaining == 1:
+        warnings.append("1 more schema was not exported")
+    elif remaining > 1:
+        warnings.append(f"{remaining} more schemas were not exported")
+    return warnings
 
 
-def _name(item: Skipped) -> str:
-    """Whose it is and on what, in words where it has no name."""
-    about = item.object
-    if about is None:
-        return truncate_text(item.description if item.role is None else f"role {item.role}", MAX_NAME_LENGTH) or ""
-    dotted = ".".join(name for name in (about["schema"], about["name"]) if name is not None)
-    columns = f" ({', '.join(about['columns'])})" if about["columns"] else ""
-    who = "" if item.role is None else f"{item.role} on "
-    return truncate_text(f"{who}{about['type'].replace('_', ' ')} {dotted}".rstrip() + columns, MAX_NAME_LENGTH) or ""
+def summarize_omissions(omissions: Sequence[Omission]) -> list[str]:
+    """Return one line for each reason, naming the first few omissions."""
+    by_reason = group_by(omissions, lambda omission: omission.reason)
+    lines = []
+    for reason in sorted(by_reason):
+        names = [truncate_text(_describe(omission), MAX_NAME_LENGTH) or "" for omission in by_reason[reason]]
+        lines.append(f"{reason}: {join_names(names, most=_MAX_NAMED)}")
+    return lines
 
 
-def _schemas_left_out(flat: ExportedManifest) -> Iterator[str]:
-    found = [item for item in flat.skipped if item.kind == "schema" and item.object is not None]
-    for item in found[:_NAMED]:
-        name = (item.object or {})["name"]
-        yield f"schema {name} is not in the manifest: {item.description}"
-    more = len(found) - _NAMED
-    if more > 0:
-        yield "1 more schema is not in the manifest" if more == 1 else f"{more} more schemas are not in the manifest"
+def _describe(omission: Omission) -> str:
+    """Return an omission's role and object, or its description if it has neither."""
+    target = omission.object
+    if target is None:
+        return omission.description if omission.role is None else f"role {omission.role}"
+    description: str = target["type"].replace("_", " ")
+    name_parts = [part for part in (target["schema"], target["name"]) if part is not None]
+    if name_parts:
+        description += f" {'.'.join(name_parts)}"
+    if target["columns"]:
+        description += f" ({', '.join(target['columns'])})"
+    if omission.role is None:
+        return description
+    return f"{omission.role} on {description}"

@@ -4,20 +4,20 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read what only an export needs: initial ACLs, untrusted languages, and what a manifest cannot declare."""
+"""Read the catalog data that only an export needs, such as initial ACLs and privileges that no manifest can declare."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Optional
+from typing import NamedTuple
 
 from ..catalog.objects import UNTRUSTED_LANGUAGES, read_serial_sequences
 from ..common.driver import Connection
 from ..db.queries import EXPLODED, Acls, Query, fetch
 from ..model.acl import Acl
 
-# A few hundred rows of PostgreSQL's own, and those of extensions.
+# This returns a few hundred rows for built-in objects, plus those of extensions.
 _INITIAL = """
 SELECT i.classoid::regclass::text, i.objoid::int8, a.attname::text, {exploded}
 FROM pg_init_privs AS i
@@ -42,7 +42,7 @@ ORDER BY d.datname
 _MAY_SEE_PASSWORDS = "SELECT has_column_privilege('pg_authid', 'rolpassword', 'SELECT')"
 _PASSWORDS = "SELECT oid::int8 FROM pg_authid WHERE rolpassword IS NOT NULL"
 
-# Row types of tables and the like: PostgreSQL keeps an ACL for some of them, and no rule of a manifest names them.
+# Row, array and multirange types can have an ACL, but no manifest entry can name them.
 _UNCOVERED = """
 SELECT n.nspname, t.typname,
        CASE WHEN t.typtype = 'm' THEN 'multirange' WHEN t.typrelid <> 0 THEN 'row type' ELSE 'array' END,
@@ -56,7 +56,7 @@ WHERE t.typacl IS NOT NULL
 ORDER BY n.nspname, t.typname
 """.format(exploded=EXPLODED.format(acl="t.typacl"))
 
-# The TOAST tables of temporary tables end with their session. Columns cost one scan of pg_attribute.
+# The TOAST tables of temporary tables are dropped with their session. Columns cost one scan of pg_attribute.
 _TOAST = """
 SELECT c.relname, NULL::name, c.relowner::int8, {table}
 FROM pg_class AS c
@@ -68,58 +68,111 @@ JOIN pg_class AS c ON c.oid = a.attrelid
 WHERE c.relkind = 't' AND a.attacl IS NOT NULL AND NOT a.attisdropped AND c.relpersistence <> 't'
 """.format(table=EXPLODED.format(acl="c.relacl"), column=EXPLODED.format(acl="a.attacl"))
 
-#: An object with an initial ACL: its catalog, its OID, and the column.
-Initial = tuple[str, int, Optional[str]]
+
+class InitialKey(NamedTuple):
+    """The key of a row in pg_init_privs. ``column`` is None for the object itself."""
+
+    catalog: str
+    oid: int
+    column: str | None
+
+
+class DatabaseSettings(NamedTuple):
+    """The names of the parameters that are set for a role in one database."""
+
+    role: int
+    database: str
+    names: tuple[str, ...]
+
+
+class UncoveredType(NamedTuple):
+    """A type that has an ACL but that no manifest entry can name. ``category`` is, for example, "row type"."""
+
+    schema: str
+    name: str
+    category: str
+    owner: int
+    acl: Acl
+
+
+class ToastAcl(NamedTuple):
+    """The ACL of a TOAST table, or of one of its columns."""
+
+    table: str
+    column: str | None
+    owner: int
+    acl: Acl
 
 
 @dataclass(frozen=True)
 class Extras:
-    """What only an export asks the catalog.
+    """The catalog data that only an export needs.
 
-    ``initial``: the ACLs that initdb or an extension's script left (pg_init_privs). ``extension_schemas``: OIDs of
-    schemas that belong to an extension. ``database_settings``: role OID, database, names of settings. ``passwords``:
-    the roles that have one; nothing where the admin login may not see that. ``uncovered``: types with an ACL that no
-    rule can name: schema, type, what it is, its owner's OID and its ACL. ``toast``: TOAST tables with an ACL: name,
-    column, owner's OID and ACL. ``untrusted``: languages that take no grants. ``serials``: the sequences behind serial
-    columns, by table.
+    Attributes:
+        initial_acls: The ACLs that initdb or an extension's script created.
+        extension_schemas: The OIDs of the schemas that belong to an extension.
+        database_settings: The database-specific settings of roles.
+        with_password: The OIDs of the roles that have a password. It is empty if the admin login cannot see that.
+        uncovered_types: The ACLs of row, array and multirange types.
+        toast_acls: The ACLs of TOAST tables.
+        untrusted_languages: The names of the languages on which no privileges can be granted.
+        serials: The sequences of serial columns, by table OID.
     """
 
-    initial: Mapping[Initial, Acl] = field(default_factory=dict)
+    initial_acls: Mapping[InitialKey, Acl] = field(default_factory=dict)
     extension_schemas: frozenset[int] = frozenset()
-    database_settings: tuple[tuple[int, str, tuple[str, ...]], ...] = ()
-    passwords: frozenset[int] = frozenset()
-    uncovered: tuple[tuple[str, str, str, int, Acl], ...] = ()
-    toast: tuple[tuple[str, str | None, int, Acl], ...] = ()
-    untrusted: frozenset[str] = frozenset()
+    database_settings: Sequence[DatabaseSettings] = ()
+    with_password: frozenset[int] = frozenset()
+    uncovered_types: Sequence[UncoveredType] = ()
+    toast_acls: Sequence[ToastAcl] = ()
+    untrusted_languages: frozenset[str] = frozenset()
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
 
 
 def read_extras(connection: Connection, schemas: Sequence[int]) -> Extras:
-    """Read it in two round trips, or in three if the admin login can see which roles have a password."""
-    queries: list[Query] = [
-        (_INITIAL, ()),
-        (_EXTENSION_SCHEMAS, ()),
-        (UNTRUSTED_LANGUAGES, ()),
-        (_DATABASE_SETTINGS, ()),
-        (_UNCOVERED, ()),
-        (_TOAST, ()),
-        (_MAY_SEE_PASSWORDS, ()),
-    ]
-    initial, of_extensions, untrusted, settings, uncovered, toast, may_see = fetch(connection, queries)
-    passwords: frozenset[int] = frozenset()
-    if may_see[0][0]:
-        passwords = frozenset(row[0] for row in fetch(connection, [(_PASSWORDS, ())])[0])
-    acls = Acls()
+    """Read the data in two round trips, or in three if the admin login can see which roles have a password.
+
+    Args:
+        connection: A connection in the export's transaction.
+        schemas: The OIDs of the schemas in which to look for serial columns.
+    """
+    queries: dict[str, Query] = {
+        "initial": (_INITIAL, ()),
+        "extension_schemas": (_EXTENSION_SCHEMAS, ()),
+        "untrusted": (UNTRUSTED_LANGUAGES, ()),
+        "settings": (_DATABASE_SETTINGS, ()),
+        "uncovered": (_UNCOVERED, ()),
+        "toast": (_TOAST, ()),
+        "may_see_passwords": (_MAY_SEE_PASSWORDS, ()),
+    }
+    rows = dict(zip(queries, fetch(connection, list(queries.values()))))
+    with_password: frozenset[int] = frozenset()
+    if rows["may_see_passwords"][0][0]:
+        (password_rows,) = fetch(connection, [(_PASSWORDS, ())])
+        with_password = frozenset(oid for (oid,) in password_rows)
+
+    decode_acl = Acls()
+    initial_acls = {}
+    for catalog, oid, column, acl in rows["initial"]:
+        initial_acls[InitialKey(catalog, oid, column)] = decode_acl(acl)
+    database_settings = []
+    for role, database, config in rows["settings"]:
+        names = sorted(setting.partition("=")[0] for setting in config or ())
+        database_settings.append(DatabaseSettings(role, database, tuple(names)))
+    uncovered_types = []
+    for schema, name, category, owner, acl in rows["uncovered"]:
+        uncovered_types.append(UncoveredType(schema, name, category, owner, decode_acl(acl)))
+    toast_acls = []
+    for table, column, owner, acl in rows["toast"]:
+        toast_acls.append(ToastAcl(table, column, owner, decode_acl(acl)))
+
     return Extras(
-        initial={(catalog, oid, column): acls(exploded) for catalog, oid, column, exploded in initial},
-        extension_schemas=frozenset(row[0] for row in of_extensions),
-        database_settings=tuple(
-            (role, database, tuple(sorted(item.split("=", 1)[0] for item in config or ())))
-            for role, database, config in settings
-        ),
-        passwords=passwords,
-        uncovered=tuple((schema, name, what, owner, acls(acl)) for schema, name, what, owner, acl in uncovered),
-        toast=tuple((name, column, owner, acls(acl)) for name, column, owner, acl in toast),
-        untrusted=frozenset(row[0] for row in untrusted),
+        initial_acls=initial_acls,
+        extension_schemas=frozenset(row[0] for row in rows["extension_schemas"]),
+        database_settings=database_settings,
+        with_password=with_password,
+        uncovered_types=uncovered_types,
+        toast_acls=toast_acls,
+        untrusted_languages=frozenset(row[0] for row in rows["untrusted"]),
         serials=read_serial_sequences(connection, schemas),
     )

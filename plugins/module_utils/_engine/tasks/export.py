@@ -15,6 +15,7 @@ from typing import Any, Callable
 from ..catalog.cluster import read_identity
 from ..common.failure import MAX_RESULT_SIZE, as_failure
 from ..common.formatting import show_value
+from ..common.patterns import matches
 from ..common.privileges import is_system_schema
 from ..common.problems import ManifestInvalid, Problem, escape_invisible
 from ..common.text_checks import is_evaluated
@@ -22,14 +23,11 @@ from ..common.yaml_text import to_yaml
 from ..db.connection import connect, describe_server, require_psycopg, same_server
 from ..db.signals import Signals
 from ..db.transaction import begin, ending
-from ..export.build import build_manifest
+from ..export.build import build_manifest, count_entries
 from ..export.catalog import read_catalog, verify_export
 from ..export.dest import read_existing_file
-from ..export.model import ExportedManifest
-from ..export.names import matches
+from ..export.model import ExportedManifest, Selection
 from ..export.omissions import list_warnings, summarize_omissions
-from ..export.options import Selection
-from ..export.roles import count_entries
 from ..model.options import RunOptions
 from ..model.snapshot import Snapshot
 from ..result.result import get_server_facts, names_of
@@ -110,7 +108,7 @@ def _write_manifest(task: Task, dest: str, result: dict[str, Any], flat: Exporte
     if result["changed"]:
         state_of_file = "would be written" if task.check_mode else "was written"
     result["summary"] = [f"{dest} {state_of_file}"]
-    for text in summarize_omissions(flat.skipped):
+    for text in summarize_omissions(flat.omissions):
         result["summary"].append(f"Not exported: {escape_invisible(text)}")
     if result["changed"] and not task.check_mode:
         write("dest", dest, after)
@@ -132,7 +130,7 @@ def _look_for(state: Snapshot, choice: Selection, warn: Callable[[str], None]) -
         idle = [
             f"{option}[{number}]"
             for number, pattern in enumerate(patterns)
-            if not any(matches(name, (pattern,)) for name in found)
+            if not any(matches(name, pattern) for name in found)
         ]
         if idle and len(idle) == len(patterns):
             listed = ", ".join(map(show_value, patterns))
@@ -148,9 +146,9 @@ def _result(state: Snapshot, flat: ExportedManifest) -> dict[str, Any]:
         "changed": False,
         "manifest": flat.manifest,
         "yaml": to_yaml(flat.manifest),
-        "not_exported": [_visible(item._asdict()) for item in flat.skipped],
+        "not_exported": [_visible(item._asdict()) for item in flat.omissions],
         "summary": [],
-        "counts": {**count_entries(flat.manifest), "not_exported": len(flat.skipped)},
+        "counts": {**count_entries(flat.manifest), "not_exported": len(flat.omissions)},
         "server": get_server_facts(state),
     }
 

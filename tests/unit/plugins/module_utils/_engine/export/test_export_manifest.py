@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.build import build_manifest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.options import Selection
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.model import Selection
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.queries import Extras
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World

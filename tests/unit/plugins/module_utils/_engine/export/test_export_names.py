@@ -11,14 +11,15 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     is_valid_in_manifest,
     is_valid_routine_label,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.patterns import matches_any
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import is_provider_here
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import CHECKS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import (
     from_microseconds,
     parse_catalog_timestamp,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.names import find_pattern, matches
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.roles import written
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.role_filter import make_pattern
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.roles import format_iso_timestamp
 
 
 @pytest.mark.parametrize(
@@ -34,8 +35,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export
     ],
 )
 def test_a_pattern_means_a_name_that_a_manifest_cannot_hold(name: str, pattern: str) -> None:
-    assert find_pattern(name) == pattern
-    assert matches(name, [pattern])
+    assert make_pattern(name) == pattern
+    assert matches_any(name, [pattern])
     assert is_valid_in_manifest(pattern, "pattern")
 
 
@@ -79,12 +80,12 @@ def test_which_routines_a_rule_can_name(label: str, name: str, fit: bool) -> Non
 
 
 def test_points_in_time() -> None:
-    assert written(parse_catalog_timestamp("0")) == "1970-01-01T00:00:00Z"
-    assert written(parse_catalog_timestamp("-1")) == "1969-12-31T23:59:59.999999Z"
-    assert written(parse_catalog_timestamp("253402300800000000")) is None
-    assert written("-infinity") is None
+    assert format_iso_timestamp(parse_catalog_timestamp("0")) == "1970-01-01T00:00:00Z"
+    assert format_iso_timestamp(parse_catalog_timestamp("-1")) == "1969-12-31T23:59:59.999999Z"
+    assert format_iso_timestamp(parse_catalog_timestamp("253402300800000000")) is None
+    assert format_iso_timestamp("-infinity") is None
     for instant in map(from_microseconds, (0, -1, 1234567890123456, -62135596800000000, 253402300799999999)):
-        assert CHECKS["instant"](written(instant)) == instant
+        assert CHECKS["instant"](format_iso_timestamp(instant)) == instant
 
 
 def test_common_names_are_a_services_own_only_where_the_service_is() -> None:

@@ -1,0 +1,122 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Look up the privileges with which initdb or an extension created an object, so that only changes are exported."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+
+from ..common.privileges import PUBLIC_OID
+from ..model.acl import Acl, default_acl
+from ..model.snapshot import Object, ObjectGroup, Snapshot
+from .queries import InitialKey
+
+#: One role's privileges, each with whether it includes the grant option.
+Privileges = Mapping[str, bool]
+
+#: By kind, the catalog under which pg_init_privs records an object.
+_CATALOGS = {
+    "schema": "pg_namespace",
+    "function": "pg_proc",
+    "type": "pg_type",
+    "language": "pg_language",
+    "foreign_data_wrapper": "pg_foreign_data_wrapper",
+    "foreign_server": "pg_foreign_server",
+    "table": "pg_class",
+    "view": "pg_class",
+    "materialized_view": "pg_class",
+    "sequence": "pg_class",
+}
+
+#: The first OID that initdb does not assign (FirstNormalObjectId in transam.h).
+_FIRST_NORMAL_OID = 16384
+
+#: The relations in information_schema on which PUBLIC initially lacks SELECT, in addition to those whose names begin
+#: with ``_pg_`` (measured on PostgreSQL 14 to 19).
+_HIDDEN_FROM_PUBLIC = frozenset({"sql_parts", "transforms"})
+
+
+def get_privileges(acl: Acl, grantee: int) -> dict[str, bool]:
+    """Return a grantee's privileges, merged across grantors."""
+    return {privilege: any(grantors.values()) for privilege, grantors in acl.of(grantee).items()}
+
+
+def get_non_owner_privileges(acl: Acl, owner: int) -> dict[int, Privileges]:
+    """Return the privileges of all grantees other than the owner."""
+    return {grantee: get_privileges(acl, grantee) for grantee in acl.grantees() if grantee != owner}
+
+
+class InitialAcls:
+    """The initial privileges of objects. All results omit the owner.
+
+    Args:
+        state: The catalog.
+        recorded: The contents of pg_init_privs.
+    """
+
+    def __init__(self, state: Snapshot, recorded: Mapping[InitialKey, Acl]) -> None:
+        self._version = state.server.version
+        self._recorded = recorded
+        self._cleared_columns = _find_cleared_columns(state, recorded)
+
+    def get_builtin(self, group: ObjectGroup) -> dict[int, Privileges]:
+        """Return the privileges that a NULL ACL stands for."""
+        if group.column is not None:
+            return {}
+        return get_non_owner_privileges(default_acl(group.kind, group.owner, self._version), group.owner)
+
+    def find_initial(self, group: ObjectGroup, schema: str | None, item: Object) -> dict[int, Privileges] | None:
+        """Return the privileges with which an object was created, or None if it had the built-in default."""
+        acl = self._recorded.get(InitialKey(_CATALOGS.get(group.kind, ""), item.oid, group.column))
+        if acl is not None:
+            return _get_initial_privileges(acl)
+        return _find_information_schema_privileges(group, schema, item)
+
+    def list_cleared_columns(self, group: ObjectGroup, item: Object) -> Iterator[tuple[str, dict[int, Privileges]]]:
+        """Yield the columns of a relation that have lost their entire ACL, each with its initial privileges."""
+        if _CATALOGS.get(group.kind) != "pg_class" or group.column is not None:
+            return
+        columns = self._cleared_columns.get(item.oid, {})
+        for column in sorted(columns):
+            yield column, _get_initial_privileges(columns[column])
+
+
+def _get_initial_privileges(acl: Acl) -> dict[int, Privileges]:
+    # The owner may have changed since. The original owner is the role that is its own grantor.
+    owners = {entry.grantee for entry in acl.entries if entry.grantee == entry.grantor}
+    return {grantee: get_privileges(acl, grantee) for grantee in acl.grantees().keys() - owners}
+
+
+def _find_information_schema_privileges(
+    group: ObjectGroup, schema: str | None, item: Object
+) -> dict[int, Privileges] | None:
+    """Return the initial privileges in information_schema, which initdb creates too late for pg_init_privs."""
+    if item.oid >= _FIRST_NORMAL_OID or group.column is not None:
+        return None
+    if group.kind == "schema" and item.name == "information_schema":
+        return {PUBLIC_OID: {"USAGE": False}}
+    if schema != "information_schema" or _CATALOGS[group.kind] != "pg_class":
+        return None
+    if item.name in _HIDDEN_FROM_PUBLIC or item.name.startswith("_pg_"):
+        return None
+    return {PUBLIC_OID: {"SELECT": False}}
+
+
+def _find_cleared_columns(state: Snapshot, recorded: Mapping[InitialKey, Acl]) -> dict[int, dict[str, Acl]]:
+    """Return, by relation, the initial ACLs of the columns that no longer have an ACL and are therefore in no group."""
+    cleared: dict[int, dict[str, Acl]] = defaultdict(dict)
+    names = set()
+    for key, acl in recorded.items():
+        if key.column:
+            cleared[key.oid][key.column] = acl
+            names.add(key.column)
+    for group in state.groups:
+        if group.column is not None and group.column in names:
+            for item in group.members.objects():
+                cleared[item.oid].pop(group.column, None)
+    return cleared

@@ -1,0 +1,107 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Export role memberships."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from operator import itemgetter
+from typing import Any
+
+from ..common.grouping import group_by
+from ..common.names import describe_object
+from ..common.privileges import is_predefined
+from ..model.snapshot import Membership, Role, Snapshot
+from ..planner.diff.roles.memberships import comes_with_group
+from .model import Omission
+from .role_filter import RoleFilter
+
+#: The maximum number of groups that one omission names.
+_MAX_NAMED = 5
+
+_Entry = dict[str, Any]
+
+
+def export_memberships(state: Snapshot, roles: RoleFilter) -> tuple[list[_Entry], list[Omission]]:
+    """Return the entries of a manifest's ``memberships`` section, and the omitted memberships.
+
+    Memberships that reconciliation never changes are omitted: those between reserved roles, and those that a role got
+    automatically by creating the group. Memberships between two predefined roles are not even reported.
+    """
+    members: dict[str, list[_Entry]] = defaultdict(list)
+    automatic_groups: dict[str, list[str]] = defaultdict(list)
+    omissions = []
+    rows_by_pair = group_by(state.memberships, lambda row: (row.group, row.member))
+    for pair, rows in sorted(rows_by_pair.items()):
+        if not all(map(roles.can_name, pair)) or not any(map(roles.is_selected, pair)):
+            continue
+        group = state.roles[rows[0].group]
+        member = state.roles[rows[0].member]
+        if roles.is_reserved(group.oid) and roles.is_reserved(member.oid):
+            if not (is_predefined(group.name) and is_predefined(member.name)):
+                omissions.append(_report_reserved(group, member))
+            continue
+
+        explicit = rows
+        if member.createrole:
+            explicit = [row for row in rows if not comes_with_group(row, rows)]
+        if explicit:
+            members[group.name].append(_build_member(member, explicit))
+        if len(explicit) < len(rows):
+            automatic_groups[member.name].append(group.name)
+
+    for member_name, group_names in automatic_groups.items():
+        omissions.append(_report_automatic(member_name, group_names))
+    return _merge_groups(members), omissions
+
+
+def _build_member(member: Role, rows: Sequence[Membership]) -> _Entry:
+    """Return an item of ``members``, with the options that any of the membership's rows grants."""
+    entry: _Entry = {"name": member.name}
+    if any(row.admin for row in rows):
+        entry["admin"] = True
+    # Before PostgreSQL 16, rows have no INHERIT and SET options, and the member's attribute decides.
+    inherits = member.inherit if rows[0].inherit is None else any(row.inherit for row in rows)
+    # ``inherit`` can be omitted only if all server versions would then make the member inherit.
+    if not (inherits and member.inherit):
+        entry["inherit"] = inherits
+    if all(row.set is False for row in rows):
+        entry["set"] = False
+    return entry
+
+
+def _merge_groups(members_by_group: Mapping[str, Sequence[_Entry]]) -> list[_Entry]:
+    """Return one entry for each set of groups that have the same members."""
+    entries: dict[str, _Entry] = {}
+    for group, members in sorted(members_by_group.items()):
+        listed = [_abbreviate(member) for member in sorted(members, key=itemgetter("name"))]
+        entry = entries.setdefault(repr(listed), {"role": [], "members": listed})
+        entry["role"].append(group)
+    for entry in entries.values():
+        if len(entry["role"]) == 1:
+            entry["role"] = entry["role"][0]
+    return list(entries.values())
+
+
+def _abbreviate(member: _Entry) -> Any:
+    """Return only the name of a member that has no options."""
+    return member["name"] if len(member) == 1 else member
+
+
+def _report_reserved(group: Role, member: Role) -> Omission:
+    description = f"membership in {group.name}, because PostgreSQL or a managed service created both roles"
+    return Omission("membership", member.name, describe_object("role", None, group.name), description, "provider")
+
+
+def _report_automatic(member: str, groups: Sequence[str]) -> Omission:
+    names = sorted(groups)[:_MAX_NAMED]
+    if len(groups) > _MAX_NAMED:
+        names.append("...")
+    noun = "role" if len(groups) == 1 else "roles"
+    description = f"automatic membership in {len(groups)} {noun} that it created ({', '.join(names)})"
+    return Omission("membership", member, None, description, "automatic_membership")

@@ -1,0 +1,243 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Write grant entries that name their objects, and report the privileges that no entry can express."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from ..common.names import can_be_named, describe_object, is_valid_in_manifest, is_valid_routine_label
+from ..common.privileges import KINDS, PUBLIC_OID, is_system_schema
+from ..common.text_checks import is_evaluated
+from ..model.acl import Acl
+from ..model.snapshot import Object, ObjectGroup, Snapshot
+from ..result.grant_entries import GrantEntries, order_privileges
+from .initial_acls import InitialAcls, Privileges, get_non_owner_privileges
+from .model import Omission
+from .queries import Extras
+from .role_filter import RoleFilter
+
+#: Up to this number, each object with the same problem is a separate omission.
+_MAX_SEPARATE_OMISSIONS = 20
+
+
+class GrantContext:
+    """The data that the exports of all schemas share.
+
+    Attributes:
+        state: The catalog.
+        extras: The additional catalog data.
+        roles: The export's role filter.
+        initial_acls: The initial privileges of objects.
+        implied_usage: By grantee, the OIDs of the sequences on which an INSERT entry written so far implies USAGE.
+    """
+
+    def __init__(self, state: Snapshot, extras: Extras, roles: RoleFilter) -> None:
+        self.state = state
+        self.extras = extras
+        self.roles = roles
+        self.initial_acls = InitialAcls(state, extras.initial_acls)
+        self.implied_usage: dict[int, set[int]] = defaultdict(set)
+
+    def record_insert(self, grantee: int, tables: Iterable[Object]) -> None:
+        """Record that an entry grants INSERT on tables, and thus USAGE on the sequences of their serial columns."""
+        if not self.extras.serials:
+            return
+        for table in tables:
+            self.implied_usage[grantee].update(self.extras.serials.get(table.oid, ()))
+
+    def get_schema_name(self, group: ObjectGroup) -> str | None:
+        """Return the name of the schema that contains a group's objects, if any."""
+        if group.schema is None:
+            return None
+        return self.state.schemas[group.schema].name
+
+    def can_name(self, group: ObjectGroup, item: Object) -> bool:
+        """Return whether a manifest entry can name an object or its column unambiguously."""
+        schema = self.get_schema_name(group)
+        if schema is not None and not can_be_named(schema):
+            return False
+        if group.column is not None and not is_valid_in_manifest(group.column, "column"):
+            return False
+        if group.kind == "function":
+            return is_valid_routine_label(item.label, item.name)
+        if group.kind == "parameter":
+            return not is_evaluated(item.name)
+        return group.kind in ("large_object", "database") or can_be_named(item.name)
+
+
+class GrantWriter:
+    """Collects the grant entries for one schema, or for the objects outside the exported schemas.
+
+    Attributes:
+        entries: The entries.
+        omissions: The privileges that no entry can express, and that reconciliation does not change.
+        blockers: Descriptions of the privileges that no entry can express, but that reconciliation would change. A
+            schema with a blocker cannot be exported.
+    """
+
+    def __init__(self, context: GrantContext) -> None:
+        self._context = context
+        self._roles = context.roles
+        self.entries = GrantEntries()
+        self.omissions: list[Omission] = []
+        self.blockers: list[str] = []
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether there is nothing to export or to report."""
+        return not (self.entries or self.omissions or self.blockers)
+
+    def add_present(
+        self, group: ObjectGroup, grantee: int, privileges: Privileges, objects: Sequence[Object] | None = None
+    ) -> None:
+        """Add entries that grant privileges on ``objects``, by default on all objects of the group."""
+        self._add(group, grantee, privileges, objects, present=True)
+
+    def add_absent(
+        self, group: ObjectGroup, grantee: int, privileges: Iterable[str], objects: Sequence[Object] | None = None
+    ) -> None:
+        """Add entries with ``state: absent`` for ``objects``, by default for all objects of the group."""
+        self._add(group, grantee, dict.fromkeys(privileges, False), objects, present=False)
+
+    def add_changes_from_initial(self, group: ObjectGroup, *, becomes_managed: bool = True) -> None:
+        """Add entries for each object in a group whose ACL differs from its initial ACL.
+
+        Args:
+            group: The objects.
+            becomes_managed: Whether an entry makes its object managed. All privileges of roles other than PUBLIC must
+                then be listed, not only the changed ones.
+        """
+        initial_acls = self._context.initial_acls
+        schema = self._context.get_schema_name(group)
+        current = get_non_owner_privileges(group.acl, group.owner)
+        builtin = initial_acls.get_builtin(group)
+        for item in group.members.objects():
+            self._add_cleared_columns(group, item)
+            initial = initial_acls.find_initial(group, schema, item)
+            if initial is None:
+                initial = builtin
+            if current == initial:
+                continue
+            for grantee in sorted((current.keys() | initial.keys()) - {group.owner}):
+                held = current.get(grantee, {})
+                held_initially = initial.get(grantee, {})
+                if becomes_managed and grantee != PUBLIC_OID:
+                    self.add_present(group, grantee, held, [item])
+                else:
+                    self.add_present(group, grantee, dict(held.items() - held_initially.items()), [item])
+                if not self._roles.is_dangling(grantee):
+                    self.add_absent(group, grantee, held_initially.keys() - held.keys(), [item])
+
+    def add_column_grants(self, group: ObjectGroup) -> None:
+        """Add entries for a column of relations that do not belong to an extension."""
+        own = group.acl.of(group.owner)
+        if own:
+            # Reconciliation would consider such an entry satisfied by the owner's privileges on the table.
+            privileges = ", ".join(order_privileges(own, group.kind))
+            description = f"{privileges} on a column, which the owner granted to itself"
+            self._omit(group, group.members.objects(), group.owner, description, "owner_privileges")
+        for grantee, held in sorted(get_non_owner_privileges(group.acl, group.owner).items()):
+            self.add_present(group, grantee, held)
+
+    def report_owner_revokes(self, group: ObjectGroup) -> None:
+        """Report the privileges that the owner revoked from itself, which no entry can revoke."""
+        if not group.acl.explicit or group.column is not None:
+            return
+        all_privileges = KINDS[group.kind].privileges_on(self._context.state.server.version)
+        revoked = all_privileges - group.acl.of(group.owner).keys()
+        if revoked:
+            description = f"{', '.join(order_privileges(revoked, group.kind))}, which the owner revoked from itself"
+            self._omit(group, group.members.objects(), group.owner, description, "owner_privileges")
+
+    def _add_cleared_columns(self, group: ObjectGroup, relation: Object) -> None:
+        for column, initial in self._context.initial_acls.list_cleared_columns(group, relation):
+            column_group = replace(group, column=column, acl=Acl())
+            for grantee in sorted(initial):
+                if grantee != group.owner and not self._roles.is_dangling(grantee):
+                    self.add_absent(column_group, grantee, initial[grantee], [relation])
+
+    def _add(
+        self,
+        group: ObjectGroup,
+        grantee: int,
+        privileges: Privileges,
+        objects: Sequence[Object] | None,
+        *,
+        present: bool,
+    ) -> None:
+        if not privileges:
+            return
+        if objects is None:
+            objects = group.members.objects()
+        if self._roles.is_dangling(grantee):
+            description = f"{', '.join(order_privileges(privileges, group.kind))} of a role that no longer exists"
+            self._omit(group, objects, grantee, description, "dangling_grantee")
+            return
+        if not self._roles.can_name(grantee):
+            # The role is ignored, or is reported once as a whole.
+            return
+
+        unsupported = _find_unsupported_reason(group, privileges)
+        for item in objects:
+            if unsupported is None and self._context.can_name(group, item):
+                self._add_entry(group, item, grantee, privileges, present=present)
+                continue
+            description = f"{', '.join(sorted(privileges))} on {group.kind.replace('_', ' ')} {item.label}"
+            # Reconciliation would revoke an undeclared privilege, or grant the USAGE that INSERT implies.
+            if self._is_managed(group) and (present or group.kind == "sequence"):
+                verb = "has" if present else "lacks"
+                self.blockers.append(f'role "{self._roles.get_name(grantee)}" {verb} {description}')
+            else:
+                self._omit(group, [item], grantee, description, unsupported or "name")
+
+    def _add_entry(
+        self, group: ObjectGroup, item: Object, grantee: int, privileges: Privileges, *, present: bool
+    ) -> None:
+        role = self._roles.get_name(grantee)
+        schema = self._context.get_schema_name(group)
+        name: str | None = item.label
+        if group.kind == "database" and item.name == self._context.state.server.database:
+            # Without a name, the entry applies to whichever database the manifest is applied to.
+            name = None
+        if present and group.kind == "table" and "INSERT" in privileges:
+            self._context.record_insert(grantee, [item])
+        for option in (False, True):
+            names = {privilege for privilege, has_option in privileges.items() if has_option is option}
+            if names:
+                self.entries.add(
+                    role, group.kind, schema, name, names, option=option, present=present, column=group.column
+                )
+
+    def _is_managed(self, group: ObjectGroup) -> bool:
+        """Return whether reconciliation revokes undeclared privileges on a group's objects."""
+        schema = self._context.get_schema_name(group)
+        return schema is not None and not group.extension and not is_system_schema(schema)
+
+    def _omit(self, group: ObjectGroup, objects: Sequence[Object], role: int, description: str, reason: str) -> None:
+        """Record an omission for each object, or a single one for many objects."""
+        labels = [item.label for item in objects]
+        names: Sequence[str | None] = labels
+        if len(objects) > _MAX_SEPARATE_OMISSIONS:
+            description += f", on {len(objects)} objects ({', '.join(labels[:3])}, ...)"
+            names = [None]
+        columns = [] if group.column is None else [group.column]
+        for name in names:
+            target = describe_object(group.kind, self._context.get_schema_name(group), name, columns)
+            self.omissions.append(Omission("grant", self._roles.get_reported_name(role), target, description, reason))
+
+
+def _find_unsupported_reason(group: ObjectGroup, privileges: Privileges) -> str | None:
+    """Return the reason code if no entry can have these privileges on this kind of object."""
+    kind = KINDS[group.kind]
+    if group.column is not None and not kind.column_privileges:
+        return "sequence_column"
+    if privileges.keys() - kind.privileges.keys():
+        return "unknown_privilege"
+    return None

@@ -330,14 +330,14 @@ planner/diff/warnings.py:
 
 planner/checks/guards/access_loss.py:
   - fault: An undeclared login loses its privileges without a question
-    in: AccessLossGuard._find_undeclared
+    in: AccessLossGuard._select_undeclared
     replace: "& self._undeclared &"
     with: "& ~self._undeclared &"
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_an_undeclared_login_is_guarded_whether_connected_or_not
   - fault: A connected login loses what a group gives it without a question
-    in: AccessLossGuard._find_connected
-    replace: "self._here if change.key[0] in KINDS"
-    with: "0 if change.key[0] in KINDS"
+    in: AccessLossGuard._select_in_use
+    replace: "(self._connected_here & ~self._transferred_users) | "
+    with: ""
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_a_declared_login_is_guarded_while_it_is_connected
 
 planner/checks/new_owners.py:
@@ -347,9 +347,9 @@ planner/checks/new_owners.py:
     with: if not group.elevates
     tests: tests/server/checks/test_owner_code.py::test_code_that_others_can_run_is_not_transferred_to_a_superuser
   - fault: A superuser inherits tables for which PostgreSQL calls functions by itself
-    in: add_code
-    replace: change.escalation and code.rows
-    with: code.rows and not change.escalation
+    in: _list_transferred_code
+    replace: "elif change.escalation"
+    with: "elif not change.escalation"
     tests: tests/server/checks/test_owner_code.py::test_superuser_does_not_inherit_tables_that_run_code_automatically
 
 planner/checks/guards/limits.py:
@@ -367,8 +367,8 @@ planner/checks/guards/limits.py:
 planner/checks/guards/self_protection.py:
   - fault: The last superuser who can log in is dropped
     in: check_protected_roles
-    replace: _able(after) - dropped
-    with: _able(after)
+    replace: "_find_usable_superusers(after) - dropped"
+    with: "_find_usable_superusers(after)"
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_self_protection.py::test_the_last_superuser_who_can_log_in_is_not_dropped
   - fault: The login takes the membership from itself that session_role needs
     in: find_lockout
@@ -378,40 +378,40 @@ planner/checks/guards/self_protection.py:
 
 planner/checks/permissions/grantors.py:
   - fault: A privilege that another grantor gave stays although it is revoked
-    in: _Settlement._revoke_of_others
+    in: _ChainResolver._revoke_as_grantors
     replace: ', run_as=change.grantor'
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_a_chain_of_grants_is_revoked_from_its_end
   - fault: A declared privilege goes with the role that granted it
-    in: _Settlement.changes
-    replace: '*make_grants(self._target, regranted, self._state, compensating=True),'
-    with: ''
+    in: _ChainResolver.resolve
+    replace: "changes += make_grants(self._target, regranted, self._state, compensating=True)"
+    with: "pass"
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_the_owner_grants_what_stays_before_its_grantor_loses_it
 
 planner/checks/permissions/privileges.py:
   - fault: A run without superuser gives a privilege in the wrong role's name
-    in: _Rights.find_role
-    replace: not self._may_act_as_other(change)
-    with: 'True'
+    in: _RoleSelector.select_role
+    replace: "not self._is_grantor_ambiguous(change)"
+    with: "True"
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_a_member_of_the_owner_with_a_grant_option_sets_the_owners_role
 
 planner/checks/permissions/roles.py:
   - fault: A run without CREATEDB fails halfway where it is to give CREATEDB
-    in: _OWN_ONLY
+    in: _HOLDER_ONLY
     replace: '"createdb", '
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_permissions.py::test_from_16_on_an_admin_login_gives_only_attributes_that_it_has
 
 planner/checks/drop_blockers.py:
   - fault: A retired role is dropped under its open session
-    in: _DropBlockers.find
-    replace: if sessions and not drop.terminate_sessions
-    with: if sessions > 1 and not drop.terminate_sessions
+    in: _BlockerFinder._check_sessions
+    replace: "if count and not"
+    with: "if count > 1 and not"
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_open_session_blocks_a_drop_unless_it_is_terminated
 
 planner/checks/permissions/retirements.py:
   - fault: On PostgreSQL 16 a drop without ADMIN OPTION fails halfway
-    in: _DropRights.check_drop_role
+    in: _RetirementChecker.check_drop_role
     replace: version >= 16
     with: version > 16
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_from_16_on_a_drop_needs_admin_option
@@ -419,13 +419,13 @@ planner/checks/permissions/retirements.py:
 planner/checks/other_databases.py:
   - fault: A role cannot be retired where a database allows no connections
     in: find_databases_to_clean
-    replace: ' - state.role_dependencies.closed_databases'
-    with: ''
+    replace: " | state.role_dependencies.closed_databases"
+    with: ""
     tests: tests/unit/plugins/module_utils/_engine/reconcile/test_other_databases.py::test_a_database_that_allows_no_connections_is_left_out
 
 planner/checks/passwords.py:
   - fault: A password goes over the network in clear text
-    in: _cleartext_problems
+    in: _check_cleartext
     replace: if not options.cleartext
     with: if options.cleartext
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_clear_text_goes_over_no_open_network
@@ -455,13 +455,13 @@ planner/sql/privileges.py:
     tests: tests/server/privileges/test_functions.py::test_overloads_with_result_columns_are_granted_and_revoked
   - fault: A grant on all tables of a schema reaches an extension's tables on PostgreSQL 18
     in: count_inventory
-    replace: if form and group.column is None and group.schema is not None
-    with: if form and group.column is None and group.schema is not None and not group.extension
+    replace: "group.schema is not None"
+    with: "group.schema is not None and not group.extension"
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_the_inventory_counts_relations_once_and_no_columns
   - fault: One table in 500 is forgotten
-    in: _compose_objects
-    replace: 'part = items[start : start + BATCH]'
-    with: 'part = items[start : start + BATCH - 1]'
+    in: _compose_named
+    replace: "start + BATCH]"
+    with: "start + BATCH - 1]"
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_a_statement_names_no_more_than_500_objects
 
 model/quoting.py:
@@ -493,7 +493,7 @@ planner/sql/digest.py:
     tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_a_digest_tells_servers_options_and_statements_apart
   - fault: The plan digest ignores state changes
     in: compute_digest
-    replace: what += list_state_to_approve(state_changes)
+    replace: content += list_state_to_approve(state_changes)
     with: pass
     tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
@@ -525,35 +525,35 @@ planner/sql/locks.py:
 
 planner/undo/compose.py:
   - fault: The undo file forgets a role's settings
-    in: compose_undo
-    replace: change.undo() for change in plan.changes if not change.created
-    with: change.undo() for change in plan.changes if change.created
+    in: _invert_changes
+    replace: "if change.created"
+    with: "if not change.created"
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_attributes_settings_and_comments_come_back
   - fault: The undo file forgets default privileges
     in: compose_undo
-    replace: '("restore default privileges", statements(defaults)),'
-    with: ''
+    replace: "(\"restore default privileges\", to_statements(defaults.changes)),"
+    with: ""
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_what_is_made_goes_dependents_first
 
 planner/undo/privileges.py:
   - fault: The undo file takes a schema away before what lies in it
-    in: restore_privileges
-    replace: 0 if step.stage == _GRANT else 2
-    with: '0'
+    in: _get_position
+    replace: "phase = 2"
+    with: "phase = 0"
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_a_schema_goes_after_what_lies_in_it
 
 planner/undo/memberships.py:
   - fault: The undo file gives a membership back without its ADMIN option
-    in: restore_memberships
-    replace: '{name: name in was.options for name in MEMBERSHIP_OPTIONS}'
-    with: '{name: name in was.options for name in MEMBERSHIP_OPTIONS[1:]}'
+    in: _list_all_options
+    replace: "in MEMBERSHIP_OPTIONS"
+    with: "in MEMBERSHIP_OPTIONS[1:]"
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_a_membership_comes_back_from_its_grantor
 
 planner/undo/defaults.py:
   - fault: The undo file leaves default privileges that the plan gave
     in: restore_defaults
-    replace: find_missing(now, was)
-    with: '()'
+    replace: "find_missing(current, original)"
+    with: "()"
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_the_global_layer_is_what_it_was_built_in_parts_too
 
 rendering/psql_script.py:
@@ -896,6 +896,6 @@ plugin_utils/_rendering/templating.py:
 planner/checks/permissions/hints.py:
   - fault: A hint grants what the next run revokes
     in: add_declarations
-    replace: if declare
-    with: if not declare
+    replace: "if entries"
+    with: "if not entries"
     tests: tests/server/checks/test_hints.py

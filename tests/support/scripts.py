@@ -13,7 +13,7 @@ from tests.support import oracle
 from tests.support.harness import Database
 
 #: A line of the undo script for a grant that comes back from another grantor.
-OTHER_GRANTOR = "comes back as granted by"
+OTHER_GRANTOR = " with grantor "
 
 
 def read_access(db: Database, *, grantors: bool = True) -> dict[tuple[Any, ...], Any]:

@@ -42,8 +42,8 @@ CASES = [
         "creating without CREATEROLE",
         PLAIN,
         "roles: [{name: n, comment: x}]",
-        ("adm cannot create role n without CREATEROLE",),
-        ("adm cannot create role n without CREATEROLE",),
+        ('role "adm" cannot create role "n" without CREATEROLE',),
+        ('role "adm" cannot create role "n" without CREATEROLE',),
     ),
     Case("creating with CREATEROLE", ADM, "roles: [{name: n, login: true, createrole: true, comment: x}]"),
     Case(
@@ -51,7 +51,7 @@ CASES = [
         ADM,
         "roles: [{name: n, createdb: true}]",
         (),
-        ("adm cannot change CREATEDB of role n without CREATEDB",),
+        ('role "adm" cannot change CREATEDB of role "n" without CREATEDB',),
     ),
     Case("creating with CREATEDB that one has", "CREATE ROLE adm LOGIN CREATEROLE CREATEDB;",
          "roles: [{name: n, createdb: true}]"),
@@ -59,17 +59,17 @@ CASES = [
         "creating for replication",
         ADM,
         "roles: [{name: n, replication: true, bypassrls: true}]",
-        ("only a superuser can change REPLICATION of role n",
-         "only a superuser can change BYPASSRLS of role n"),
-        ("adm cannot change REPLICATION of role n without REPLICATION",
-         "adm cannot change BYPASSRLS of role n without BYPASSRLS"),
+        ('only a superuser can change REPLICATION of role "n"',
+         'only a superuser can change BYPASSRLS of role "n"'),
+        ('role "adm" cannot change REPLICATION of role "n" without REPLICATION',
+         'role "adm" cannot change BYPASSRLS of role "n" without BYPASSRLS'),
     ),
     Case(
         "creating a superuser",
         PLAIN,
         "roles: [{name: n, superuser: true}]",
-        ("only a superuser can change SUPERUSER of role n",),
-        ("only a superuser can change SUPERUSER of role n",),
+        ('only a superuser can change SUPERUSER of role "n"',),
+        ('only a superuser can change SUPERUSER of role "n"',),
         helps=False,
     ),
     Case(
@@ -77,15 +77,15 @@ CASES = [
         ADM + "CREATE ROLE m; CREATE ROLE n",
         "roles: [{name: m, connection_limit: 3, comment: x}, {name: n, login: true}]",
         (),
-        ("adm cannot change role m without ADMIN OPTION on it",
-         "adm cannot change role n without ADMIN OPTION on it"),
+        ('role "adm" cannot alter role "m" without ADMIN OPTION on it',
+         'role "adm" cannot alter role "n" without ADMIN OPTION on it'),
     ),
     Case(
         "altering with ADMIN OPTION but without CREATEROLE",
         PLAIN + "CREATE ROLE m; GRANT m TO adm WITH ADMIN OPTION",
         "roles: [{name: m, connection_limit: 3}]",
-        ("adm cannot change role m without CREATEROLE",),
-        ("adm cannot change role m without CREATEROLE",),
+        ('role "adm" cannot alter role "m" without CREATEROLE',),
+        ('role "adm" cannot alter role "m" without CREATEROLE',),
     ),
     Case(
         "altering through a group that one does not inherit",
@@ -97,15 +97,15 @@ CASES = [
         "altering a role for replication",
         ADM + "CREATE ROLE m REPLICATION",
         "roles: [{name: m, replication: true, connection_limit: 3}]",
-        ("only a superuser can change role m, which is for replication",),
-        ("adm cannot change role m without ADMIN OPTION on it",),
+        ('only a superuser can alter the replication role "m"',),
+        ('role "adm" cannot alter role "m" without ADMIN OPTION on it',),
     ),
     Case(
         "altering a superuser",
         ADM + "CREATE ROLE m SUPERUSER",
         "roles: [{name: m, superuser: true, connection_limit: 3}]",
-        ("only a superuser can change role m, which is a superuser",),
-        ("only a superuser can change role m, which is a superuser",),
+        ('only a superuser can alter the superuser role "m"',),
+        ('only a superuser can alter the superuser role "m"',),
         helps=False,
     ),
     Case(
@@ -113,14 +113,14 @@ CASES = [
         ADM + "SET ROLE adm; CREATE ROLE m; RESET ROLE; ALTER ROLE m CREATEDB",
         "roles: [{name: m}]",
         (),
-        ("adm cannot change CREATEDB of role m without CREATEDB",),
+        ('role "adm" cannot change CREATEDB of role "m" without CREATEDB',),
     ),
     Case(
         "commenting on a superuser",
         ADM + "CREATE ROLE m SUPERUSER",
         "roles: [{name: m, superuser: true, comment: x}]",
-        ("only a superuser can change role m, which is a superuser",),
-        ("only a superuser can change role m, which is a superuser",),
+        ('only a superuser can alter the superuser role "m"',),
+        ('only a superuser can alter the superuser role "m"',),
         helps=False,
     ),
     Case("commenting on one's own role", ADM + "SET ROLE adm; CREATE ROLE m; RESET ROLE",
@@ -130,14 +130,14 @@ CASES = [
         ADM + "CREATE ROLE g; CREATE ROLE m",
         "roles: [{name: g}, {name: m}]\nmemberships: [{role: g, members: [{name: m}]}]",
         (),
-        ("adm cannot grant membership in g without ADMIN OPTION on it",),
+        ('role "adm" cannot grant membership in "g" without ADMIN OPTION on it',),
     ),
     Case(
         "members without any right",
         PLAIN + "CREATE ROLE g; CREATE ROLE m",
         "roles: [{name: g}, {name: m}]\nmemberships: [{role: g, members: [{name: m}]}]",
-        ("adm cannot grant membership in g without CREATEROLE or ADMIN OPTION on it",),
-        ("adm cannot grant membership in g without ADMIN OPTION on it",),
+        ('role "adm" cannot grant membership in "g" without CREATEROLE or ADMIN OPTION on it',),
+        ('role "adm" cannot grant membership in "g" without ADMIN OPTION on it',),
     ),
     Case(
         "members with ADMIN OPTION alone",
@@ -150,21 +150,21 @@ CASES = [
         "GRANT g TO h WITH ADMIN OPTION",
         "roles: [{name: g, external: true}, {name: m}]\nmemberships: [{role: g, members: [{name: m}]}]",
         (),
-        ("adm cannot grant membership in g: it does not inherit ADMIN OPTION",),
+        ('role "adm" cannot grant membership in "g": it does not inherit ADMIN OPTION',),
     ),
     Case(
         "a predefined group",
         ADM + "CREATE ROLE m",
         "roles: [{name: m}]\nmemberships: [{role: pg_monitor, members: [{name: m}]}]",
         (),
-        ("adm cannot grant membership in pg_monitor without ADMIN OPTION on it",),
+        ('role "adm" cannot grant membership in "pg_monitor" without ADMIN OPTION on it',),
     ),
     Case(
         "a group that is a superuser",
         ADM + "CREATE ROLE g SUPERUSER; CREATE ROLE m; GRANT g TO adm WITH ADMIN OPTION",
         "roles: [{name: g, external: true}, {name: m}]\nmemberships: [{role: g, members: [{name: m}]}]",
-        ("only a superuser can grant membership in g, which is one",),
-        ("only a superuser can grant membership in g, which is one",),
+        ('only a superuser can grant membership in the superuser role "g"',),
+        ('only a superuser can grant membership in the superuser role "g"',),
         helps=False,
     ),
     Case(
@@ -172,7 +172,7 @@ CASES = [
         ADM + "SET ROLE adm; CREATE ROLE g; CREATE ROLE m; RESET ROLE; GRANT g TO m",
         "roles: [{name: g}, {name: m}]",
         (),
-        ("only postgres can revoke the membership of m in g, and adm does not have its privileges",),
+        ('role "adm" cannot revoke the membership of "m" in "g" without the privileges of its grantor "postgres"',),
         helps=False,
     ),
     Case(
@@ -181,52 +181,52 @@ CASES = [
         "SET ROLE b; GRANT g TO m; RESET ROLE",
         "roles: [{name: g}, {name: m}, {name: b}]\nmemberships: [{role: g, members: [{name: b, admin: true}]}]",
         (),
-        ("only b can revoke the membership of m in g, and adm does not have its privileges",),
+        ('role "adm" cannot revoke the membership of "m" in "g" without the privileges of its grantor "b"',),
     ),
     Case(
         "a schema without CREATE on the database",
         PLAIN,
         "schemas: [{name: s}]",
-        ("adm cannot create schema s: it lacks CREATE on database @",),
-        ("adm cannot create schema s: it lacks CREATE on database @",),
+        ('role "adm" cannot create schema "s": it lacks CREATE on database "@"',),
+        ('role "adm" cannot create schema "s": it lacks CREATE on database "@"',),
     ),
     Case(
         "a schema for a role that one is no member of",
         PLAIN + "CREATE ROLE o; GRANT CREATE ON DATABASE @ TO adm",
         SCHEMA + "schemas: [{name: s, owner: o}]",
-        ("adm cannot create schema s for o: it cannot SET ROLE to o",),
-        ("adm cannot create schema s for o: it cannot SET ROLE to o",),
+        ('role "adm" cannot create schema "s" for "o": it cannot SET ROLE to "o"',),
+        ('role "adm" cannot create schema "s" for "o": it cannot SET ROLE to "o"',),
     ),
     Case(
         "a schema for somebody else, without anything",
         PLAIN + "CREATE ROLE o",
         SCHEMA + "schemas: [{name: s, owner: o}]",
-        ("adm cannot create schema s for o: it lacks CREATE on database @ and it cannot SET ROLE to o",),
-        ("adm cannot create schema s for o: it lacks CREATE on database @ and it cannot SET ROLE to o",),
+        ('role "adm" cannot create schema "s" for "o": it lacks CREATE on database "@" and it cannot SET ROLE to "o"',),
+        ('role "adm" cannot create schema "s" for "o": it lacks CREATE on database "@" and it cannot SET ROLE to "o"',),
     ),
     Case(
         "handing over somebody else's schema",
         PLAIN + "CREATE ROLE o; CREATE ROLE p; CREATE SCHEMA s AUTHORIZATION p",
         SCHEMA + "schemas: [{name: s, owner: o}]",
-        ("adm cannot make o the owner of schema s: it lacks CREATE on database @ and it lacks the privileges of p, "
-         "who owns it and it cannot SET ROLE to o",),
-        ("adm cannot make o the owner of schema s: it lacks CREATE on database @ and it lacks the privileges of p, "
-         "who owns it and it cannot SET ROLE to o",),
+        ('role "adm" cannot make "o" the owner of schema "s": it lacks CREATE on database "@" and it lacks the privileges of the current owner "p"'
+         ' and it cannot SET ROLE to "o"',),
+        ('role "adm" cannot make "o" the owner of schema "s": it lacks CREATE on database "@" and it lacks the privileges of the current owner "p"'
+         ' and it cannot SET ROLE to "o"',),
     ),
     Case(
         "default privileges of somebody else",
         PLAIN + "CREATE ROLE o; CREATE ROLE r",
         "roles: [{name: o, external: true}, {name: r, external: true}]\n"
         "default_privileges: [{owner: o, grant: [{role: r, privileges: [SELECT], on_type: table}]}]",
-        ("adm may not change default privileges of o, whose privileges it does not have",),
-        ("adm may not change default privileges of o, whose privileges it does not have",),
+        ('role "adm" cannot change default privileges of role "o" without the privileges of that role',),
+        ('role "adm" cannot change default privileges of role "o" without the privileges of that role',),
     ),
     Case(
         "odd names",
         ADM + 'CREATE ROLE "a ""b"""; CREATE ROLE "m.M"',
         "roles: [{name: 'a \"b\"'}, {name: 'm.M'}]\nmemberships: [{role: 'a \"b\"', members: [{name: 'm.M'}]}]",
         (),
-        ('adm cannot grant membership in a "b" without ADMIN OPTION on it',),
+        ('role "adm" cannot grant membership in "a "b"" without ADMIN OPTION on it',),
     ),
 ]  # fmt: skip
 
@@ -373,7 +373,7 @@ def test_superuser_needs_no_createrole(db: Database) -> None:
 def test_hint_names_a_session_role_with_the_right(db: Database) -> None:
     db.sql("CREATE ROLE adm LOGIN; CREATE ROLE boss CREATEROLE; GRANT boss TO adm")
     result = db.fails("roles: [{name: n}]", "insufficient_privilege", login_user="adm")
-    assert result.problems[0]["hint"] == 'ALTER ROLE "adm" CREATEROLE; or session_role: boss, which has it'
+    assert result.problems[0]["hint"] == 'ALTER ROLE "adm" CREATEROLE; or set session_role: boss, which has it'
     db.converge("roles: [{name: n}]", login_user="adm", session_role="boss")
 
 

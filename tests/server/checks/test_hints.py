@@ -66,7 +66,7 @@ def test_hint_for_a_contradicting_option_names_the_attribute(db: Database, membe
 @pytest.mark.parametrize("retirement", [{}, {"drop_owned": True}])
 def test_only_superuser_gets_no_hint_to_create_another(db: Database, retirement: dict[str, Any]) -> None:
     failed = db.fails(
-        {"retirements": [{"role": "postgres", **retirement}]}, "self_protection", "which is never dropped"
+        {"retirements": [{"role": "postgres", **retirement}]}, "self_protection", "cannot be dropped because it is"
     )
     assert [problem["hint"] for problem in failed.problems if "superuser" in problem["message"]] == [None]
 
@@ -152,7 +152,7 @@ def test_no_hint_grants_an_owner_that_does_not_exist_yet(db: Database) -> None:
     """
     for hint in _get_hints(db, manifest):
         assert "GRANT" not in hint
-        assert "declare adm as a member of later in memberships" in hint.lower()
+        assert 'declare "adm" as a member of "later" in memberships' in hint.lower()
     db.converge(
         manifest.rstrip() + "\n        memberships: [{role: later, members: [{name: adm}]}]",
         login_user="adm",

@@ -130,7 +130,7 @@ def test_from_18_on_named_objects_are_counted(server: Cluster, runner: Runner) -
         result = db.converge(READER)
         assert get_lock_count(result) == MADE_FOR // 2 + 1
         (warning,) = get_lock_warnings(result)
-        assert f"made for {MADE_FOR} of all sessions together" in warning
+        assert f"shared lock table is sized for {MADE_FOR} " in warning
         assert f"({MADE_FOR // 2} for objects named in GRANT and REVOKE, 1 for roles" in warning
         assert f"set {WARNED} to 16 or more and restart" in warning
 
@@ -155,7 +155,7 @@ def test_too_many_named_objects_fail_before_the_first_statement(
             result = db.fails(READER, "too_many_locks", plan_file=str(tmp_path / "plan.sql"))
         assert not [statement for statement in sent if statement.startswith(("CREATE ROLE", "GRANT"))]
         assert get_lock_count(result) == number + 1
-        assert "the manifest in parts" in result.text
+        assert "a few schemas at a time" in result.text
         assert result.planned_sql and not get_lock_warnings(result)
         script = (tmp_path / "plan.sql").read_text()
         assert "-- An apply would fail (too_many_locks): " in script
@@ -185,7 +185,7 @@ def test_objects_to_reassign_are_counted_on_every_version(server: Cluster, runne
         create_owner(db, 115)
         result = db.fails(manifest, "too_many_locks")
         assert get_lock_count(result) == 115 * 4 + 2
-        assert "(460 for tables, indexes and other relations that REASSIGN OWNED hands over, 2 for roles" in result.text
+        assert "(460 for tables, indexes and other relations in REASSIGN OWNED, 2 for roles" in result.text
         assert "by hand" in result.text
         each = get_proposed_setting(result)
     with start_small_server(server.version, runner, each) as db:
@@ -414,7 +414,7 @@ def test_server_error_about_locks_gets_the_counts(server: Cluster, runner: Runne
         assert result.statement.startswith("REASSIGN OWNED BY")
         assert "out of shared memory" in result.msg
         assert "The plan takes about 242 locks in one transaction" in result.hint
-        assert "other sessions hold the rest" in result.hint
+        assert "Other sessions hold too many locks" in result.hint
         assert get_proposed_setting(result) == 32
         assert result.problems[0]["hint"] == result.hint
         assert db.snapshot() == before

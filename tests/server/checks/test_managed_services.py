@@ -141,7 +141,7 @@ def test_declared_membership_replaces_createrole_self_grant(db: Database, settin
         db.sql("ALTER ROLE cr SET createrole_self_grant = 'set'")
     if not setting or db.version < 16:
         result = db.fails(NEW_OWNER, "insufficient_privilege", login_user="cr")
-        assert all("eclare cr as a member of k in memberships" in problem["hint"] for problem in result.problems)
+        assert all('eclare "cr" as a member of "k" in memberships' in problem["hint"] for problem in result.problems)
     cr = "roles: [{name: cr, external: true}, {name: k}, {name: r}]"
     for admin in ("false", "true"):
         manifest = NEW_OWNER.replace("roles: [{name: k}, {name: r}]", cr)

@@ -520,8 +520,8 @@ def test_role_that_loses_trigger_but_whose_function_still_runs_causes_a_warning(
     eve = {"roles": [{"name": "eve", "login": True}], "schemas": [{"name": "s"}]}
     (warning,) = get_trigger_warnings(db.converge(eve))
     assert warning.endswith(
-        "function e.f() of eve runs when others write to tables on which eve holds no TRIGGER. "
-        "Unless that is meant, run: DROP TRIGGER z ON s.pay"
+        'trigger function e.f() of role "eve" fires on tables where that role lacks the TRIGGER privilege. '
+        "If this is not intended, run: DROP TRIGGER z ON s.pay"
     )
     assert get_trigger_warnings(db.reconcile(eve)) == [warning]
     db.sql(warning.partition("run: ")[2])

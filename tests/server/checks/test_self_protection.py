@@ -238,7 +238,7 @@ def test_session_role_through_a_group_is_protected(world: Database) -> None:
     world.sql("CREATE ROLE team; CREATE ROLE dba SUPERUSER; GRANT dba TO team; CREATE ROLE op LOGIN; GRANT team TO op")
     options = {"login_user": "op", "session_role": "dba"}
     manifest = "roles: [{name: dba, superuser: true}]"
-    result = world.fails(manifest, "self_protection", "set session_role dba", **options)
+    result = world.fails(manifest, "self_protection", 'set session_role "dba"', **options)
     assert result.problems[0]["role"] == "op"
     world.sql("GRANT dba TO op")
     assert world.converge(manifest, **options).find_statements("REVOKE")
@@ -263,7 +263,7 @@ NO_CONNECT = "grants: [{role: PUBLIC, privileges: [CONNECT], object: {type: data
 
 
 def test_login_keeps_connect_that_comes_from_public(world: Database) -> None:
-    result = world.fails(NO_CONNECT, "self_protection", "lo", "connect to this database", **ROOT)
+    result = world.fails(NO_CONNECT, "self_protection", "lo", "could no longer connect to database", **ROOT)
     assert result.planned_sql == [f'REVOKE CONNECT ON DATABASE "{world.name}" FROM PUBLIC']
     # The run succeeds if the login gets CONNECT in the same run or has it otherwise.
     more = f"roles: [{{name: lo, login: true}}]\n{NO_CONNECT[:-1]}, {{role: lo, privileges: [CONNECT], object: {{type: database}}}}]"
@@ -329,7 +329,7 @@ def test_lockout_by_a_trigger_rolls_the_run_back(world: Database) -> None:
     world.add_event_trigger(f"REVOKE CONNECT ON DATABASE {world.name} FROM PUBLIC", "CREATE SCHEMA", definer=True)
     manifest = "schemas: [{name: s}]"
     assert not world.reconcile(manifest, check=True, **ROOT).failed
-    result = world.fails(manifest, "self_protection", "connect to this database", check_too=False, **ROOT)
+    result = world.fails(manifest, "self_protection", "could no longer connect to database", check_too=False, **ROOT)
     assert result.planned_sql
     with pytest.raises(psycopg.errors.InvalidSchemaName):
         world.sql("SET search_path = ''; SELECT 's'::regnamespace")

@@ -46,7 +46,7 @@ def apply_and_undo(db: Database, undo: Path, run: Callable[..., Result], *, user
     kept = read_not_undone(undo)
     done = db.psql(undo, user=user)
     shown = f"{undo.read_text()}\n{done.stdout}{done.stderr}"
-    if any("this login cannot restore it" in line for line in kept):
+    if any("the admin login cannot restore this" in line for line in kept):
         # The script stops there, or a REVOKE as another grantor has no effect.
         return kept
     assert (done.returncode, done.stdout, done.stderr) == (0, "", ""), shown
@@ -197,9 +197,9 @@ def test_undo_restores_grants_of_grantees(db: Database, undo: Path, reach: str) 
     else:
         # The owner is not a member of the roles to which it granted.
         assert sorted(kept) == [
-            "SELECT on table s.t (b) was granted to x by g; it comes back as granted by o",
-            "SELECT on table s.t was granted to h by g; it comes back as granted by o",
-            "SELECT on table s.t was granted to x by h; it comes back as granted by o",
+            "SELECT on table s.t (b) is restored to x with grantor o instead of g",
+            "SELECT on table s.t is restored to h with grantor o instead of g",
+            "SELECT on table s.t is restored to x with grantor o instead of h",
         ]
 
 
@@ -426,7 +426,7 @@ def test_grants_of_an_inaccessible_owner_are_listed_as_not_undone(table: Databas
     manifest = declare_grant_option(columns=["a"])
     (line,) = undo_manifest(table, undo, manifest, **options)
     assert line.startswith(
-        "this login cannot restore it: adm inherits o, who owns table s.t (a), and also a role that holds"
+        'the admin login cannot restore this: a REVOKE on table s.t (a) by role "adm" may not act as the owner "o"'
     ), line
     table.converge(manifest, approve=True, **options)
 
@@ -491,7 +491,7 @@ def test_undo_restores_what_remains_after_a_retirement(db: Database, undo: Path)
         "role old is dropped with its attributes, password, settings, comment and memberships",
         "the objects of role old belong to heir",
         "the privileges held or granted by role old are revoked",
-        "SELECT on table s.t was granted to y by old; it comes back as granted by postgres",
+        "SELECT on table s.t is restored to y with grantor postgres instead of old",
     ):
         assert words in listed
     text = plan.read_text()
@@ -542,4 +542,4 @@ def test_memberships_granted_by_a_dropped_role_are_restored_by_the_login(db: Dat
     assert db.members("g") == set()
     db.runs(undo)
     assert db.members("g") == {"m"}
-    assert "the membership of m in g was granted by old; it comes back as granted by postgres" in read_not_undone(undo)
+    assert "the membership of m in g is restored with grantor postgres instead of old" in read_not_undone(undo)

@@ -49,4 +49,4 @@ def test_schema_usage_is_granted_as_the_schemas_owner(db: Database, may: bool) -
         assert "r=r/o" in (db.acl("s.t") or set())
         assert not any(entry.startswith("o=") for entry in db.acl("s", "schema") or set())
     else:
-        db.fails(manifest, "insufficient_privilege", "o may not use schema s", login_user="ex")
+        db.fails(manifest, "insufficient_privilege", 'without USAGE on schema "s"', login_user="ex")

@@ -480,7 +480,7 @@ def test_cycle_of_grants_stops_the_owner(db: Database) -> None:
     grant_as(db, "x", "SELECT ON s.t TO e WITH GRANT OPTION")
     grant_as(db, "e", "SELECT ON s.t TO x WITH GRANT OPTION")
     grant_as(db, "x", "SELECT ON s.t TO d")
-    failed = db.fails(format_assumed(), "dependent_privileges", "their grant option from each other", login_user="ex")
+    failed = db.fails(format_assumed(), "dependent_privileges", "their grant options from each other", login_user="ex")
     assert {problem["role"] for problem in failed.problems} == {"d", "e", "x"}
     for problem in failed.problems:
         db.sql(problem["hint"])

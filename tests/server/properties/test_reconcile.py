@@ -254,7 +254,7 @@ def test_limited_admin_login_applies_all_or_nothing(server: Cluster, runner: Run
         roles = trial.before.roles
         actual = trial.catalog()
         for owner in roles:
-            if any(f"may not change default privileges of {owner}:" in text for text in result.warnings):
+            if any(f'cannot change default privileges of role "{owner}",' in text for text in result.warnings):
                 by = "SET" if server.version >= 16 else "MEMBER"
                 assert not trial.db.value("SELECT pg_has_role('plain', %s, %s)", owner, by)
                 _keep_defaults(expected.catalog, trial.before, owner)

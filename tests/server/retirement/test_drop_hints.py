@@ -100,7 +100,7 @@ def summarize(hint: str) -> list[str]:
     parts = re.findall("reassign_owned_to|drop_owned", advice)
     for text in sentences:
         for start in (
-            "Without reassign_owned_to, drop_owned: true would destroy what it owns: ",
+            "Without reassign_owned_to, drop_owned: true would drop its objects: ",
             "drop_owned: true also ",
         ):
             if text.startswith(start):
@@ -120,7 +120,7 @@ def expect_summary(leaver: Leaver, elsewhere: bool, other: str) -> list[str]:
         "schema": f"schema {name}_s",
         "large object": f"large object {name[1:]}",
     }
-    lost = [objects[leaver.owned] if where == HERE else f"1 object in database {other}" for where in risk]
+    lost = [objects[leaver.owned] if where == HERE else f'1 object in database "{other}"' for where in risk]
     parts += [", ".join(lost)] if lost else []
     if needs_drop_owned and leaver.tied in ("policy", "everything") and HERE in leaver.ties:
         parts.append(f"deletes policies: {name}_p on public.common")

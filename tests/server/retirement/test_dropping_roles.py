@@ -42,27 +42,30 @@ def elsewhere(old: Database) -> str:
 
 def test_objects_in_other_databases_block_a_drop(old: Database, elsewhere: str) -> None:
     words = ("owner of default privileges 1", "owner of objects 2", "privileges for objects 1", "user mappings 1")
-    failed = old.fails(retire(), "drop_blocked", f"5 objects in database {elsewhere}", *words)
+    failed = old.fails(retire(), "drop_blocked", f'5 objects in database "{elsewhere}"', *words)
     (problem,) = failed.problems
     assert (problem["role"], problem["object"], problem["path"]) == ("old", elsewhere, "retirements[0]")
     assert problem["hint"] == (
-        "Retire the role with reassign_owned_to, or empty it there first. Without"
-        f" reassign_owned_to, drop_owned: true would destroy what it owns: 2 objects in database {elsewhere}."
+        "Retire the role with reassign_owned_to, or first remove its dependencies in that database. Without"
+        f' reassign_owned_to, drop_owned: true would drop its objects: 2 objects in database "{elsewhere}".'
     )
 
 
 def test_hint_asks_only_for_an_heir_if_the_role_only_owns(old: Database) -> None:
     name = old.cluster.create_database()
     old.connect(dbname=name).execute("CREATE SCHEMA s AUTHORIZATION old")
-    failed = old.fails(retire(), "drop_blocked", f"1 object in database {name}: owner of objects 1")
-    assert "Retire the role with reassign_owned_to, or empty it there first. " in failed.problems[0]["hint"]
+    failed = old.fails(retire(), "drop_blocked", f'1 object in database "{name}": owner of objects 1')
+    assert (
+        "Retire the role with reassign_owned_to, or first remove its dependencies in that database. "
+        in failed.problems[0]["hint"]
+    )
 
 
 def test_database_without_connections_blocks_a_drop(old: Database, elsewhere: str) -> None:
     old.sql(f"ALTER DATABASE {elsewhere} ALLOW_CONNECTIONS false")
     want = retire(reassign_owned_to="new", drop_owned=True)
-    failed = old.fails(want, "drop_blocked", f"database {elsewhere}, which allows no connections")
-    assert "Allow connections to it" in failed.problems[0]["hint"]
+    failed = old.fails(want, "drop_blocked", f'database "{elsewhere}", which does not allow connections')
+    assert "Allow connections to that database" in failed.problems[0]["hint"]
 
 
 # ---- default privileges

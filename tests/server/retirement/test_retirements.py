@@ -303,7 +303,7 @@ def test_last_superuser_who_can_log_in_is_not_dropped(db: Database) -> None:
     db.sql("ALTER ROLE postgres NOLOGIN")
     try:
         options = {"login_user": "adm", "session_role": "boss"}
-        db.fails("retirements: [{role: su}]", "self_protection", "no superuser could log in any more", **options)
+        db.fails("retirements: [{role: su}]", "self_protection", "no superuser could log in", **options)
     finally:
         db.sql("ALTER ROLE postgres LOGIN")
 
@@ -333,7 +333,12 @@ def test_admin_option_through_a_retired_role_is_not_enough(db: Database) -> None
     db.sql("CREATE ROLE old; CREATE ROLE grp; GRANT grp TO old WITH ADMIN OPTION")
     adm = db.create_admin("old")
     db.sql("SET ROLE old; GRANT grp TO adm WITH ADMIN OPTION; RESET ROLE; GRANT old TO adm WITH INHERIT TRUE")
-    db.fails("retirements: [{role: old}]", "insufficient_privilege", "only through old and the plan ends that", **adm)
+    db.fails(
+        "retirements: [{role: old}]",
+        "insufficient_privilege",
+        'revokes the ADMIN OPTION that it has through "old"',
+        **adm,
+    )
 
 
 def test_digest_covers_every_destroyed_object(db: Database) -> None:
@@ -400,4 +405,10 @@ def test_temporary_functions_of_a_session_are_reported_before_changes(db: Databa
     db.connect(user="old").execute("CREATE FUNCTION pg_temp.f() RETURNS int LANGUAGE sql AS 'SELECT 1'")
     retire = {"role": "old", "reassign_owned_to": "heir", "terminate_sessions": True}
     manifest = {"roles": [{"name": "heir"}], "retirements": [retire]}
-    db.fails(manifest, "insufficient_privilege", "temporary function", "End the sessions of old first", **options)
+    db.fails(
+        manifest,
+        "insufficient_privilege",
+        "cannot own the temporary objects",
+        'Terminate the sessions of "old" first',
+        **options,
+    )

@@ -780,8 +780,8 @@ def test_missing_rights_are_reported_for_each_database(db: Database, others: Oth
     manifest = {**MANIFEST, "roles": [{"name": "heir", "external": True}]}
     result = db.fails(manifest, "insufficient_privilege", **adm)
     assert [problem["message"] for problem in result.problems] == [
-        "heir has no CREATE on schema s, which is needed for objects of old",
-        f"in database {db.name}_b, heir has no CREATE on schema s, which is needed for objects of old",
+        'role "heir" lacks CREATE on schema "s", which is required to reassign the objects of "old"',
+        f'in database "{db.name}_b", role "heir" lacks CREATE on schema "s", which is required to reassign the objects of "old"',
     ]
 
 

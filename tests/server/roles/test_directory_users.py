@@ -69,7 +69,7 @@ def test_additive_mode_locks_no_login(db: Database) -> None:
 
 @pytest.mark.parametrize(
     ("left", "message"),
-    [(0, "staff would lose all of its 40 members"), (20, "staff would lose 20 of its 40 members")],
+    [(0, 'role "staff" would lose all of its 40 members'), (20, 'role "staff" would lose 20 of its 40 members')],
 )
 def test_list_with_gaps_takes_nothing_away(db: Database, left: int, message: str) -> None:
     names = [f"p{number}" for number in range(40)]
@@ -84,10 +84,10 @@ def test_limit_of_members_that_leave(db: Database) -> None:
     assert not db.reconcile(people("a", "b", "c", "d", "e")).failed
     assert db.reconcile(people("c", "d", "e"), max_member_removals=1).error_code == "plan_too_large"
     assert not db.reconcile(people("c", "d", "e")).failed
-    assert "staff would lose all of its 3 members" in db.reconcile(people()).text
+    assert 'role "staff" would lose all of its 3 members' in db.reconcile(people()).text
     assert not db.reconcile(people(), max_member_removals=3).failed
     db.reconcile(people("a"))
-    assert "staff would lose its only member" in db.reconcile(people()).text
+    assert 'role "staff" would lose its only member' in db.reconcile(people()).text
 
 
 def test_existing_role_becomes_a_person_only_with_an_approval(db: Database) -> None:
@@ -148,7 +148,10 @@ def test_who_leaves_is_locked_although_a_group_stays(db: Database) -> None:
     result = db.reconcile(people("alice", "carol", "dave", "erin"), **admin)
     assert result.error_code == "partially_applied"
     assert "All else was applied" in result.text
-    assert "only postgres can revoke the membership of bob in editor" in result.text
+    assert (
+        'cannot revoke the membership of "bob" in "editor" without the privileges of its grantor "postgres"'
+        in result.text
+    )
     assert 'ALTER ROLE "bob" NOLOGIN' in result.sql
     # Neither does it hold up the next ones.
     assert db.reconcile(people("alice", "carol", "dave"), **admin).failed
@@ -176,7 +179,7 @@ def test_what_else_the_manifest_says_about_a_leaver(db: Database) -> None:
 def test_a_third_of_all_people_does_not_leave_at_once(db: Database) -> None:
     names = [f"p{number}" for number in range(12)]
     db.reconcile(people(*names))
-    assert "staff would lose 4 of its 12 members" in db.reconcile(people(*names[4:])).text
+    assert 'role "staff" would lose 4 of its 12 members' in db.reconcile(people(*names[4:])).text
     assert not db.reconcile(people(*names[3:])).failed
 
 
@@ -205,8 +208,10 @@ def test_members_whom_no_list_ever_had_are_not_locked(db: Database) -> None:
     db.sql("CREATE ROLE staff; CREATE ROLE editor; CREATE ROLE webshop LOGIN; GRANT staff TO webshop")
     assert db.reconcile(people("alice"), reconciliation_mode="expired_only").sql == []
     assert not db.reconcile(people("alice"), reconciliation_mode="additive").failed
-    refused = db.fails(people("alice"), "unsafe_plan", "webshop would lose LOGIN and all groups", check_too=False)
-    assert "take them out of the group first" in refused.text
+    refused = db.fails(
+        people("alice"), "unsafe_plan", 'would lose LOGIN and all memberships: "webshop"', check_too=False
+    )
+    assert "remove them from the group first" in refused.text
     assert not db.reconcile(people("alice"), approve=True).failed
     assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'webshop'")
 
@@ -256,7 +261,7 @@ def test_plan_for_an_approval_says_what_may_be_wrong(db: Database) -> None:
     plan = db.reconcile(people("dba"), check=True, plan={})
     findings = "\n".join(line["text"] for line in plan.access_changes if line["action"] == "guard")
     assert "dba exists already" in findings
-    assert "staff would lose all of its 3 members" in findings
+    assert 'role "staff" would lose all of its 3 members' in findings
 
 
 @pytest.mark.versions(min=16)
@@ -265,7 +270,7 @@ def test_admin_who_created_the_roles_does_not_count_as_their_member(db: Database
     everybody = people("alice", "bob", "carol")
     db.reconcile(everybody, **admin)
     emptied = everybody.replace("editor, members: [alice, bob, carol]", "editor, members: []")
-    assert "editor would lose all of its 3 members" in db.reconcile(emptied, **admin).text
+    assert 'role "editor" would lose all of its 3 members' in db.reconcile(emptied, **admin).text
     assert not db.reconcile(people("alice", "carol"), **admin).failed
     assert not db.reconcile(everybody, **admin).failed
 

@@ -177,7 +177,8 @@ GROUP BY role
 """
 
 _SESSIONS = f"""
-SELECT usesysid::int8, count(*), (array_agg(json_build_array(pid, datname, application_name) ORDER BY pid))[:{MAX_LISTED_NAMES}]
+SELECT usesysid::int8, count(*),
+       (array_agg(json_build_array(pid, datname, application_name) ORDER BY pid))[:{MAX_LISTED_NAMES}]
 FROM pg_stat_activity
 WHERE usesysid = ANY(%s::oid[]) AND pid <> pg_backend_pid()
 GROUP BY usesysid
@@ -231,7 +232,8 @@ SELECT role::int8, count(*) FILTER (WHERE classid NOT IN ('pg_default_acl'::regc
                pg_describe_object(onclass, onobj, 0),
                (SELECT pg_get_userbyid(relowner) FROM pg_class WHERE oid = objid AND objsubid IS NULL)
            )
-           FROM (SELECT * FROM dependents AS d WHERE d.role = g.role ORDER BY objid, onobj LIMIT {MAX_LISTED_NAMES}) AS d
+           FROM (SELECT * FROM dependents AS d WHERE d.role = g.role
+                 ORDER BY objid, onobj LIMIT {MAX_LISTED_NAMES}) AS d
        )
 FROM destroyed AS g
 GROUP BY role

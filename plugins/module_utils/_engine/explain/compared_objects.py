@@ -121,7 +121,7 @@ class _Comparer:
         group = equivalent.group
         before: ObjectEntries = {column: dict(acl.entries) for column, acl in equivalent.acls.items()}
         new_owner: int | None
-        new_owner, after = self._projector.of(equivalent, planned)
+        new_owner, after = self._projector.project(equivalent, planned)
         if new_owner in self._dropped_owners and group.kind not in SHARED_KINDS:
             new_owner = None
             after = {}

@@ -4,21 +4,17 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Check what is to become a plan: whether the changes may and can be made, and what they would leave behind."""
+"""Turn the differences between manifest and database into executable changes, and find what prevents them."""
 
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import NamedTuple
 
-from ..common.problems import Problem
-from ..model.changes import Change
 from ..model.desired_state import DesiredState
 from ..model.options import PolicyOptions
-from .checks.acl_size import make_room
-from .checks.feasibility import judge
-from .checks.permissions.authority import Authority
-from .checks.triggers import find_triggers_left
+from .checks.acl_size import check_acl_sizes
+from .checks.feasibility import CheckedChanges, check_feasibility
+from .checks.triggers import warn_about_remaining_triggers
 from .decision import Differences
 from .diff.roles.membership_cycles import prevent_cycles
 from .diff.roles.membership_grantors import choose_grantors
@@ -26,32 +22,35 @@ from .diff.scope import Scope
 from .diff.warnings import few, may_be_crowded
 
 
-class Checked(NamedTuple):
-    """The changes in their final form, and what prevents them. ``authority`` is that of ``Decision``."""
+def check_changes(
+    differences: Differences, policy: DesiredState, scope: Scope, options: PolicyOptions
+) -> CheckedChanges:
+    """Complete the changes with grantors and prerequisites, and validate them.
 
-    changes: tuple[Change, ...]
-    problems: tuple[Problem, ...]
-    authority: Authority | None = None
-    warnings: tuple[str, ...] = ()
-
-
-def check_changes(differences: Differences, policy: DesiredState, scope: Scope, options: PolicyOptions) -> Checked:
-    """Complete the changes, and find the problems that the plan would have."""
-    with_roles, after = differences.with_roles, differences.after
-    members, cycles = prevent_cycles(
-        choose_grantors(differences.members, with_roles, differences.leaving.roles), with_roles
-    )
+    Args:
+        differences: The changes that remain after the filters.
+        policy: The desired state.
+        scope: The managed schemas.
+        options: Supplies the reconciliation mode.
+    """
+    members = choose_grantors(differences.members, differences.with_roles, differences.leaving.roles)
+    members, cycles = prevent_cycles(members, differences.with_roles)
     differences = replace(differences, members=tuple(members), wrong_members=(*differences.wrong_members, *cycles))
+
     warnings: list[str] = []
-    if may_be_crowded(differences.privileges, after):
-        privileges, crowded, too_many = make_room(differences.privileges, after)
-        warnings += few(crowded, "objects with many grantees")
-        wrong_objects = (*differences.wrong_objects, *too_many)
-        differences = replace(differences, privileges=tuple(privileges), wrong_objects=wrong_objects)
-    checked = Checked((), differences.problems)
-    if not differences.nothing_to_judge:
-        checked = Checked(*judge(differences, policy, options))
-        warnings += checked.warnings
-    if after.triggers:
-        warnings += few(find_triggers_left(after, scope, checked.changes), "functions of roles without TRIGGER")
+    if may_be_crowded(differences.privileges, differences.after):
+        sizes = check_acl_sizes(differences.privileges, differences.after)
+        warnings += few(sizes.warnings, "objects with many grantees")
+        wrong_objects = (*differences.wrong_objects, *sizes.problems)
+        differences = replace(differences, privileges=tuple(sizes.changes), wrong_objects=wrong_objects)
+
+    if differences.nothing_to_check:
+        checked = CheckedChanges((), differences.problems)
+    else:
+        checked = check_feasibility(differences, policy, options)
+    warnings += checked.warnings
+
+    if differences.after.triggers:
+        remaining_triggers = warn_about_remaining_triggers(differences.after, scope, checked.changes)
+        warnings += few(remaining_triggers, "trigger functions whose owners lack TRIGGER")
     return checked._replace(warnings=tuple(warnings))

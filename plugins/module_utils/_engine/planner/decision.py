@@ -50,7 +50,7 @@ class Differences:
     wrong_objects: tuple[Problem, ...]
 
     @property
-    def nothing_to_judge(self) -> bool:
+    def nothing_to_check(self) -> bool:
         """Whether no rights have to be checked. A withheld attribute can be that of the admin login."""
         if self.roles or self.members or self.schemas or self.privileges or self.retired:
             return False

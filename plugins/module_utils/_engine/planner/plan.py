@@ -60,7 +60,7 @@ def make_plan(
     problems, authority = differences.problems, None
     unended: tuple[Problem, ...] = ()
     warnings = few(differences.warnings, "objects with an owner for whom state: absent does nothing")
-    if not differences.nothing_to_judge or after.triggers or warn.may_be_crowded((), after):
+    if not differences.nothing_to_check or after.triggers or warn.may_be_crowded((), after):
         changes, problems, authority, others = check_changes(differences, policy, scope, options)
         if problems and (options.mode == EXPIRY_MODE or policy.directory_groups):
             # What this login cannot take does not hold up what it can take.

@@ -67,9 +67,9 @@ def judge_access(
     if options.enforces_expiry:
         # The policy comes from the state store rather than from a manifest, so it does not declare other roles.
         marks = RoleMarks(connected_here=marks.connected_here, connected=marks.connected)
-        return JudgedAccess((), tuple(problems), tuple(losses.warn()), marks, moved)
+        return JudgedAccess((), tuple(problems), tuple(losses.list_warnings()), marks, moved)
     guards = [*losses.find_guards(), *find_omitted_logins(plan)]
-    return JudgedAccess(tuple(guards), tuple(problems), tuple(losses.warn()), marks, moved)
+    return JudgedAccess(tuple(guards), tuple(problems), tuple(losses.list_warnings()), marks, moved)
 
 
 def summarize_access(

@@ -242,7 +242,15 @@ def _complete_state_changes(
         state_changes = [change for change in state_changes if not change.cluster_wide]
     decision = replace(decision, plan=replace(plan, state_changes=tuple(state_changes)))
     decision = check_expiry_permissions(decision)
-    return check_store_use(decision, records.status, options, needed=goal.needs_store(options))
+    return check_store_use(
+        decision,
+        records.status,
+        needed=goal.needs_store(options),
+        mode=options.policy_options.mode,
+        keyed=options.passwords.keyed,
+        fails_on_problems=options.needs_rights,
+        assumed=options.assumed.state_changes,
+    )
 
 
 def _start_result(

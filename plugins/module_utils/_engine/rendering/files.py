@@ -68,7 +68,7 @@ class Scripts:
         decision, role = self.decision, self.settings.session_role
         undo = compose_undo(decision.plan, self.state, decision.after, decision.authority, session_role=role)
         unchanged = [f"this change to the state store stays: {text}" for text in self.state_lines]
-        undo = replace(undo, left=(*undo.left, *unchanged))
+        undo = replace(undo, limitations=(*undo.limitations, *unchanged))
         script = write_undo_script(replace(self._frame(), leaks=self.settings.leaks), undo)
         with closing(Draft("output_dir", path, script)) as draft:
             yield draft

@@ -120,8 +120,11 @@ def write_plan_script(
 def write_undo_script(frame: Frame, undo: Undo) -> str:
     """Return what undoes a plan as a script."""
     lines = [*_heading(frame, "Undo plan")]
-    if undo.left:
-        lines += ["--", *comments(["This script does not restore everything:", *(f"- {text}" for text in undo.left)])]
+    if undo.limitations:
+        lines += [
+            "--",
+            *comments(["This script does not restore everything:", *(f"- {text}" for text in undo.limitations)]),
+        ]
     if not undo.blocks:
         return _join(frame, [*lines, *comments(["There is nothing to undo."])])
     lines += _begin(frame)

@@ -4,22 +4,23 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find objects with so many grantees that PostgreSQL may refuse another one (``row is too big``).
+"""Find objects with so many grantees that PostgreSQL may reject another one ("row is too big").
 
-The catalogs of relations, columns and large objects have no TOAST table, so an ACL there has to fit into a page. It is
-compressed: some 2,440 grantees fit if their roles were created one after the other, and fewer otherwise.
+The catalogs of relations, columns and large objects have no TOAST table, so their ACLs must fit in one page. With
+compression, that allows about 2,440 grantees if the roles were created consecutively, and fewer otherwise.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence, Set
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from ...common.failure import Failure
 from ...common.problems import Problem
+from ...model.acl import Acl
 from ...model.acl_lookup import AclLookup
 from ...model.changes import Change, Grant, Revoke, Target
 from ...model.snapshot import Snapshot
@@ -27,101 +28,146 @@ from ..diff.privileges.acl_changes import apply_change
 from ..diff.warnings import CROWDED
 from .permissions.privileges import describe_target
 
-#: The kinds whose ACLs are in such a catalog.
-_KINDS = frozenset({"table", "view", "materialized_view", "sequence", "large_object"})
+#: The object types whose ACLs are stored in such a catalog.
+_LIMITED_KINDS = frozenset({"table", "view", "materialized_view", "sequence", "large_object"})
 
-#: More grantees than this never fit: compression leaves at least 3.25 bytes of each.
-_MOST = 2500
+#: More grantees than this can never fit, because each takes at least 3.25 bytes after compression.
+_MAX_GRANTEES = 2500
 
-HINT = "Grant to one role, and make the others its members."
+_PROGRAM_LIMIT_EXCEEDED = "54000"
 
-#: Kind, OID and column.
-_Key = tuple[str, int, Optional[str]]
+_HINT = "Grant the privileges to one group role, and make the other roles its members."
 
 
-class Crowd(NamedTuple):
-    """Objects with many grantees, and how many they are after the plan.
+class AclSizeCheck(NamedTuple):
+    """The result of ``check_acl_sizes``.
 
-    ``grows``: the plan grants something there. ``onward``: a grantee granted something to others.
+    Attributes:
+        changes: The changes, with ``early`` set on the revokes that must precede the grants.
+        warnings: One warning for each ACL that remains close to the limit.
+        problems: One problem for each ACL that would exceed it.
+    """
+
+    changes: list[Change]
+    warnings: list[str]
+    problems: list[Problem]
+
+
+class _AclKey(NamedTuple):
+    """Identifies the ACL that a target's objects share, by the OID of the first one."""
+
+    kind: str
+    oid: int
+    column: str | None
+
+
+class _LargeAcl(NamedTuple):
+    """An ACL with many grantees.
+
+    Attributes:
+        label: A description of the objects that have it.
+        grantees: The number of grantees after the plan.
+        grows: Whether the plan grants privileges in it.
+        has_grant_chains: Whether it has grantors other than the owner.
+        key: Its key, or None if the plan does not change it.
     """
 
     label: str
     grantees: int
     grows: bool = False
-    onward: bool = False
-    key: _Key | None = None
+    has_grant_chains: bool = False
+    key: _AclKey | None = None
 
 
-def find_crowds(changes: Sequence[Change], state: Snapshot) -> list[Crowd]:
-    """Return the objects that have many grantees before or after the changes, the fullest first."""
-    planned: dict[_Key, list[Grant | Revoke]] = defaultdict(list)
-    changed: dict[str | None, set[int]] = defaultdict(set)
+def check_acl_sizes(changes: Sequence[Change], state: Snapshot) -> AclSizeCheck:
+    """Report ACLs near the size limit, and move revokes ahead of the grants that might not fit otherwise."""
+    warnings = []
+    problems = []
+    needing_space = set()
+    for large in _find_large_acls(changes, state):
+        if large.grows and large.grantees > _MAX_GRANTEES:
+            message = f"{large.label} would have {large.grantees} grantees, and PostgreSQL allows about 2,400"
+            problems.append(Problem(object=large.label, message=message, hint=_HINT, code="not_supported"))
+        elif large.grantees >= CROWDED:
+            warnings.append(f"{large.label} has {large.grantees} grantees, and PostgreSQL allows about 2,400. {_HINT}")
+        # Dependent privileges must be regranted before a grant option is revoked, so grant chains keep their order.
+        if large.grows and not large.has_grant_chains:
+            needing_space.add(large.key)
+
+    reordered = []
     for change in changes:
-        if isinstance(change, (Grant, Revoke)) and change.target.kind in _KINDS:
-            for key in _list_keys(change.target):
-                planned[key].append(change)
-                changed[key[2]].update(item.oid for item in change.target.objects)
-    crowds: list[Crowd] = []
-    acls = AclLookup(state)
-    for key, found in planned.items():
-        entries = dict(acls.of(*key).entries)
-        gained = {change.grantee.oid for change in found if isinstance(change, Grant)}
-        if len({entry.grantee for entry in entries}) + len(gained) >= CROWDED:
-            target = found[0].target
-            onward = any(entry.grantor != target.owner.oid for entry in entries)
-            for change in found:
-                apply_change(entries, change)
-            after = {entry.grantee for entry in entries}
-            crowds.append(Crowd(describe_target(target), len(after), bool(gained), onward, key))
-    for group in (*state.groups, *state.named):
-        if group.kind in _KINDS and len(group.acl.entries) >= CROWDED <= len(group.acl.grantees()):
-            rest = tuple(item for item in group.members.objects() if item.oid not in changed[group.column])
-            if rest:
-                schema = None if group.schema is None else state.schemas[group.schema].name
-                columns = () if group.column is None else (group.column,)
-                target = Target(group.kind, schema, rest, state.ref(group.owner), columns)
-                crowds.append(Crowd(describe_target(target), len(group.acl.grantees())))
-    return sorted(crowds, key=lambda crowd: (-crowd.grantees, crowd.label))
-
-
-def _list_keys(target: Target) -> list[_Key]:
-    return [(target.kind, target.objects[0].oid, column) for column in target.columns or (None,)]
-
-
-def make_room(changes: Sequence[Change], state: Snapshot) -> tuple[list[Change], list[str], list[Problem]]:
-    """Return the changes with revokes first where grants might not fit before them.
-
-    Also return a warning for each object that stays crowded, and a problem for each that would get more grantees than
-    ever fit.
-    """
-    warnings: list[str] = []
-    problems: list[Problem] = []
-    crowds = find_crowds(changes, state)
-    for label, grantees, grows, *_rest in crowds:
-        if grows and grantees > _MOST:
-            message = f"{label} would have {grantees} grantees, and PostgreSQL has room for some 2,400"
-            problems.append(Problem(object=label, message=message, hint=HINT, code="not_supported"))
-        elif grantees >= CROWDED:
-            warnings.append(f"{label} has {grantees} grantees, and PostgreSQL has room for some 2,400. {HINT}")
-    # What depends on a grant option has to go before it, so there the order stays.
-    full = {crowd.key for crowd in crowds if crowd.grows and not crowd.onward}
-    early = [
-        replace(change, early=True) if isinstance(change, Revoke) and full & set(_list_keys(change.target)) else change
-        for change in changes
-    ]
-    return early, warnings, problems
+        if isinstance(change, Revoke) and not needing_space.isdisjoint(_list_keys(change.target)):
+            change = replace(change, early=True)
+        reordered.append(change)
+    return AclSizeCheck(reordered, warnings, problems)
 
 
 @contextmanager
-def explain_acl_overflow(plan: Sequence[Change], state: Snapshot) -> Iterator[None]:
-    """Name the object in a failure that says that an ACL has no room."""
+def explain_acl_overflow(changes: Sequence[Change], state: Snapshot) -> Iterator[None]:
+    """Name the object with the largest ACL if the enclosed block fails with "row is too big"."""
     try:
         yield
     except Failure as failure:
-        crowds = find_crowds(plan, state) if failure.sqlstate == "54000" else []
-        if not crowds:
+        if failure.sqlstate != _PROGRAM_LIMIT_EXCEEDED:
             raise
-        label, grantees, *_rest = crowds[0]
-        message = f"{label} has no room for {grantees} grantees: {failure.message}"
-        problem = Problem(object=label, message=message, hint=HINT, code=failure.code)
+        large_acls = _find_large_acls(changes, state)
+        if not large_acls:
+            raise
+        largest = large_acls[0]
+        message = f"{largest.label} has no room for {largest.grantees} grantees: {failure.message}"
+        problem = Problem(object=largest.label, message=message, hint=_HINT, code=failure.code)
         raise failure.as_problem(problem) from None
+
+
+def _find_large_acls(changes: Sequence[Change], state: Snapshot) -> list[_LargeAcl]:
+    """Return the ACLs that have many grantees before or after the changes, largest first."""
+    changes_by_acl: dict[_AclKey, list[Grant | Revoke]] = defaultdict(list)
+    changed_oids: dict[str | None, set[int]] = defaultdict(set)
+    for change in changes:
+        if isinstance(change, (Grant, Revoke)) and change.target.kind in _LIMITED_KINDS:
+            for key in _list_keys(change.target):
+                changes_by_acl[key].append(change)
+                changed_oids[key.column].update(item.oid for item in change.target.objects)
+
+    acls = AclLookup(state)
+    large_acls = []
+    for key, acl_changes in changes_by_acl.items():
+        large = _measure_changed_acl(key, acls.of(*key), acl_changes)
+        if large is not None:
+            large_acls.append(large)
+    large_acls += _list_unchanged_large_acls(state, changed_oids)
+    return sorted(large_acls, key=lambda large: (-large.grantees, large.label))
+
+
+def _measure_changed_acl(key: _AclKey, acl: Acl, changes: Sequence[Grant | Revoke]) -> _LargeAcl | None:
+    entries = dict(acl.entries)
+    new_grantees = {change.grantee.oid for change in changes if isinstance(change, Grant)}
+    if len(acl.grantees()) + len(new_grantees) < CROWDED:
+        return None
+    target = changes[0].target
+    has_grant_chains = any(entry.grantor != target.owner.oid for entry in entries)
+    for change in changes:
+        apply_change(entries, change)
+    grantees_after = {entry.grantee for entry in entries}
+    return _LargeAcl(describe_target(target), len(grantees_after), bool(new_grantees), has_grant_chains, key)
+
+
+def _list_unchanged_large_acls(state: Snapshot, changed_oids: Mapping[str | None, Set[int]]) -> Iterator[_LargeAcl]:
+    for group in (*state.groups, *state.named):
+        # Counting entries is cheaper than counting grantees.
+        if group.kind not in _LIMITED_KINDS or len(group.acl.entries) < CROWDED:
+            continue
+        grantees = len(group.acl.grantees())
+        if grantees < CROWDED:
+            continue
+        changed = changed_oids.get(group.column, frozenset())
+        unchanged = tuple(item for item in group.members.objects() if item.oid not in changed)
+        if unchanged:
+            schema = None if group.schema is None else state.schemas[group.schema].name
+            columns = () if group.column is None else (group.column,)
+            target = Target(group.kind, schema, unchanged, state.ref(group.owner), columns)
+            yield _LargeAcl(describe_target(target), grantees)
+
+
+def _list_keys(target: Target) -> list[_AclKey]:
+    return [_AclKey(target.kind, target.objects[0].oid, column) for column in target.columns or (None,)]

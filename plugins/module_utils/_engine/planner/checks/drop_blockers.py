@@ -4,373 +4,375 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find what keeps a role from being dropped after the plan's own statements have run, in every database.
+"""Find the dependencies, in any database, that would make a planned DROP ROLE fail.
 
-DROP ROLE fails while pg_shdepend has dependencies on the role. ``model/dependencies.py`` knows which of them REASSIGN
-OWNED and DROP OWNED remove. The rest depends on the plan: DROP OWNED keeps ACL entries that another role than the
-object's owner granted, and fails if other objects depend on what it would destroy (measured on PostgreSQL 14 to 19).
+DROP ROLE fails while pg_shdepend has dependencies on the role. ``model/dependencies.py`` defines which of them REASSIGN
+OWNED and DROP OWNED remove. In addition, DROP OWNED keeps ACL entries whose grantor is not the object's owner, and
+fails if other objects depend on those it would drop (measured on PostgreSQL 14 to 19).
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import replace
-from typing import NamedTuple
 
 from ...common.grouping import select
-from ...common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID
+from ...common.privileges import BOOTSTRAP_OID, PUBLIC_OID
 from ...common.problems import MAX_LISTED_NAMES, Problem, join_names
-from ...model.acl import Acl, Entry, change_owner
-from ...model.changes import AlterSchemaOwner, Change, DropRole, RemoveMember, Revoke, RevokeDefault
+from ...model.acl import Acl
+from ...model.changes import AlterSchemaOwner, Change, DropRole, RemoveMember
 from ...model.dependencies import (
     ACL,
     INITIAL_ACL,
     OWNER,
     POLICY,
-    DefaultAclKey,
     Dependency,
     DependentObject,
     ObjectAddress,
-    RoleDependencies,
-    Row,
     group_by_role,
 )
-from ...model.snapshot import RoleRef, Snapshot
+from ...model.snapshot import Membership, RoleRef, Snapshot
 from ...model.terminations import plan_terminations
 from ..diff.roles.retirements import Leaving
 from .permissions.hints import compose
+from .remaining_acls import RemainingEntry, list_remaining_entries
 
-#: The catalog of each kind of object.
-CATALOGS: Mapping[str, str] = {kind.name: kind.catalog for kind in KINDS.values()}
-
-#: How PostgreSQL describes a dependency in the error of DROP ROLE.
+#: The wording of each dependency type in PostgreSQL's own error for DROP ROLE.
 _DESCRIPTIONS = {OWNER: "owner of", ACL: "privileges for", INITIAL_ACL: "initial privileges for", POLICY: "target of"}
 
-#: The options of a retirement that help, in the order in which hints name them.
-REASSIGN, DROP_OWNED = "reassign_owned_to", "drop_owned: true"
+#: The retirement options that remove dependencies.
+_REASSIGN = "reassign_owned_to"
+_DROP_OWNED = "drop_owned: true"
 
 
 def find_drop_blockers(changes: Sequence[Change], state: Snapshot) -> list[Problem]:
-    """Return everything that would make a DROP ROLE of the plan fail, and the drops that no run makes.
+    """Return a problem for each reason why a DROP ROLE in the plan would fail or is never allowed.
 
-    ``state`` has the roles as the plan will have made them, and the dependencies as they were read.
+    Args:
+        changes: All changes of the plan.
+        state: The state with the plan's roles, and with the dependencies as they were read.
     """
     drops = select(changes, DropRole)
     if not drops:
         return []
-    blockers = _DropBlockers(changes, state)
-    return [problem for drop in drops for problem in blockers.find(drop)]
+    finder = _BlockerFinder(changes, state)
+    problems: list[Problem] = []
+    for drop in drops:
+        problems += finder.find(drop)
+    return problems
 
 
 def assume_expired(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
-    """Return the state without the privileges and sessions of retired roles that an expiry plan removes first."""
+    """Return the state without those privileges and sessions of retired roles that an expiry plan removes first."""
     if not changes:
         return state
-    belongings = state.role_dependencies
-    kept = {(item.object, item.entry) for item in remaining_entries(changes, belongings, Leaving.of(()))}
+    dependencies = state.role_dependencies
+    kept = set()
+    for remaining in list_remaining_entries(changes, dependencies, Leaving()):
+        kept.add((remaining.object, remaining.entry))
+
+    # The objects of a group can lose different entries, so each gets a group of its own.
     acls = []
-    for group in belongings.acls:
-        for oid, number, column in group.objects:
-            address = group.catalog, oid, number
+    for group in dependencies.acls:
+        for oid, column_number, column in group.objects:
+            address = (group.catalog, oid, column_number)
             entries = {entry: option for entry, option in group.acl.entries.items() if (address, entry) in kept}
-            acls.append(group._replace(acl=Acl(entries), objects=((oid, number, column),)))
-    sessions = dict(belongings.sessions)
+            acls.append(group._replace(acl=Acl(entries), objects=((oid, column_number, column),)))
+
+    sessions = dict(dependencies.sessions)
     for oid, termination in plan_terminations(changes, state.server.version).items():
         if not termination.only_in_transaction:
             sessions.pop(oid, None)
-    return replace(state, role_dependencies=replace(belongings, acls=tuple(acls), sessions=sessions))
+    return replace(state, role_dependencies=replace(dependencies, acls=tuple(acls), sessions=sessions))
 
 
-def never_dropped(role: RoleRef, state: Snapshot) -> bool:
-    """Return whether the role is the bootstrap superuser or one that the run acts as."""
+def is_never_dropped(role: RoleRef, state: Snapshot) -> bool:
+    """Return whether a role is the bootstrap superuser, the admin login or its ``session_role``."""
     return role.oid == BOOTSTRAP_OID or role.oid in state.running_as
 
 
-class _DropBlockers:
-    """Find what blocks the drops of a plan."""
+def index_labels(dependencies: Iterable[Dependency]) -> dict[ObjectAddress, str]:
+    """Return the description of each object in these dependencies, by address."""
+    labels: dict[ObjectAddress, str] = {}
+    for dependency in dependencies:
+        labels.update(dependency.describe())
+    return labels
+
+
+class _BlockerFinder:
+    """Finds the dependencies that remain after all other statements of a plan have run."""
 
     def __init__(self, changes: Sequence[Change], state: Snapshot) -> None:
         self._state = state
-        self._emptied = Leaving.of(changes)
+        self._leaving = Leaving.of(changes)
         self._dependencies = group_by_role(state.role_dependencies.dependencies)
-        self._moved_schemas = {
-            ("pg_namespace", change.oid, 0) for change in changes if isinstance(change, AlterSchemaOwner)
-        }
-        #: Group, member and grantor, as far as they remain. Until PostgreSQL 15 nothing depends on the grantor.
-        self._memberships = remaining_memberships(changes, state) if state.server.version >= 16 else []
-        #: By role: the objects on which it keeps privileges, and the entries that it granted on objects of others.
-        self._acls: dict[int, set[ObjectAddress]] = defaultdict(set)
-        self._granted: dict[int, list[RemainingEntry]] = defaultdict(list)
-        for remaining in remaining_entries(changes, state.role_dependencies, self._emptied):
-            grantee, grantor = remaining.entry.grantee, remaining.entry.grantor
-            if grantee != remaining.owner and not (grantee in self._emptied.swept and grantor == remaining.owner):
-                self._acls[grantee].add(remaining.object)
-            if grantor != remaining.owner:
-                self._granted[grantor].append(remaining)
+        self._transferred_schemas = {("pg_namespace", change.oid, 0) for change in select(changes, AlterSchemaOwner)}
+
+        # Before PostgreSQL 16, a membership does not depend on its grantor.
+        self._granted_memberships: dict[int, list[Membership]] = defaultdict(list)
+        if state.server.version >= 16:
+            for row in _list_remaining_memberships(changes, state):
+                self._granted_memberships[row.grantor].append(row)
+
+        # By role: the objects on which it keeps privileges, and the entries that it granted on other roles' objects.
+        self._accessible_objects: dict[int, set[ObjectAddress]] = defaultdict(set)
+        self._granted_entries: dict[int, list[RemainingEntry]] = defaultdict(list)
+        for remaining in list_remaining_entries(changes, state.role_dependencies, self._leaving):
+            grantee = remaining.entry.grantee
+            is_from_owner = remaining.entry.grantor == remaining.owner
+            removed_by_drop_owned = is_from_owner and grantee in self._leaving.swept
+            if grantee != remaining.owner and not removed_by_drop_owned:
+                self._accessible_objects[grantee].add(remaining.object)
+            if not is_from_owner:
+                self._granted_entries[remaining.entry.grantor].append(remaining)
 
     def find(self, drop: DropRole) -> Iterator[Problem]:
-        """Yield a problem for each reason why one of the drops would fail."""
-        role, state = drop.role, self._state
-        if never_dropped(role, state):
-            who = "the bootstrap superuser" if role.oid == BOOTSTRAP_OID else "the role that this run acts as"
-            message = f"role {role.name} is {who}, which is never dropped"
+        """Yield a problem for each reason why a drop would fail."""
+        role = drop.role
+        if is_never_dropped(role, self._state):
+            identity = "the bootstrap superuser" if role.oid == BOOTSTRAP_OID else "the role that this run acts as"
+            message = f'role "{role.name}" cannot be dropped because it is {identity}'
             yield Problem(path=drop.source, role=role.name, message=message, code="self_protection")
             return
-        yield from self._find_dependencies(drop)
-        yield from self._find_other_databases(drop)
-        yield from self._find_granted_privileges(drop)
-        heir = self._emptied.heirs.get(role.oid)
-        if heir is not None:
-            yield from self._find_unsuitable_objects(drop, heir)
-        elif role.oid in self._emptied.swept:
-            count, dependents = state.role_dependencies.dependents.get(role.oid, (0, ()))
-            labels = [_describe_dependent(dependent) for dependent in dependents]
-            if count:
-                message = f"DROP OWNED BY {role.name} would fail because of other objects: {join_names(labels, count)}"
-                hint = "Give the retirement reassign_owned_to, or drop or detach the other objects first."
-                yield _blocked(drop, message, hint)
-        sessions = state.role_dependencies.sessions.get(role.oid, 0)
-        if sessions and not drop.terminate_sessions:
-            labels = [str(session) for session in state.role_dependencies.first_sessions.get(role.oid, ())]
-            message = f"role {role.name} has {_counted(sessions, 'open session')}: {join_names(labels, sessions)}"
-            yield _blocked(drop, message, "Close them, or retire the role with terminate_sessions: true.")
 
-    def _find_dependencies(self, drop: DropRole) -> Iterator[Problem]:
-        """Look at shared objects and those of the connected database."""
-        role, database = drop.role, self._state.server.database
-        blockers = [
-            (f"{_DESCRIPTIONS.get(dependency.deptype, dependency.deptype)} {label}", _option(dependency))
-            for dependency in self._dependencies[role.oid]
-            if dependency.database in (None, database)
-            for address, label in dependency.describe()
-            if self._remains(dependency, address)
-        ]
-        dropped = role.oid in self._emptied.swept
-        for group, member, grantor in () if dropped else self._memberships:
-            if grantor == role.oid:
-                names = f"{self._state.ref(member).name} in {self._state.ref(group).name}"
-                blockers.append((f"grantor of the membership of {names}", DROP_OWNED))
-        if not blockers:
+        yield from self._check_connected_database(drop)
+        yield from self._check_other_databases(drop)
+        yield from self._check_granted_privileges(drop)
+        new_owner = self._leaving.new_owners.get(role.oid)
+        if new_owner is not None:
+            yield from self._check_superuser_objects(drop, new_owner)
+            yield from self._check_subscriptions(drop, new_owner)
+        elif role.oid in self._leaving.swept:
+            yield from self._check_dependent_objects(drop)
+        yield from self._check_sessions(drop)
+
+    def _check_connected_database(self, drop: DropRole) -> Iterator[Problem]:
+        """Check shared objects and those in the connected database."""
+        role = drop.role
+        labels = []
+        options = set()
+        for label, option in self._list_local_blockers(role):
+            labels.append(label)
+            options.add(option)
+        if not labels:
             return
-        options = {option for _label, option in blockers}
-        hints: list[str] = []
-        if dropped and DROP_OWNED in options:
-            options.remove(DROP_OWNED)
-            hints.append("DROP OWNED keeps privileges that another role than the object's owner granted: revoke them.")
+
+        drop_owned_is_futile = role.oid in self._leaving.swept and _DROP_OWNED in options
+        if drop_owned_is_futile:
+            options.remove(_DROP_OWNED)
+        hints = []
         if options:
-            hints.insert(0, self._advise(role, options))
-        labels = [label for label, _option in blockers]
-        where = f"{_counted(len(labels), 'object')} in database {database}"
-        message = f"role {role.name} cannot be dropped because of {where}: {join_names(labels)}"
-        yield _blocked(drop, message, " ".join(hints))
+            hints.append(self._suggest_options(role, options))
+        if drop_owned_is_futile:
+            hints.append("Revoke the privileges that were not granted by the object's owner; DROP OWNED keeps them.")
+        objects = f'{_count(len(labels), "object")} in database "{self._state.server.database}"'
+        message = f'role "{role.name}" cannot be dropped because of {objects}: {join_names(labels)}'
+        yield _report(drop, message, " ".join(hints))
+
+    def _list_local_blockers(self, role: RoleRef) -> Iterator[tuple[str, str]]:
+        """Yield a description of each remaining dependency, with the retirement option that would remove it."""
+        for dependency in self._dependencies[role.oid]:
+            if dependency.database not in (None, self._state.server.database):
+                continue
+            relationship = _DESCRIPTIONS.get(dependency.deptype, dependency.deptype)
+            for address, label in dependency.describe():
+                if self._remains(dependency, address):
+                    yield f"{relationship} {label}", _get_option(dependency)
+
+        if role.oid not in self._leaving.swept:
+            for row in self._granted_memberships[role.oid]:
+                member = self._state.ref(row.member).name
+                group = self._state.ref(row.group).name
+                yield f"grantor of the membership of {member} in {group}", _DROP_OWNED
 
     def _remains(self, dependency: Dependency, address: ObjectAddress) -> bool:
-        """Return whether an object will still depend on its role after the plan."""
-        role, deptype = dependency.role, dependency.deptype
-        if deptype == ACL:
-            return address in self._acls[role]
-        if role in self._emptied.heirs and (dependency.is_reassigned or deptype == INITIAL_ACL):
+        """Return whether an object still depends on its role after the plan."""
+        role = dependency.role
+        if dependency.deptype == ACL:
+            return address in self._accessible_objects[role]
+        if role in self._leaving.new_owners and (dependency.is_reassigned or dependency.deptype == INITIAL_ACL):
             return False
-        if role in self._emptied.swept and dependency.is_dropped:
+        if role in self._leaving.swept and dependency.is_dropped:
             return False
-        return not (deptype == OWNER and address in self._moved_schemas)
+        return dependency.deptype != OWNER or address not in self._transferred_schemas
 
-    def _find_other_databases(self, drop: DropRole) -> Iterator[Problem]:
-        """Look at databases that the run does not empty. From here, their objects can only be counted."""
-        role, state = drop.role, self._state
+    def _check_other_databases(self, drop: DropRole) -> Iterator[Problem]:
+        """Check the databases in which the plan runs no statements. Their objects can only be counted from here."""
+        state = self._state
         by_database: dict[str, list[Dependency]] = defaultdict(list)
-        for dependency in self._dependencies[role.oid]:
+        for dependency in self._dependencies[drop.role.oid]:
             name = dependency.database
             if name is None or name == state.server.database:
                 continue
-            if not (drop.in_all_databases and (name in state.other_databases or name in state.unreadable_databases)):
+            is_checked_separately = name in state.other_databases or name in state.unreadable_databases
+            if not (drop.in_all_databases and is_checked_separately):
                 by_database[name].append(dependency)
-        for database, dependencies in sorted(by_database.items()):
-            closed = database in state.role_dependencies.closed_databases
-            counts: dict[str, int] = defaultdict(int)
-            for dependency in dependencies:
-                counts[_describe_kind(dependency)] += dependency.count
-            options = set(map(_option, dependencies))
-            where = f"{_counted(sum(counts.values()), 'object')} in database {database}"
-            if closed:
-                where += ", which allows no connections"
-                hint = f"Allow connections to it, or drop that database. {self._advise(role, options)}"
-            else:
-                hint = self._advise(role, options, ", or empty it there first")
-            kinds = ", ".join(f"{kind} {count}" for kind, count in sorted(counts.items()))
-            yield _blocked(drop, f"role {role.name} cannot be dropped because of {where}: {kinds}", hint, database)
+        for database in sorted(by_database):
+            yield self._report_other_database(drop, database, by_database[database])
 
-    def _advise(self, role: RoleRef, options: set[str], alternative: str = "") -> str:
-        """Name the option that helps. ``reassign_owned_to`` includes ``drop_owned``, and destroys no table."""
-        destroyed = self._describe_destroyed(role)
-        if destroyed:
-            options = {*options, REASSIGN}
-        hint = f"Retire the role with {REASSIGN if REASSIGN in options else DROP_OWNED}{alternative}."
-        if destroyed:
-            hint += f" Without {REASSIGN}, {DROP_OWNED} would destroy what it owns: {', '.join(destroyed)}."
+    def _report_other_database(self, drop: DropRole, database: str, dependencies: Sequence[Dependency]) -> Problem:
+        role = drop.role
+        counts: dict[str, int] = defaultdict(int)
+        options = set()
+        for dependency in dependencies:
+            counts[_describe_kind(dependency)] += dependency.count
+            options.add(_get_option(dependency))
+
+        objects = f'{_count(sum(counts.values()), "object")} in database "{database}"'
+        if database in self._state.role_dependencies.closed_databases:
+            objects += ", which does not allow connections"
+            hint = f"Allow connections to that database, or drop it. {self._suggest_options(role, options)}"
+        else:
+            hint = self._suggest_options(role, options, ", or first remove its dependencies in that database")
+        kinds = ", ".join(f"{kind} {count}" for kind, count in sorted(counts.items()))
+        return _report(drop, f'role "{role.name}" cannot be dropped because of {objects}: {kinds}', hint, database)
+
+    def _suggest_options(self, role: RoleRef, options: Set[str], alternative: str = "") -> str:
+        """Suggest a retirement option. ``reassign_owned_to`` implies ``drop_owned``, but preserves the objects."""
+        at_risk = self._list_objects_at_risk(role)
+        option = _REASSIGN if at_risk or _REASSIGN in options else _DROP_OWNED
+        hint = f"Retire the role with {option}{alternative}."
+        if at_risk:
+            hint += f" Without {_REASSIGN}, {_DROP_OWNED} would drop its objects: {', '.join(at_risk)}."
         policies = self._state.role_dependencies.policies.get(role.oid, ())
-        if policies and DROP_OWNED in options:
-            hint += f" {DROP_OWNED} also deletes policies: {join_names(policies)}."
+        if policies and _DROP_OWNED in options:
+            hint += f" {_DROP_OWNED} also deletes policies: {join_names(policies)}."
         return hint
 
-    def _describe_destroyed(self, role: RoleRef) -> list[str]:
-        """List what DROP OWNED would destroy beyond what the plan asks for: the first names, and counts."""
-        names: list[str] = []
-        elsewhere: dict[str, int] = defaultdict(int)
+    def _list_objects_at_risk(self, role: RoleRef) -> list[str]:
+        """Describe the objects that ``drop_owned`` would drop and that the plan does not already drop."""
+        if role.oid in self._leaving.new_owners:
+            return []
+        local: list[str] = []
+        remote_counts: dict[str, int] = defaultdict(int)
         for dependency in self._dependencies[role.oid]:
-            if role.oid in self._emptied.heirs or not (dependency.is_reassigned and dependency.is_dropped):
+            if not (dependency.is_reassigned and dependency.is_dropped):
                 continue
             if dependency.database != self._state.server.database:
-                elsewhere[str(dependency.database)] += dependency.count
-            elif role.oid not in self._emptied.swept:
-                names += [label for address, label in dependency.describe() if address not in self._moved_schemas]
-        rest = [f"{len(names) - MAX_LISTED_NAMES} more"] if len(names) > MAX_LISTED_NAMES else []
-        counts = [f"{_counted(count, 'object')} in database {name}" for name, count in sorted(elsewhere.items())]
-        return [*names[:MAX_LISTED_NAMES], *rest, *counts]
+                remote_counts[str(dependency.database)] += dependency.count
+            elif role.oid not in self._leaving.swept:
+                local += [label for address, label in dependency.describe() if address not in self._transferred_schemas]
 
-    # ---- privileges that the role granted, and its heir --------------------------------------------------------------
+        descriptions = local[:MAX_LISTED_NAMES]
+        if len(local) > MAX_LISTED_NAMES:
+            descriptions.append(f"{len(local) - MAX_LISTED_NAMES} more")
+        for database, count in sorted(remote_counts.items()):
+            descriptions.append(f'{_count(count, "object")} in database "{database}"')
+        return descriptions
 
-    def _find_granted_privileges(self, drop: DropRole) -> Iterator[Problem]:
-        """Look for privileges that others would lose because the role granted them."""
+    def _check_granted_privileges(self, drop: DropRole) -> Iterator[Problem]:
+        """Check for privileges that other roles would lose because the dropped role granted them."""
         role = drop.role
-        labels = dict(item for dependency in self._dependencies[role.oid] for item in dependency.describe())
+        labels = index_labels(self._dependencies[role.oid])
         by_grantee: dict[int, set[tuple[str, str]]] = defaultdict(set)
-        for remaining in self._granted[role.oid]:
+        for remaining in self._granted_entries[role.oid]:
             label = labels.get(remaining.object, "an object")
             by_grantee[remaining.entry.grantee].add((label, remaining.entry.privilege))
-        for grantee, granted in sorted(by_grantee.items()):
-            name = self._state.ref(grantee).name
-            privileges = [f"{privilege} on {label}" for label, privilege in sorted(granted)]
-            message = (
-                f"{name} would lose privileges that {role.name} granted on objects that are not managed: "
-                f"{join_names(privileges)}"
+
+        for oid in sorted(by_grantee):
+            grantee = self._state.ref(oid).name
+            granted = sorted(by_grantee[oid])
+            privileges = join_names([f"{privilege} on {label}" for label, privilege in granted])
+            first_label, _privilege = granted[0]
+            yield Problem(
+                path=drop.source,
+                role=grantee,
+                object=first_label,
+                message=f'role "{grantee}" would lose privileges that "{role.name}" granted on unmanaged objects: '
+                + privileges,
+                hint=f'Declare these privileges for "{grantee}", or revoke them first.',
+                code="dependent_privileges",
             )
-            hint = f"Declare these privileges of {name}, or revoke them first."
-            code, target = "dependent_privileges", min(granted)[0]
-            yield Problem(path=drop.source, role=name, object=target, message=message, hint=hint, code=code)
 
-    def _find_unsuitable_objects(self, drop: DropRole, heir: RoleRef) -> Iterator[Problem]:
-        """Look for objects that the heir cannot own, and subscriptions that would stop."""
-        role, server = drop.role, self._state.server
-        superuser_only = ["pg_foreign_data_wrapper", "pg_event_trigger"]
-        superuser_only += ["pg_subscription"] if server.version < 16 else []
-        labels = [
-            label
-            for dependency in self._dependencies[role.oid]
-            if dependency.deptype == OWNER and dependency.catalog in superuser_only
-            if dependency.database in (None, server.database)
-            for _address, label in dependency.describe()
-        ]
-        if labels and heir.oid in self._state.roles and not self._state.roles[heir.oid].superuser:
-            message = f"{heir.name} cannot own {join_names(labels)}: only a superuser can"
-            yield _blocked(drop, message, "Drop it, or give it to a superuser, before you retire the role.")
+    def _check_superuser_objects(self, drop: DropRole, new_owner: RoleRef) -> Iterator[Problem]:
+        """Check for objects that only a superuser can own."""
+        owner = self._state.roles.get(new_owner.oid)
+        if owner is None or owner.superuser:
+            return
+        catalogs = ["pg_foreign_data_wrapper", "pg_event_trigger"]
+        if self._state.server.version < 16:
+            catalogs.append("pg_subscription")
+
+        labels = []
+        for dependency in self._dependencies[drop.role.oid]:
+            is_local = dependency.database in (None, self._state.server.database)
+            if is_local and dependency.deptype == OWNER and dependency.catalog in catalogs:
+                labels += [label for _address, label in dependency.describe()]
+        if labels:
+            message = f'role "{new_owner.name}" cannot own {join_names(labels)} because it is not a superuser'
+            yield _report(drop, message, "Drop these objects or transfer them to a superuser first.")
+
+    def _check_subscriptions(self, drop: DropRole, new_owner: RoleRef) -> Iterator[Problem]:
+        """Check for subscriptions that could no longer connect under their new owner."""
         for subscription in self._state.role_dependencies.server_subscriptions:
-            if subscription.role == role.oid and not subscription.mapped & {heir.oid, PUBLIC_OID}:
-                name, foreign_server = f"subscription {subscription.name}", subscription.server
-                message = (
-                    f"{name} connects through the foreign server {foreign_server}, where its new owner {heir.name} has "
-                    "no user mapping"
-                )
-                statement = compose("CREATE USER MAPPING FOR {} SERVER {} OPTIONS (...)", heir, foreign_server)
-                yield _blocked(drop, message, f"{statement}, with the user and password of the publisher.", name)
+            if subscription.role != drop.role.oid or subscription.mapped & {new_owner.oid, PUBLIC_OID}:
+                continue
+            label = f"subscription {subscription.name}"
+            message = (
+                f'{label} connects through foreign server "{subscription.server}", for which its new owner '
+                f'"{new_owner.name}" has no user mapping'
+            )
+            statement = compose("CREATE USER MAPPING FOR {} SERVER {} OPTIONS (...)", new_owner, subscription.server)
+            yield _report(drop, message, f"Run {statement} with the user and password for the publisher.", label)
+
+    def _check_dependent_objects(self, drop: DropRole) -> Iterator[Problem]:
+        count, dependents = self._state.role_dependencies.dependents.get(drop.role.oid, (0, ()))
+        if count:
+            labels = join_names([_describe_dependent(dependent) for dependent in dependents], count)
+            message = (
+                f'cannot drop the objects of role "{drop.role.name}" because other objects depend on them: {labels}'
+            )
+            yield _report(drop, message, "Set reassign_owned_to, or drop or detach the other objects first.")
+
+    def _check_sessions(self, drop: DropRole) -> Iterator[Problem]:
+        dependencies = self._state.role_dependencies
+        count = dependencies.sessions.get(drop.role.oid, 0)
+        if count and not drop.terminate_sessions:
+            labels = [str(session) for session in dependencies.first_sessions.get(drop.role.oid, ())]
+            message = f'role "{drop.role.name}" has {_count(count, "open session")}: {join_names(labels, count)}'
+            yield _report(drop, message, "Close them, or retire the role with terminate_sessions: true.")
 
 
-def _blocked(drop: DropRole, message: str, hint: str, on: str | None = None) -> Problem:
-    return Problem(path=drop.source, role=drop.role.name, object=on, message=message, hint=hint, code="drop_blocked")
+def _list_remaining_memberships(changes: Sequence[Change], state: Snapshot) -> Iterator[Membership]:
+    """Yield the memberships that the plan neither revokes nor drops along with a role."""
+    dropped = {change.role.oid for change in select(changes, DropRole)}
+    revoked = set()
+    for change in select(changes, RemoveMember):
+        if change.option is None and change.grantor is not None:
+            revoked.add((change.group.oid, change.member.oid, change.grantor.oid))
+    for row in state.memberships:
+        if row.group in dropped or row.member in dropped:
+            continue
+        if (row.group, row.member, row.grantor) not in revoked:
+            yield row
 
 
-def _option(dependency: Dependency) -> str:
-    """Return the option that removes a dependency and destroys nothing."""
-    return REASSIGN if dependency.is_reassigned else DROP_OWNED
+def _get_option(dependency: Dependency) -> str:
+    """Return the retirement option that removes a dependency without dropping an object."""
+    return _REASSIGN if dependency.is_reassigned else _DROP_OWNED
 
 
 def _describe_kind(dependency: Dependency) -> str:
     if dependency.catalog == "pg_user_mapping":
         return "user mappings"
-    objects = "default privileges" if dependency.catalog == "pg_default_acl" else "objects"
-    return f"{_DESCRIPTIONS.get(dependency.deptype, dependency.deptype)} {objects}"
+    relationship = _DESCRIPTIONS.get(dependency.deptype, dependency.deptype)
+    if dependency.catalog == "pg_default_acl":
+        return f"{relationship} default privileges"
+    return f"{relationship} objects"
 
 
 def _describe_dependent(dependent: DependentObject) -> str:
     if dependent.label is None or dependent.depends_on is None:
         return "an object"
     if dependent.partition_owner is not None:
-        return f"{dependent.label} of {dependent.partition_owner} is a partition of {dependent.depends_on}"
+        return f'{dependent.label} of role "{dependent.partition_owner}" is a partition of {dependent.depends_on}'
     return f"{dependent.label} depends on {dependent.depends_on}"
 
 
-def _counted(count: int, noun: str) -> str:
-    return f"1 {noun}" if count == 1 else f"{count} {noun}s"
+def _count(number: int, noun: str) -> str:
+    return f"1 {noun}" if number == 1 else f"{number} {noun}s"
 
 
-def remaining_memberships(changes: Sequence[Change], state: Snapshot) -> list[tuple[int, int, int]]:
-    """Return the group, member and grantor of the memberships that the plan neither revokes nor drops with a role."""
-    dropped = {change.role.oid for change in changes if isinstance(change, DropRole)}
-    revoked = {
-        (change.group.oid, change.member.oid, change.grantor.oid)
-        for change in changes
-        if isinstance(change, RemoveMember) and change.option is None and change.grantor is not None
-    }
-    rows = [(row.group, row.member, row.grantor) for row in state.memberships]
-    return [row for row in rows if row not in revoked and not {row[0], row[1]} & dropped]
-
-
-# ---- ACL entries -----------------------------------------------------------------------------------------------------
-
-
-class Revoked:
-    """The ACL entries that the plan's own REVOKEs remove."""
-
-    def __init__(self, changes: Iterable[Change]) -> None:
-        self._rows: dict[tuple[str, object, str | None], set[Row]] = defaultdict(set)
-        for change in changes:
-            if isinstance(change, RevokeDefault) and not change.option_only:
-                key = DefaultAclKey(change.owner.oid, change.schema, change.kind)
-                rows = {(change.grantee.oid, privilege, change.owner.oid) for privilege in change.privileges}
-                self._rows["pg_default_acl", key, None] |= rows
-            elif isinstance(change, Revoke) and not change.option_only:
-                rows = {(change.grantee.oid, privilege, change.grantor.oid) for privilege in change.privileges}
-                for item in change.target.objects:
-                    for column in change.target.columns or (None,):
-                        self._rows[CATALOGS[change.target.kind], item.oid, column] |= rows
-
-    def of(self, catalog: str, key: object, column: str | None) -> set[Row]:
-        """Return the entries that an object or column loses. A REVOKE on a relation includes its columns.
-
-        ``key``: the object's OID, or what identifies default privileges.
-        """
-        rows = self._rows.get((catalog, key, column), set())
-        return rows if column is None else rows | self._rows.get((catalog, key, None), set())
-
-
-class RemainingEntry(NamedTuple):
-    """An ACL entry that the plan's own REVOKEs leave, with its object and the object's owner."""
-
-    object: ObjectAddress
-    owner: int
-    entry: Entry
-
-
-def remaining_entries(
-    changes: Sequence[Change], belongings: RoleDependencies, emptied: Leaving
-) -> Iterator[RemainingEntry]:
-    """Yield the ACL entries that are left to REASSIGN OWNED and DROP OWNED.
-
-    Left out are an owner's own entries, and objects that the plan destroys.
-    """
-    revoked = Revoked(changes)
-    new_owners = {change.oid: change.owner.oid for change in changes if isinstance(change, AlterSchemaOwner)}
-    for group in belongings.acls:
-        is_default, is_shared = group.catalog == "pg_default_acl", group.catalog in ("pg_database", "pg_tablespace")
-        if group.owner in emptied.swept and (is_default or not (is_shared or group.owner in emptied.heirs)):
-            continue
-        for oid, number, column in group.objects:
-            owner, entries = group.owner, group.acl.entries
-            if group.catalog == "pg_namespace" and oid in new_owners:
-                owner = new_owners[oid]
-                entries = change_owner(entries, group.owner, owner)
-            rows = revoked.of(group.catalog, belongings.default_acls.get(oid) if is_default else oid, column)
-            for entry in entries:
-                if entry not in rows and not entry.grantee == entry.grantor == owner:
-                    yield RemainingEntry((group.catalog, oid, number), owner, entry)
+def _report(drop: DropRole, message: str, hint: str, label: str | None = None) -> Problem:
+    return Problem(path=drop.source, role=drop.role.name, object=label, message=message, hint=hint, code="drop_blocked")

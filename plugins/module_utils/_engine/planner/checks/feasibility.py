@@ -4,14 +4,15 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Decide whether the differences can be removed: rights, grantors, dependents, self-protection, and what blocks drops.
+"""Check that a plan can run: permissions, grant chains, self-protection, and dependencies of dropped roles.
 
-Rights are checked in the state in which each statement runs, so ``judge`` follows the order of the plan.
+Each statement is checked against the state in which it will run, so the checks follow the order of the plan.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 from ...common.grouping import select
 from ...common.problems import Problem, escape_invisible
@@ -24,13 +25,13 @@ from ..diff.filters import Context, names_ignored_role
 from ..diff.privileges.columns import keep_columns, merge_columns
 from ..diff.warnings import few
 from .drop_blockers import find_drop_blockers
-from .guards.self_protection import check_protected_roles, find_unusable_settings
+from .guards.self_protection import check_admin_settings, check_protected_roles
 from .new_owners import annotate_reassignments, check_new_owners
 from .other_databases import add_other_databases, check_other_databases
 from .permissions.authority import Authority
 from .permissions.defaults import authorize_defaults
-from .permissions.grantors import settle
-from .permissions.hints import reconcile_hints
+from .permissions.grantors import resolve_grant_chains
+from .permissions.hints import harmonize_hints
 from .permissions.memberships import authorize_members
 from .permissions.privileges import authorize_privileges, describe_target
 from .permissions.retirements import check_retirement_permissions
@@ -39,111 +40,151 @@ from .permissions.schemas import authorize_schemas
 from .permissions.settings import check_settings
 
 
-def judge(
-    found: Differences, policy: DesiredState, options: PolicyOptions
-) -> tuple[tuple[Change, ...], tuple[Problem, ...], Authority, tuple[str, ...]]:
-    """Return the changes that remove the differences, with all that they need; the problems that prevent them; who can
-    act as whom when the plan grants and revokes; and warnings.
+class CheckedChanges(NamedTuple):
+    """Changes in their final form, with the findings about them.
+
+    Attributes:
+        changes: The changes, including their prerequisites and the roles that run them.
+        problems: The reasons why they cannot be made. The first one determines the error code.
+        authority: The authority in effect for the plan's grants and revokes, or None if there was nothing to check.
+        warnings: Warnings for the result.
     """
-    roles, after = found.roles, found.after
-    drops = select(found.retired, DropRole)
-    # The first problem gives the failure its code, and the others can follow from this one.
-    withheld = () if options.mode == "additive" else found.skipped
-    arms = check_protected_roles(roles, withheld, found.before, found.with_roles, drops)
-    problems = [*arms, *found.wrong_roles]
-    authority = Authority(found.with_roles, first=found.before)
-    forbidden = check_roles(roles, found.before, authority)
-    # A role that the plan disarms lacks the rights only because of that.
-    problems += [problem for problem in forbidden if problem.role not in {arm.role for arm in arms}]
-    problems += found.wrong_members
-    problems += _find_ignored_roles(found.members, Context(policy, found.with_roles, options))
-    members, forbidden, authority = authorize_members(found.members, found.with_roles, authority)
-    problems += forbidden
-    schemas, forbidden = authorize_schemas(found.schemas, found.with_roles, authority)
-    problems += [*forbidden, *found.wrong_objects]
 
-    authority = authority.after(found.privileges, after)
-    privileges, stuck = settle(found.privileges, found.onward, after, authority)
-    problems += stuck or _find_ignored_roles(privileges, Context(policy, after, options))
-    privileges, forbidden = authorize_privileges(keep_columns(privileges, after), after, authority)
-    problems += forbidden
-    privileges, forbidden, left_out = authorize_defaults(privileges, after, authority)
-    problems += forbidden
-    problems += check_settings(roles, found.before)
-    problems += find_unusable_settings(roles, after)
+    changes: tuple[Change, ...]
+    problems: tuple[Problem, ...]
+    authority: Authority | None = None
+    warnings: tuple[str, ...] = ()
 
-    changes = (*roles, *members, *schemas, *merge_columns(privileges), *found.retired)
-    changes = add_other_databases(annotate_reassignments(changes, after, authority), after)
-    blocked = [
-        *find_drop_blockers(changes, after),
-        *check_retirement_permissions(changes, after, authority),
-        *check_new_owners(changes),
-    ]
-    problems += [*blocked, *check_other_databases(changes, after, found.before, blocked)]
+
+def check_feasibility(differences: Differences, policy: DesiredState, options: PolicyOptions) -> CheckedChanges:
+    """Add the prerequisites of the changes, choose the role that runs each, and report everything that would fail."""
+    with_roles = differences.with_roles
+    after = differences.after
+    authority = Authority(with_roles, first=differences.before)
+    problems = _check_role_changes(differences, options.mode, authority)
+
+    problems += differences.wrong_members
+    problems += _check_ignored_roles(differences.members, Context(policy, with_roles, options))
+    memberships = authorize_members(differences.members, with_roles, authority)
+    problems += memberships.problems
+
+    schemas, denied = authorize_schemas(differences.schemas, with_roles, memberships.authority)
+    problems += denied
+    problems += differences.wrong_objects
+
+    authority = memberships.authority.with_changes(differences.privileges, after)
+    privileges, unresolved = resolve_grant_chains(differences.privileges, differences.onward, after, authority)
+    if unresolved:
+        problems += unresolved
+    else:
+        problems += _check_ignored_roles(privileges, Context(policy, after, options))
+    privileges, denied = authorize_privileges(keep_columns(privileges, after), after, authority)
+    problems += denied
+    defaults = authorize_defaults(privileges, after, authority)
+    problems += defaults.problems
+
+    problems += check_settings(differences.roles, differences.before)
+    problems += check_admin_settings(differences.roles, after)
+
+    privileges = merge_columns(defaults.changes)
+    changes = (*differences.roles, *memberships.changes, *schemas, *privileges, *differences.retired)
+    changes = annotate_reassignments(changes, after, authority)
+    changes = add_other_databases(changes, after)
+    problems += _check_retirements(changes, differences.before, after, authority)
     problems += _find_invalid_names(changes)
-    return changes, tuple(reconcile_hints(problems)), authority, _describe_left_out(left_out, after)
+
+    warnings = _warn_about_skipped_defaults(defaults.skipped_owners, after)
+    return CheckedChanges(changes, tuple(harmonize_hints(problems)), authority, tuple(warnings))
 
 
-def _describe_left_out(owners: Iterable[RoleRef], state: Snapshot) -> tuple[str, ...]:
-    """Return a warning for each role whose default privileges stay as they are."""
-    login = state.ref(state.server.current_user).name
-    texts = [f"{login} may not change default privileges of {owner.name}: its later objects wait" for owner in owners]
-    return tuple(few([f"{text} for the next run" for text in texts], "roles with such default privileges"))
+def _check_role_changes(differences: Differences, mode: str, authority: Authority) -> list[Problem]:
+    skipped = () if mode == "additive" else differences.skipped
+    drops = select(differences.retired, DropRole)
+    # Self-protection comes first, because it determines the error code and other problems can result from it.
+    problems = check_protected_roles(differences.roles, skipped, differences.before, differences.with_roles, drops)
+    protected_roles = {problem.role for problem in problems}
+    problems += differences.wrong_roles
+    for problem in check_roles(differences.roles, differences.before, authority):
+        if problem.role not in protected_roles:
+            problems.append(problem)
+    return problems
+
+
+def _check_retirements(
+    changes: Sequence[Change], before: Snapshot, after: Snapshot, authority: Authority
+) -> list[Problem]:
+    problems = find_drop_blockers(changes, after)
+    problems += check_retirement_permissions(changes, after, authority)
+    problems += check_new_owners(changes)
+    return problems + check_other_databases(changes, after, before, problems)
+
+
+def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot) -> list[str]:
+    admin = state.ref(state.server.current_user)
+    warnings = []
+    for owner in owners:
+        warnings.append(
+            f'role "{admin.name}" cannot change default privileges of role "{owner.name}", '
+            "so privileges on its future objects are granted only by the next run"
+        )
+    return few(warnings, "roles whose default privileges cannot be changed")
 
 
 def _find_invalid_names(changes: Iterable[Change]) -> list[Problem]:
-    """Return a problem for each name that is not UTF-8, because no statement can spell it. Databases with other
-    encodings can leave such names of roles in a cluster.
+    """Return a problem for each name that is not valid UTF-8, and therefore cannot appear in a statement.
+
+    A role can have such a name if it was created from a database with a different encoding.
     """
+    problems = []
+    for name in sorted(_collect_names(changes)):
+        if name.encode(errors="ignore").decode() != name:
+            message = f'name "{escape_invisible(name)}" is not valid UTF-8 and cannot be used in a statement'
+            hint = "Rename it or, if it is a role, add it to ignore_roles."
+            problems.append(Problem(object=escape_invisible(name), message=message, hint=hint, code="not_supported"))
+    return problems
+
+
+def _collect_names(changes: Iterable[Change]) -> set[str]:
     names: set[str] = set()
-    targets: dict[int, Target] = {}  # many grantees get the same objects
+    targets: dict[int, Target] = {}  # Many changes share one tuple of objects.
     for change in changes:
         if isinstance(change, SetConfig):
             names.add(change.name)
         for value in vars(change).values():
-            kind = type(value)
-            if kind is RoleRef:
+            value_type = type(value)  # Cheaper than isinstance(), and this runs for every field of every change.
+            if value_type is RoleRef:
                 names.add(value.name)
-            elif kind is Target:
+            elif value_type is Target:
                 targets[id(value.objects)] = value
     for target in targets.values():
-        names.update((target.schema or "", *(item.name for item in target.objects)))
-    return [
-        Problem(
-            object=escape_invisible(name),
-            message=f"the name {escape_invisible(name)} is not valid UTF-8, so no statement can spell it",
-            hint="Rename it. To leave a role alone, add it to ignore_roles.",
-            code="not_supported",
-        )
-        for name in sorted(names)
-        if name.encode(errors="ignore").decode() != name
-    ]
+        names.add(target.schema or "")
+        for item in target.objects:
+            names.add(item.name)
+    return names
 
 
-def _find_ignored_roles(changes: Iterable[Change], context: Context) -> list[Problem]:
-    """Return a problem for each change that follows from others and would have to name an ignored role."""
-    found: dict[tuple[str, str], Problem] = {}
+def _check_ignored_roles(changes: Iterable[Change], context: Context) -> list[Problem]:
+    """Return a problem for each prerequisite change whose statement would have to name an ignored role."""
+    problems: dict[tuple[str, str], Problem] = {}
     for change in changes:
         if not names_ignored_role(change, context):
             continue
         if isinstance(change, (Grant, Revoke)):
-            role, label = change.grantee.name, describe_target(change.target)
+            role = change.grantee.name
+            label = describe_target(change.target)
             privileges = ", ".join(sorted(change.privileges))
-            message = f"{role} got {privileges} on {label} from a role that loses the grant option"
-            hint = "Declare the grant option of that role"
+            fact = f'role "{role}" has {privileges} on {label} from a role that loses the grant option'
+            remedy = "Declare the grant option of that role"
         elif isinstance(change, (AddMember, RemoveMember)):
-            role, label = change.member.name, f"role {change.group.name}"
-            grantor = f" by {change.grantor.name}" if change.grantor else ""
-            message = f"the membership of {role} in {change.group.name}{grantor} has to be granted or revoked"
-            hint = "Declare admin: true for its grantor"
+            role = change.member.name
+            label = f"role {change.group.name}"
+            grantor = f' from "{change.grantor.name}"' if change.grantor else ""
+            fact = f'the membership of "{role}" in "{change.group.name}"{grantor} must be granted or revoked'
+            remedy = "Declare admin: true for its grantor"
         else:
             continue
-        problem = Problem(
-            role=role,
-            object=label,
-            message=f"{message}, but ignore_roles forbids to name one of these roles",
-            hint=f"{hint}, or remove the role from ignore_roles.",
-            code="dependent_privileges",
-        )
-        found.setdefault((role, label), problem)
-    return list(found.values())
+        message = f"{fact}, but one of these roles is in ignore_roles"
+        hint = f"{remedy}, or remove the role from ignore_roles."
+        problem = Problem(role=role, object=label, message=message, hint=hint, code="dependent_privileges")
+        problems.setdefault((role, label), problem)
+    return list(problems.values())

@@ -4,39 +4,40 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find code that runs with an heir's rights once it owns what a retired role owned.
+"""Find code that would run as the new owner after REASSIGN OWNED.
 
-A SECURITY DEFINER function, a view or a rule can do what its owner can do, for every role that can use it. PostgreSQL
-also calls some functions by itself as the owner of a table (``AUTOMATIC``). Nothing runs with the rights of a schema's
-owner, so ALTER SCHEMA ... OWNER TO needs no such check.
+A SECURITY DEFINER routine, a view or a rule exposes its owner's privileges to every role that can use it. PostgreSQL
+also calls some functions implicitly as the owner of a table (``AUTOMATIC``). Nothing runs as the owner of a schema, so
+ALTER SCHEMA ... OWNER TO needs no such check.
 """
 
 from __future__ import annotations
 
 import hashlib
 from collections import defaultdict
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Iterable, Sequence, Set
 from dataclasses import replace
 
+from ...common.grouping import select
 from ...common.privileges import PUBLIC_OID
 from ...common.problems import Problem, join_names
-from ...model.changes import Change, DropRole, Grant, ReassignedCode, ReassignOwned
+from ...model.changes import Change, DropRole, ReassignedCode, ReassignOwned
 from ...model.dependencies import AUTOMATIC, OwnedCode, Row
 from ...model.memberships import Memberships
 from ...model.quoting import quote, to_text
 from ...model.snapshot import Snapshot
-from .drop_blockers import CATALOGS, Revoked
 from .permissions.authority import Authority
+from .remaining_acls import RevokedEntries, find_granted_rows
 
-#: Groups whose members can read or change everything, or run programs on the server.
-_STRONG = frozenset(
+#: Groups whose members can read or modify all data, or run programs on the server.
+_PRIVILEGED_GROUPS = frozenset(
     {
         "pg_execute_server_program",
         "pg_read_all_data",
         "pg_read_server_files",
         "pg_write_all_data",
         "pg_write_server_files",
-        # what managed services give their customers in the place of a superuser
+        # Managed services provide these instead of a superuser.
         "alloydbsuperuser",
         "azure_pg_admin",
         "cloudsqlsuperuser",
@@ -44,7 +45,7 @@ _STRONG = frozenset(
     }
 )
 
-#: Where the privileges on code are kept; nowhere for what PostgreSQL runs by itself.
+#: The catalog that holds the ACL for each kind of code. The other kinds run without a privilege check.
 _CATALOGS = {
     "function": "pg_proc",
     "view": "pg_class",
@@ -53,149 +54,204 @@ _CATALOGS = {
     "table": "pg_class",
 }
 
-#: What helps against each sort of code, with its name and that of the heir.
+#: The action that makes each kind of code safe to reassign.
 _REMEDIES = {
-    "function": "run ALTER ROUTINE {} SECURITY INVOKER",
-    "automatically called function": "read the function and run ALTER ROUTINE {} OWNER TO {}",
-    "automatically checked domain": "run ALTER DOMAIN {} OWNER TO {}",
-    "table": "revoke TRIGGER and REFERENCES on {}",
-    "partition": "detach partition {}",
-    "subscription": "run ALTER SUBSCRIPTION {} SET (run_as_owner = false)",
+    "function": "run ALTER ROUTINE {name} SECURITY INVOKER",
+    "automatically called function": "review the function and run ALTER ROUTINE {name} OWNER TO {owner}",
+    "automatically checked domain": "run ALTER DOMAIN {name} OWNER TO {owner}",
+    "table": "revoke TRIGGER and REFERENCES on {name}",
+    "partition": "detach partition {name}",
+    "subscription": "run ALTER SUBSCRIPTION {name} SET (run_as_owner = false)",
 }
+_DEFAULT_REMEDY = "revoke the privileges of other roles on {name}"
 
 
 def annotate_reassignments(changes: Sequence[Change], state: Snapshot, authority: Authority) -> tuple[Change, ...]:
-    """Return the changes. Those that hand something over say which code is in it, and what the heir can do more."""
-    return tuple(
-        add_code(replace(change, escalation=_compare_strength(change, state, authority)), state, changes)
-        if isinstance(change, ReassignOwned)
-        else change
-        for change in changes
-    )
+    """Return the changes, with ``escalation``, ``code`` and ``code_hash`` set on each REASSIGN OWNED."""
+    annotated = []
+    for change in changes:
+        if isinstance(change, ReassignOwned):
+            change = replace(change, escalation=_describe_escalation(change, state, authority))
+            change = attach_code(change, state, changes)
+        annotated.append(change)
+    return tuple(annotated)
 
 
-def add_code(change: ReassignOwned, state: Snapshot, changes: Sequence[Change]) -> ReassignOwned:
-    """Return the change with the code that it hands over in the state's database.
+def attach_code(change: ReassignOwned, state: Snapshot, changes: Sequence[Change]) -> ReassignOwned:
+    """Return a REASSIGN OWNED with the code that it transfers.
 
-    ``changes`` are those of the whole plan, because they decide who can use the code afterwards. Code that PostgreSQL
-    calls by itself only matters if the heir is stronger than the role.
+    Args:
+        change: The change, with ``escalation`` already set.
+        state: The state of the database in which it runs.
+        changes: All changes of the plan, which determine who can use the code afterward.
     """
-    trusted = {other.role.oid for other in changes if isinstance(other, DropRole)} | {
-        change.role.oid,
-        change.new_owner.oid,
-    }
-    trusted |= {role.oid for role in state.roles.values() if role.superuser}
-    handed = [code for code in state.role_dependencies.code if code.role == change.role.oid]
-    if change.escalation:
-        creators = _find_table_creators(state, trusted)
-        handed = [_keep_authors(code, trusted, creators) if code.kind in AUTOMATIC else code for code in handed]
-    handed = [code for code in handed if code.kind not in AUTOMATIC or (change.escalation and code.rows)]
-    if not any(code.kind for code in handed):
+    trusted = {change.role.oid, change.new_owner.oid}
+    trusted.update(drop.role.oid for drop in select(changes, DropRole))
+    trusted.update(role.oid for role in state.roles.values() if role.superuser)
+
+    transferred = _list_transferred_code(change, state, trusted)
+    if not any(code.kind for code in transferred):
         return replace(change, code=(), code_hash="")
-    everything = sorted((code.kind, sorted(code.rows or ()), code.objects) for code in handed)
-    return replace(
-        change,
-        code=_group_by_users(handed, trusted, changes if change.database is None else (), state),
-        code_hash=hashlib.sha256(repr(everything).encode()).hexdigest()[:12],
-    )
+    if change.database is not None:
+        changes = ()  # The plan's grants and revokes apply to the connected database.
+    groups = _group_by_users(transferred, trusted, changes, state)
+    return replace(change, code=groups, code_hash=_hash_code(transferred))
+
+
+def _list_transferred_code(change: ReassignOwned, state: Snapshot, trusted: Set[int]) -> list[OwnedCode]:
+    """Return the role's code. Implicitly called code counts only if the new owner is more privileged than the role."""
+    table_creators: Set[int] = frozenset()
+    if change.escalation:
+        table_creators = _find_table_creators(state, trusted)
+
+    transferred = []
+    for code in state.role_dependencies.code:
+        if code.role != change.role.oid:
+            continue
+        if code.kind not in AUTOMATIC:
+            transferred.append(code)
+        elif change.escalation:
+            authors = _find_untrusted_authors(code, trusted, table_creators)
+            if authors:
+                transferred.append(code._replace(rows=authors))
+    return transferred
+
+
+def _find_untrusted_authors(code: OwnedCode, trusted: Set[int], table_creators: Set[int]) -> frozenset[Row]:
+    """Return the ACL entries through which untrusted roles can have their own functions called."""
+    authors = set()
+    for grantee, privilege, grantor in code.rows or ():
+        # REFERENCES can be exploited only from a table of one's own.
+        is_exploitable = privilege != "REFERENCES" or grantee in table_creators
+        if is_exploitable and grantee not in trusted:
+            authors.add((grantee, privilege, grantor))
+    return frozenset(authors)
+
+
+def _find_table_creators(state: Snapshot, trusted: Set[int]) -> Set[int]:
+    """Return the untrusted roles that can create tables in the state's database, and all of their groups."""
+    acls = [schema.acl for schema in state.schemas.values()]
+    acls.append(state.database.acl)
+    grantees = set()
+    for acl in acls:
+        for entry in acl.entries:
+            if entry.privilege == "CREATE" and entry.grantee not in trusted:
+                grantees.add(entry.grantee)
+
+    memberships = Memberships(state)
+    creators: set[int] = set()
+    for role in state.roles.keys() - trusted:
+        groups = {PUBLIC_OID, *memberships.find_groups(role)}
+        if groups & grantees:
+            creators |= groups
+    return creators
+
+
+def _hash_code(transferred: Iterable[OwnedCode]) -> str:
+    content = sorted((code.kind, sorted(code.rows or ()), code.objects) for code in transferred)
+    return hashlib.sha256(repr(content).encode()).hexdigest()[:12]
 
 
 def _group_by_users(
-    handed: Sequence[OwnedCode], trusted: Set[int], changes: Sequence[Change], state: Snapshot
+    transferred: Sequence[OwnedCode], trusted: Set[int], changes: Sequence[Change], state: Snapshot
 ) -> tuple[ReassignedCode, ...]:
-    """Return the objects in groups of a schema that the same roles can use after these changes."""
-    revoked, granted = Revoked(changes), find_granted_rows(changes)
+    """Group objects by kind, schema and the roles that can use them after the changes. Dangerous groups come first."""
+    revoked = RevokedEntries(changes)
+    granted = find_granted_rows(changes)
     names: dict[ReassignedCode, list[str]] = defaultdict(list)
-    for code in handed:
-        catalog, automatic = _CATALOGS.get(code.kind, ""), code.kind in AUTOMATIC
-        for oid, name, _body in code.objects if code.kind else ():
-            group = ReassignedCode(code.kind, code.schema, (), None, False)
-            if code.rows is not None:
-                rows = (code.rows - revoked.of(catalog, oid, None)) | (set() if automatic else granted[catalog, oid])
-                others = {(grantee, privilege) for grantee, privilege, _grantor in rows if grantee not in trusted}
-                if automatic and not others:
-                    continue
-                # PUBLIC comes first.
-                users = sorted({(grantee != PUBLIC_OID, state.ref(grantee).name) for grantee, _privilege in others})
-                opens = any(privilege.rpartition(" ")[2] in code.elevating_privileges for _grantee, privilege in others)
-                group = group._replace(users=tuple(user for _is_role, user in users), elevates=opens)
-            names[group].append(name)
+    for code in transferred:
+        if not code.kind:
+            continue  # Ordinary routines contribute only to the hash.
+        catalog = _CATALOGS.get(code.kind, "")
+        for oid, name, _body in code.objects:
+            if code.rows is None:
+                names[ReassignedCode(code.kind, code.schema, (), None, False)].append(name)
+                continue
+            rows = code.rows - revoked.find(catalog, oid)
+            if code.kind not in AUTOMATIC:
+                rows |= granted[catalog, oid]
+            group = _make_group(code, rows, trusted, state)
+            if group.users or code.kind not in AUTOMATIC:
+                names[group].append(name)
+
     groups = sorted(names, key=lambda group: (not group.elevates, group.kind, repr(group[1:])))
     return tuple(group._replace(names=tuple(sorted(names[group]))) for group in groups)
 
 
-def _keep_authors(code: OwnedCode, trusted: Set[int], creators: Set[int]) -> OwnedCode:
-    """Return the code with only those entries that let other roles have functions of their own called."""
-    rows = {row for row in code.rows or () if row[1] != "REFERENCES" or row[0] in creators}
-    return code._replace(rows=frozenset(row for row in rows if row[0] not in trusted))
-
-
-def _find_table_creators(state: Snapshot, trusted: Set[int]) -> Set[int]:
-    """Return the roles that can create tables in the state's database, with all groups that they are in."""
-    acls = [state.database.acl, *(schema.acl for schema in state.schemas.values())]
-    able = {entry.grantee for acl in acls for entry in acl.entries if entry.privilege == "CREATE"} - trusted
-    memberships = Memberships(state)
-    groups = [{PUBLIC_OID, *memberships.find_groups(role)} for role in state.roles.keys() - trusted]
-    return {group for reached in groups if reached & able for group in reached}
+def _make_group(code: OwnedCode, rows: Iterable[Row], trusted: Set[int], state: Snapshot) -> ReassignedCode:
+    """Return the group, still without names, for an object with these ACL entries."""
+    users = set()
+    elevates = False
+    for grantee, privilege, _grantor in rows:
+        if grantee in trusted:
+            continue
+        users.add(state.ref(grantee))
+        if privilege.removeprefix("column ") in code.elevating_privileges:
+            elevates = True
+    public_first = sorted(users, key=lambda user: (user.oid != PUBLIC_OID, user.name))
+    return ReassignedCode(code.kind, code.schema, (), tuple(user.name for user in public_first), elevates)
 
 
 def check_new_owners(changes: Sequence[Change]) -> list[Problem]:
-    """Return a problem for each heir whose rights others would get through code that it did not write."""
-    problems: list[Problem] = []
-    for change in changes:
-        if not isinstance(change, ReassignOwned) or change.escalation is None:
-            continue
+    """Return a problem for each new owner whose privileges other roles could use through the reassigned code."""
+    problems = []
+    for change in select(changes, ReassignOwned):
         dangerous = [group for group in change.code if group.elevates]
-        if dangerous:
-            where = f" in database {change.database}" if change.database is not None else ""
-            sort, name = dangerous[0].kind, dangerous[0].names[0]
-            remedy = _REMEDIES.get(sort, "revoke what others hold on {}").format(name, to_text(quote(change.new_owner)))
-            problems.append(
-                Problem(
-                    path=f"{change.source}.reassign_owned_to",
-                    role=change.new_owner.name,
-                    object=f"{sort} {name}",
-                    message=f"others could use the rights of {change.new_owner.name}, which {change.escalation}, through code "
-                    f"of {change.role.name}{where}: {join_names([*map(str, dangerous)], comma='; ')}",
-                    hint=f"Choose another heir, or {remedy} first.",
-                    code="drop_blocked",
-                )
-            )
+        if change.escalation is not None and dangerous:
+            problems.append(_report_escalation(change, dangerous))
     return problems
 
 
-def find_granted_rows(changes: Sequence[Change]) -> Mapping[tuple[str, int], set[Row]]:
-    """Return the ACL entries that a plan's grants add, by catalog and OID of the object."""
-    granted: dict[tuple[str, int], set[Row]] = defaultdict(set)
-    for change in changes:
-        if isinstance(change, Grant) and not change.transient and change.target.kind in CATALOGS:
-            rows = {(change.grantee.oid, privilege, change.target.owner.oid) for privilege in change.privileges}
-            for item in change.target.objects:
-                granted[CATALOGS[change.target.kind], item.oid] |= rows
-    return granted
-
-
-def _compare_strength(change: ReassignOwned, state: Snapshot, authority: Authority) -> str | None:
-    """Return what makes the heir stronger than the role, in words, or None."""
-    before = _describe_strength(change.role.oid, state, authority)
-    if authority.is_superuser(change.role.oid):
-        return None
-    return next(
-        (words for words in _describe_strength(change.new_owner.oid, state, authority) if words not in before), None
+def _report_escalation(change: ReassignOwned, dangerous: Sequence[ReassignedCode]) -> Problem:
+    kind = dangerous[0].kind
+    name = dangerous[0].names[0]
+    remedy = _REMEDIES.get(kind, _DEFAULT_REMEDY).format(name=name, owner=to_text(quote(change.new_owner)))
+    location = "" if change.database is None else f' in database "{change.database}"'
+    objects = join_names([str(group) for group in dangerous], comma="; ")
+    message = (
+        f'other roles could use the privileges of "{change.new_owner.name}", which {change.escalation}, '
+        f'through code of "{change.role.name}"{location}: {objects}'
+    )
+    return Problem(
+        path=f"{change.source}.reassign_owned_to",
+        role=change.new_owner.name,
+        object=f"{kind} {name}",
+        message=message,
+        hint=f"Choose a different new owner, or {remedy} first.",
+        code="drop_blocked",
     )
 
 
-def _describe_strength(role: int, state: Snapshot, authority: Authority) -> list[str]:
-    """Return what lets a role do more than its privileges on objects, in words."""
-    strength = ["is a superuser"] if authority.is_superuser(role) else []
+def _describe_escalation(change: ReassignOwned, state: Snapshot, authority: Authority) -> str | None:
+    """Return a phrase for a capability that the new owner has and the retired role lacks, or None."""
+    if authority.is_superuser(change.role.oid):
+        return None
+    existing = _list_capabilities(change.role.oid, state, authority)
+    for capability in _list_capabilities(change.new_owner.oid, state, authority):
+        if capability not in existing:
+            return capability
+    return None
+
+
+def _list_capabilities(role: int, state: Snapshot, authority: Authority) -> list[str]:
+    """Return a phrase for each attribute or membership that lets a role bypass object privileges."""
+    capabilities = []
+    if authority.is_superuser(role):
+        capabilities.append("is a superuser")
     attributes = ["bypassrls", "replication"]
     if state.server.version < 16:
-        attributes.append("createrole")  # It can grant itself every group.
-    strength += [f"has {attribute.upper()}" for attribute in attributes if authority.has(role, attribute)]
-    reached = {
-        group for taken in (role, *authority.find_self_grantable(role)) for group in authority.find_reached(taken)[1]
-    }
-    groups = sorted(state.ref(group).name for group in reached - {role})
-    superusers = [name for name in groups if authority.is_superuser(state.role_oid(name) or 0)]
-    strong = [name for name in groups if name in _STRONG]
-    return strength + [f"has the privileges of {name}" for name in (*superusers, *strong)]
+        attributes.append("createrole")  # Such a role can grant itself any group that is not a superuser.
+    for attribute in attributes:
+        if authority.has_attribute(role, attribute):
+            capabilities.append(f"has {attribute.upper()}")
+
+    reachable: set[int] = set()
+    for start in (role, *authority.find_self_grantable(role)):
+        _inherited, after_set_role = authority.find_reached(start)
+        reachable |= after_set_role
+    groups = sorted(map(state.ref, reachable - {role}), key=lambda group: group.name)
+    privileged = [group for group in groups if authority.is_superuser(group.oid)]
+    privileged += [group for group in groups if group.name in _PRIVILEGED_GROUPS]
+    for group in privileged:
+        capabilities.append(f"has the privileges of {group.name}")
+    return capabilities

@@ -4,57 +4,67 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Plan what retirements with ``all_databases`` do in other databases, and find what would fail there.
+"""Plan and check the REASSIGN OWNED and DROP OWNED statements that retirements need in other databases.
 
-Each of these databases is emptied of the retired roles and committed before the connected one changes.
+Each of these databases is changed in its own transaction, which commits before the connected database changes.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 
+from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
 from ...common.problems import Problem, escape_invisible
+from ...model.acl import Acl
 from ...model.changes import AddMember, Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
 from ...model.dependencies import RoleDependencies, find_destroyed_objects, group_by_role
 from ...model.policy import Policy
 from ...model.snapshot import RoleRef, Snapshot
 from ..diff.roles.retirements import Leaving
 from .drop_blockers import find_drop_blockers
-from .new_owners import add_code
+from .new_owners import attach_code
 from .permissions.authority import Authority
 from .permissions.retirements import check_retirement_permissions
 
-#: Dependencies on these catalogs are checked with the connected database.
-_SHARED = frozenset({"pg_database", "pg_tablespace", "pg_parameter_acl", "pg_auth_members"})
+#: Dependencies in these catalogs are checked together with the connected database.
+_SHARED_CATALOGS = frozenset({"pg_database", "pg_tablespace", "pg_parameter_acl", "pg_auth_members"})
 
 
 def find_databases_to_clean(
     policy: Policy, state: Snapshot, candidates: Mapping[int, str]
 ) -> Mapping[str, tuple[RoleRef, ...]]:
-    """Return the other databases with dependencies on roles that are retired everywhere, with these roles.
+    """Return the retired roles that need REASSIGN OWNED or DROP OWNED in each other database, by database name.
 
-    Databases that allow no connections are left out.
+    Databases that do not allow connections are omitted.
+
+    Args:
+        policy: Supplies the retirements.
+        state: The state of the connected database, with the candidates' dependencies.
+        candidates: The roles that the run may drop, keyed by OID.
     """
-    roles: dict[str, list[RoleRef]] = {}
+    excluded = {state.server.database} | state.role_dependencies.closed_databases
     dependencies = group_by_role(state.role_dependencies.dependencies)
+    roles: dict[str, list[RoleRef]] = {}
     for oid in candidates:
-        ref = state.ref(oid)
-        retirement = policy.retirements.get(ref.name)
-        if retirement is not None and retirement.in_all_databases:
-            names = {dependency.database for dependency in dependencies[oid] if dependency.database is not None}
-            for name in names - {state.server.database} - state.role_dependencies.closed_databases:
-                roles.setdefault(name, []).append(ref)
-    return {name: tuple(refs) for name, refs in sorted(roles.items())}
+        role = state.ref(oid)
+        retirement = policy.retirements.get(role.name)
+        if retirement is None or not retirement.in_all_databases:
+            continue
+        databases = {dependency.database for dependency in dependencies[oid]}
+        for database in databases:
+            if database is not None and database not in excluded:
+                roles.setdefault(database, []).append(role)
+    return {database: tuple(roles[database]) for database in sorted(roles)}
 
 
-def exclude_shared_objects(belongings: RoleDependencies, database: str) -> RoleDependencies:
-    """Return what was read in a database without what all databases share."""
+def exclude_shared_objects(dependencies: RoleDependencies, database: str) -> RoleDependencies:
+    """Return the dependencies that were read in a database, without those that concern the whole cluster."""
     return replace(
-        belongings,
-        dependencies=tuple(entry for entry in belongings.dependencies if entry.database == database),
-        acls=tuple(group for group in belongings.acls if group.catalog not in _SHARED),
+        dependencies,
+        dependencies=tuple(entry for entry in dependencies.dependencies if entry.database == database),
+        acls=tuple(group for group in dependencies.acls if group.catalog not in _SHARED_CATALOGS),
         sessions={},
         first_sessions={},
         closed_databases=frozenset(),
@@ -62,133 +72,176 @@ def exclude_shared_objects(belongings: RoleDependencies, database: str) -> RoleD
 
 
 def plan_database_cleanup(database: str, other: Snapshot, changes: Sequence[Change]) -> list[Change]:
-    """Return the changes that empty another database as the plan empties the connected one."""
-    reassigned: list[Change] = []
-    dropped: list[Change] = []
+    """Return the counterparts of the plan's REASSIGN OWNED and DROP OWNED changes for another database.
+
+    Args:
+        database: The name of that database.
+        other: Its state.
+        changes: All changes of the plan.
+    """
     dependencies = group_by_role(other.role_dependencies.dependencies)
-    heirs = Leaving.of(changes).heirs
-    for change in changes:
-        if isinstance(change, ReassignOwned) and change.database is None:
-            if any(dependency.is_reassigned for dependency in dependencies[change.role.oid]):
-                reassigned.append(add_code(replace(change, database=database), other, changes))
-        elif isinstance(change, DropOwned) and change.database is None:
-            role = change.role
-            if dependencies[role.oid]:
-                destroyed = find_destroyed_objects(dependencies[role.oid], role.oid in heirs)
-                policies = other.role_dependencies.policies.get(role.oid, ())
-                dropped.append(DropOwned(role, change.source, policies, *destroyed, database=database))
-    return [*reassigned, *dropped]
+    cleanup: list[Change] = []
+    for reassignment in select(changes, ReassignOwned):
+        owns_objects = any(dependency.is_reassigned for dependency in dependencies[reassignment.role.oid])
+        if reassignment.database is None and owns_objects:
+            cleanup.append(attach_code(replace(reassignment, database=database), other, changes))
+
+    new_owners = Leaving.of(changes).new_owners
+    for drop in select(changes, DropOwned):
+        role = drop.role
+        if drop.database is None and dependencies[role.oid]:
+            destroyed = find_destroyed_objects(dependencies[role.oid], role.oid in new_owners)
+            policies = other.role_dependencies.policies.get(role.oid, ())
+            cleanup.append(DropOwned(role, drop.source, policies, *destroyed, database=database))
+    return cleanup
 
 
 def add_other_databases(changes: Sequence[Change], state: Snapshot) -> tuple[Change, ...]:
-    """Add the changes of other databases. ``state`` is as the plan will have made it.
+    """Return the changes together with those for other databases. ``state`` includes the plan's roles.
 
-    The first DROP OWNED of a role, in whichever database, also removes what the role has or granted on shared objects,
-    and memberships that it granted (PostgreSQL 16). The plan's changes of these have to come first, so they move there.
+    The first DROP OWNED for a role, in any database, also removes the privileges that it has or granted on shared
+    objects and, in PostgreSQL 16 and later, the memberships that it granted. The plan's own changes to these must run
+    before that, so they move to the first of the other databases.
     """
-    added = [
-        change
-        for name, other in state.other_databases.items()
-        for change in plan_database_cleanup(name, other, changes)
-    ]
-    emptying = [change for change in added if isinstance(change, (ReassignOwned, DropOwned))]
-    if not emptying:
-        return (*changes, *added)
-    emptied = {change.role.oid for change in emptying}
-    dropped = {change.role.oid for change in emptying if isinstance(change, DropOwned)}
-    groups = {row.group for row in state.memberships if row.grantor in dropped and state.server.version >= 16}
-    shared = [("database", database.owner, database.acl, [database.oid]) for database in state.databases.values()]
+    cleanup: list[Change] = []
+    for database, other in state.other_databases.items():
+        cleanup += plan_database_cleanup(database, other, changes)
+    if not cleanup:
+        return tuple(changes)
+
+    dropped = {change.role.oid for change in select(cleanup, DropOwned)}
+    reassigned = {change.role.oid for change in select(cleanup, ReassignOwned)}
+    groups: set[int] = set()
+    if state.server.version >= 16:
+        groups = {row.group for row in state.memberships if row.grantor in dropped}
+    objects = _find_affected_shared_objects(state, dropped | reassigned, dropped)
+
+    placed = []
+    for change in changes:
+        if isinstance(change, (AddMember, RemoveMember, Grant, Revoke)) and _must_run_first(change, groups, objects):
+            change = replace(change, database=cleanup[0].database)
+        placed.append(change)
+    return (*placed, *cleanup)
+
+
+def _find_affected_shared_objects(state: Snapshot, owners: Set[int], dropped: Set[int]) -> set[tuple[str, int]]:
+    """Return the type and OID of the shared objects that belong to ``owners`` or have ``dropped`` in their ACL."""
+
+    def is_affected(owner: int, acl: Acl) -> bool:
+        if owner in owners:
+            return True
+        return any(entry.grantee in dropped or entry.grantor in dropped for entry in acl.entries)
+
+    objects = set()
+    for database in state.databases.values():
+        if is_affected(database.owner, database.acl):
+            objects.add(("database", database.oid))
     for group in state.named:
-        if group.kind in SHARED_KINDS:
-            shared.append((group.kind, group.owner, group.acl, [item.oid for item in group.members.objects()]))
-    objects = {
-        (kind, oid)
-        for kind, owner, acl, oids in shared
-        if owner in emptied or any(dropped & {entry.grantee, entry.grantor} for entry in acl.entries)
-        for oid in oids
-    }
-    moved = [
-        replace(change, database=emptying[0].database)
-        if isinstance(change, (AddMember, RemoveMember, Grant, Revoke)) and _comes_first(change, groups, objects)
-        else change
-        for change in changes
-    ]
-    return (*moved, *added)
+        if group.kind in SHARED_KINDS and is_affected(group.owner, group.acl):
+            for item in group.members.objects():
+                objects.add((group.kind, item.oid))
+    return objects
 
 
-def _comes_first(
-    change: AddMember | RemoveMember | Grant | Revoke,
-    groups: Set[int],
-    objects: Set[tuple[str, int]],
+def _must_run_first(
+    change: AddMember | RemoveMember | Grant | Revoke, groups: Set[int], objects: Set[tuple[str, int]]
 ) -> bool:
-    """Return whether a change is about these groups or shared objects, and about no role that the plan creates."""
+    """Return whether a change affects these groups or shared objects, and involves no role that the plan creates."""
     if isinstance(change, RemoveMember):
         return change.group.oid in groups
     if isinstance(change, AddMember):
         return change.exists and change.group.oid in groups
-    roles_exist = change.grantee.oid >= 0 and (change.run_as is None or change.run_as.oid > 0)
-    return roles_exist and any((change.target.kind, item.oid) in objects for item in change.target.objects)
-
-
-# ---- problems --------------------------------------------------------------------------------------------------------
+    if change.grantee.oid < 0:
+        return False
+    if change.run_as is not None and change.run_as.oid <= 0:
+        return False
+    return any((change.target.kind, item.oid) in objects for item in change.target.objects)
 
 
 def check_other_databases(
-    changes: Sequence[Change], state: Snapshot, first: Snapshot, known: Sequence[Problem]
+    changes: Sequence[Change], state: Snapshot, before: Snapshot, known: Sequence[Problem]
 ) -> list[Problem]:
-    """Return everything that would fail in other databases, without problems that are ``known`` from the connected one.
+    """Return a problem for everything that would fail in other databases.
 
-    ``state`` is as the plan will have made it, ``first`` as it is: these databases come before the rest of the plan.
+    Args:
+        changes: All changes of the plan.
+        state: The state with the plan's roles.
+        before: The state before the plan. It determines the permissions, because other databases are changed first.
+        known: The problems in the connected database. Those that concern only a role are not repeated.
     """
-    problems = []
-    for name, reason in state.unreadable_databases.items():
-        dependent = {
-            dependency.role for dependency in state.role_dependencies.dependencies if dependency.database == name
-        }
-        roles = ", ".join(c.role.name for c in changes if isinstance(c, DropRole) and c.role.oid in dependent)
-        database = f"database {escape_invisible(name)}"
-        message = f"{database} has objects that depend on {roles}, and cannot be read: {reason}"
-        hint = "Let this login connect to it, or run REASSIGN OWNED and DROP OWNED there yourself."
-        problems.append(Problem(object=database, message=message, hint=hint, code="drop_blocked"))
-    for change in changes:
-        if isinstance(change, ReassignOwned) and change.database is not None and change.new_owner.oid < 0:
-            heir, database, path = (
-                change.new_owner.name,
-                f"database {change.database}",
-                f"{change.source}.reassign_owned_to",
-            )
-            message = f"{heir} does not exist yet, so it cannot take over what {change.role.name} owns in {database}"
-            hint, code = "Create the role in a separate run first.", "object_missing"
-            problems.append(Problem(path=path, role=heir, object=database, message=message, hint=hint, code=code))
-    authority = Authority(first)
-    for name, other in state.other_databases.items():
-        dependent = {dependency.role for dependency in other.role_dependencies.dependencies}
-        emptying = [
-            replace(change, database=None)
-            for change in changes
-            if isinstance(change, (ReassignOwned, DropOwned)) and change.database == name
-        ]
-        drops = [change for change in changes if isinstance(change, DropRole) and change.role.oid in dependent]
-        # The connected database's check covers memberships that a role granted.
+    problems = list(_check_unreadable_databases(changes, state))
+    problems += _check_missing_new_owners(changes)
+    authority = Authority(before)
+    for database, other in state.other_databases.items():
+        local_changes = _localize_changes(changes, database, other)
+        # The check of the connected database covers the memberships that a role granted.
         other = replace(other, roles=state.roles, memberships=())
-        found = [
-            *find_drop_blockers([*emptying, *drops], other),
-            *check_retirement_permissions([*emptying, *drops], other, authority),
-        ]
-        # A problem about a role is the same in every database.
-        problems += [
-            _name_database(name, problem)
-            for problem in found
-            if problem not in known or not (problem.object or "").startswith("role ")
-        ]
+        found = find_drop_blockers(local_changes, other)
+        found += check_retirement_permissions(local_changes, other, authority)
+        for problem in found:
+            concerns_role = (problem.object or "").startswith("role ")
+            if not (concerns_role and problem in known):
+                problems.append(_mention_database(problem, database))
     return problems
 
 
-def _name_database(name: str, problem: Problem) -> Problem:
-    """Say in which database a problem is."""
+def _check_unreadable_databases(changes: Sequence[Change], state: Snapshot) -> Iterator[Problem]:
+    for database, reason in state.unreadable_databases.items():
+        dependent_roles = set()
+        for dependency in state.role_dependencies.dependencies:
+            if dependency.database == database:
+                dependent_roles.add(dependency.role)
+        roles = ", ".join(f'"{drop.role.name}"' for drop in _select_drops(changes, dependent_roles))
+        name = escape_invisible(database)
+        yield Problem(
+            object=f"database {name}",
+            message=f'could not read database "{name}", which has objects that depend on {roles}: {reason}',
+            hint="Allow the admin login to connect to it, or run REASSIGN OWNED and DROP OWNED there manually.",
+            code="drop_blocked",
+        )
+
+
+def _check_missing_new_owners(changes: Iterable[Change]) -> Iterator[Problem]:
+    """Report new owners that the plan creates, which happens only after the other databases have been changed."""
+    for change in select(changes, ReassignOwned):
+        if change.database is not None and change.new_owner.oid < 0:
+            message = (
+                f'cannot reassign the objects of "{change.role.name}" in database "{change.database}" because role '
+                f'"{change.new_owner.name}" does not exist yet'
+            )
+            yield Problem(
+                path=f"{change.source}.reassign_owned_to",
+                role=change.new_owner.name,
+                object=f"database {change.database}",
+                message=message,
+                hint="Create the role in a separate run first.",
+                code="object_missing",
+            )
+
+
+def _localize_changes(changes: Sequence[Change], database: str, other: Snapshot) -> list[Change]:
+    """Return the retirement changes that concern another database, as if it were the connected one."""
+    local: list[Change] = []
+    for change in changes:
+        if isinstance(change, (ReassignOwned, DropOwned)) and change.database == database:
+            local.append(replace(change, database=None))
+    dependent_roles = {dependency.role for dependency in other.role_dependencies.dependencies}
+    local += _select_drops(changes, dependent_roles)
+    return local
+
+
+def _select_drops(changes: Iterable[Change], roles: Set[int]) -> list[DropRole]:
+    return [drop for drop in select(changes, DropRole) if drop.role.oid in roles]
+
+
+def _mention_database(problem: Problem, database: str) -> Problem:
+    """Return the problem with a message and hint that say which database it concerns."""
+    location = f'database "{database}"'
     if problem.code == "dependent_privileges":
-        # The manifest is about the connected database, so it cannot declare them.
-        problem = replace(problem, hint=f"Let the owner grant them to {problem.role}, or revoke them first.")
+        # The manifest describes the connected database, so it cannot declare these privileges.
+        problem = replace(problem, hint=f'Have the owner grant them to "{problem.role}", or revoke them first.')
     elif " ON " in (problem.hint or ""):
-        problem = replace(problem, hint=f"In database {name}: {problem.hint}")
-    return problem if name in problem.message else replace(problem, message=f"in database {name}, {problem.message}")
+        problem = replace(problem, hint=f"In {location}: {problem.hint}")
+    if location in problem.message:
+        return problem
+    return replace(problem, message=f"in {location}, {problem.message}")

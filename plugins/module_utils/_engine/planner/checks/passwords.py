@@ -4,11 +4,11 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find out why the passwords of a manifest or a plan cannot be sent."""
+"""Check that a run can detect password changes and send passwords safely."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
@@ -18,8 +18,8 @@ from ...model.policy import Policy
 from ...model.snapshot import Snapshot
 from ..diff.roles.passwords import declared
 
-#: A line that adds the missing key. Every play has a playbook_dir.
-KEY_EXAMPLE = (
+#: A task option that generates a key. It works in any play, because playbook_dir is always defined.
+_KEY_EXAMPLE = (
     "fingerprint_key: \"{{ lookup('ansible.builtin.password', playbook_dir ~ '/secrets/fingerprint-key length=40') }}\""
 )
 
@@ -27,19 +27,26 @@ KEY_EXAMPLE = (
 def check_fingerprint_key(policy: Policy, options: PasswordOptions, *, readable: bool) -> Problem | None:
     """Return a problem if the run needs a fingerprint key and has none.
 
-    ``readable``: the run can compare the server's verifiers instead.
+    Args:
+        policy: Supplies the declared passwords.
+        options: Supplies the key and the ``update_password`` setting.
+        readable: Whether the run can compare the server's verifiers instead of fingerprints.
     """
-    passwords = declared(policy)
-    if options.keyed or options.update not in ("on_change", "on_drift") or readable or not passwords:
+    if options.keyed or readable or options.update not in ("on_change", "on_drift"):
         return None
-    name = next(iter(passwords))
-    others = len(passwords) - 1
-    whose = f"the passwords of role {name} and {others} more have" if others else f"the password of role {name} has"
+    passwords = declared(policy)
+    if not passwords:
+        return None
+
+    name, *others = passwords
+    subject = f'the password of role "{name}" has'
+    if others:
+        subject = f'the passwords of role "{name}" and {len(others)} more have'
     return Problem(
         path=passwords[name].source,
         role=name,
-        message=f"fingerprint_key is missing, so the run cannot tell whether {whose} changed",
-        hint=f"Add one, for example: {KEY_EXAMPLE}",
+        message=f"fingerprint_key is required to determine whether {subject} changed",
+        hint=f"Add a key to the task, for example: {_KEY_EXAMPLE}",
         code="fingerprint_key_missing",
     )
 
@@ -47,31 +54,35 @@ def check_fingerprint_key(policy: Policy, options: PasswordOptions, *, readable:
 def check_passwords(
     changes: Sequence[Change], policy: Policy, state: Snapshot, options: PasswordOptions
 ) -> list[Problem]:
-    """Return why the passwords of a plan cannot be sent."""
-    passwords, sent = declared(policy), select_sent_passwords(changes)
-    readable = options.update == "on_drift" and state.passwords.verifiers is not None
-    problem = check_fingerprint_key(policy, options, readable=readable)
-    login = state.roles[state.server.current_user]
-    if problem is not None and options.update == "on_drift" and not (login.superuser or login.createrole):
-        # Another login applies the plan, and may need no key.
-        problem = replace(problem, code=INSUFFICIENT_PRIVILEGE)
-    problems = [problem]
-    for change in sent:
+    """Return a problem for a missing fingerprint key, and for each password that cannot be sent safely."""
+    problems = []
+    detects_drift = options.update == "on_drift"
+    readable = detects_drift and state.passwords.verifiers is not None
+    missing_key = check_fingerprint_key(policy, options, readable=readable)
+    if missing_key is not None:
+        admin = state.roles[state.server.current_user]
+        if detects_drift and not (admin.superuser or admin.createrole):
+            # This login can only review the plan. The one that applies it may be able to read the verifiers.
+            missing_key = replace(missing_key, code=INSUFFICIENT_PRIVILEGE)
+        problems.append(missing_key)
+
+    passwords = declared(policy)
+    for change in select_sent_passwords(changes):
         password = passwords[change.role.name]
         if password.encryption == "server" and not password.verifier:
-            problems += _cleartext_problems(change, options, state.passwords.logs)
-    return [problem for problem in problems if problem is not None]
+            problems += _check_cleartext(change, options, state.passwords.logs)
+    return problems
 
 
-def _cleartext_problems(change: SetPassword, options: PasswordOptions, logs: Sequence[str]) -> list[Problem]:
-    """Return why a password must not be sent as clear text."""
-    reasons = []
-    if not options.cleartext:
-        hint = "Connect with ssl_mode: verify-full, or use password_encryption: scram-sha-256 or allow_cleartext: true."
-        reasons.append(("this connection is not encrypted with a verified certificate", hint))
-    if logs:
-        hint = "Use password_encryption: scram-sha-256, or let a superuser switch that off."
-        reasons.append((f"{' and '.join(logs)} would keep it on the server", hint))
+def _check_cleartext(change: SetPassword, options: PasswordOptions, logs: Sequence[str]) -> Iterator[Problem]:
+    """Yield a problem for each reason why a password must not be sent in clear text."""
     role = change.role.name
-    sent = f"password_encryption: server sends the password of role {role} as clear text, and"
-    return [Problem(path=change.source, role=role, message=f"{sent} {reason}", hint=hint) for reason, hint in reasons]
+    fact = f'password_encryption: server sends the password of role "{role}" in clear text'
+    if not options.cleartext:
+        message = f"{fact}, and the connection is not encrypted with a verified certificate"
+        hint = "Connect with ssl_mode: verify-full, or set password_encryption: scram-sha-256 or allow_cleartext: true."
+        yield Problem(path=change.source, role=role, message=message, hint=hint)
+    if logs:
+        message = f"{fact}, and {' and '.join(logs)} would record it on the server"
+        hint = "Set password_encryption: scram-sha-256, or have a superuser disable that logging."
+        yield Problem(path=change.source, role=role, message=message, hint=hint)

@@ -4,71 +4,96 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Check that a plan can use the state store, and that neither the plan nor the store harms the other's users."""
+"""Check that a plan can use the state store, and that creating or reassigning the store is safe."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from ...common.grouping import select
 from ...common.privileges import STORE_SCHEMA
 from ...common.problems import Problem, join_names
 from ...model.changes import DropRole, Plan, ReassignOwned, SetPassword
-from ...model.options import DEFAULT_STATE_DB, RunOptions
+from ...model.options import DEFAULT_STATE_DB, EXPIRY_MODE
 from ...model.records import StoreStatus
-from ...model.state_changes import CreateStore
+from ...model.state_changes import CreateStore, StateChange
 from ..decision import Decision
 from ..diff.roles.passwords import declared
 
 
-def check_store_use(decision: Decision, status: StoreStatus, options: RunOptions, *, needed: bool) -> Decision:
+def check_store_use(
+    decision: Decision,
+    status: StoreStatus,
+    *,
+    needed: bool,
+    mode: str,
+    keyed: bool,
+    fails_on_problems: bool,
+    assumed: Sequence[StateChange] = (),
+) -> Decision:
     """Return the decision with the creation of the store, if necessary, and with the store's problems and warnings.
 
     Args:
         decision: The plan with its state changes.
         status: The condition of the store.
-        options: The run's options.
         needed: Whether the plan depends on the records.
+        mode: The reconciliation mode, or ``EXPIRY_MODE``.
+        keyed: Whether the run has a fingerprint key.
+        fails_on_problems: Whether missing privileges make the run fail. In check mode, they only cause warnings.
+        assumed: In check mode, the state changes that an apply would commit before this plan.
     """
-    plan, policy = decision.plan, decision.policy
+    plan = decision.plan
     problems = _check_retirements(plan, status)
-    warnings = _warn_about_stale_fingerprints(plan, status, options)
+    warnings = []
+    if not keyed:
+        warnings += _warn_about_stale_fingerprints(plan, status)
+
     if status.read_problem is not None:
-        # A store that is merely locked may hold a fingerprint that the new password would make wrong.
+        # A store that is merely locked may hold a fingerprint that the new password would invalidate.
         is_locked = status.read_problem.code == "lock_timeout"
         if needed or (is_locked and select(plan.changes, SetPassword)):
             problems.append(status.read_problem)
-        if _is_worth_a_warning(status, options, needed=needed):
+        if _deserves_warning(status, needed=needed, fails_on_problems=fails_on_problems):
             warnings.append(f"recorded expiries and temporary access were not evaluated: {status.read_problem.text}")
     else:
-        # Creating the store with the manifest that allows temporary access reveals problems before the first incident.
-        prepares = policy.allows_temporary_access and options.policy_options.mode != "expired_only"
-        exists = status.exists or bool(select(options.assumed.state_changes, CreateStore))
-        if not exists and (plan.state_changes or prepares):
+        exists = status.exists or bool(select(assumed, CreateStore))
+        if not exists and _needs_creation(decision, mode):
             creation = CreateStore(status.database, status.publications)
             plan = replace(plan, state_changes=(creation, *plan.state_changes))
             warnings += _warn_about_dumps(status)
-        if status.fingerprint_problem is not None and options.passwords.keyed and declared(policy):
+        if status.fingerprint_problem is not None and keyed and declared(decision.policy):
             problems.append(status.fingerprint_problem)
         # Expired access is revoked even if that cannot be recorded. The task then fails afterward.
-        elif status.write_problem is not None and plan.state_changes and not options.enforces_expiry:
+        elif status.write_problem is not None and plan.state_changes and mode != EXPIRY_MODE:
             problems.append(status.write_problem)
+
     plan = replace(plan, warnings=(*plan.warnings, *warnings))
     return replace(decision, plan=plan, problems=(*decision.problems, *problems))
 
 
-def _is_worth_a_warning(status: StoreStatus, options: RunOptions, *, needed: bool) -> bool:
+def _needs_creation(decision: Decision, mode: str) -> bool:
+    if decision.plan.state_changes:
+        return True
+    # Creating the store as soon as a manifest allows temporary access reveals problems before the first request.
+    return decision.policy.allows_temporary_access and mode != "expired_only"
+
+
+def _deserves_warning(status: StoreStatus, *, needed: bool, fails_on_problems: bool) -> bool:
+    """Return whether to warn about a store that cannot be read."""
     if needed:
-        return not options.needs_rights
+        return not fails_on_problems
     # Users who keep no state must not notice that their service has no "postgres" database.
     return status.reachable or status.database != DEFAULT_STATE_DB
 
 
-def _warn_about_stale_fingerprints(plan: Plan, status: StoreStatus, options: RunOptions) -> list[str]:
-    """Warn if a run without a key changes passwords whose fingerprints it cannot delete. A run with a key fails."""
-    unreadable = status.exists and (status.read_problem or status.fingerprint_problem)
+def _warn_about_stale_fingerprints(plan: Plan, status: StoreStatus) -> list[str]:
+    """Warn if a run without a key changes passwords whose fingerprints it cannot delete."""
+    is_inaccessible = status.read_problem is not None or status.fingerprint_problem is not None
+    if not status.exists or not is_inaccessible:
+        return []
     names = [change.role.name for change in select(plan.changes, SetPassword) if not change.created]
-    if options.passwords.keyed or not unreadable or not names:
+    if not names:
         return []
     return [f"runs that compare fingerprints will not notice the password change for {join_names(names)}"]
 

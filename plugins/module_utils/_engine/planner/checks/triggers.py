@@ -4,10 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find triggers that stay although their author loses access.
+"""Find triggers that keep running although their function's owner has no TRIGGER privilege on the table.
 
-A trigger stays when TRIGGER is revoked. Its function sees each new row and runs with the rights of the role that
-writes, and its owner can replace it at any time.
+Revoking TRIGGER does not drop existing triggers. A trigger function sees every new row, runs with the privileges of the
+role that writes it, and can be replaced by its owner at any time.
 """
 
 from __future__ import annotations
@@ -15,36 +15,51 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 
+from ...common.grouping import select
 from ...common.privileges import PUBLIC_OID
 from ...common.problems import join_names
 from ...model.changes import Change, DropRole
 from ...model.snapshot import Snapshot
 from ..diff.scope import Scope
-from .drop_blockers import Revoked
-from .new_owners import find_granted_rows
 from .permissions.authority import Authority
+from .remaining_acls import RevokedEntries, find_granted_rows
 
 
-def find_triggers_left(state: Snapshot, scope: Scope, changes: Sequence[Change]) -> list[str]:
-    """Return a warning for each function that runs on managed tables although its owner cannot create triggers there.
+def warn_about_remaining_triggers(state: Snapshot, scope: Scope, changes: Sequence[Change]) -> list[str]:
+    """Return a warning for each function that fires on managed tables where its owner cannot create triggers.
 
-    Functions that no login can replace do not count.
+    Functions that no login can replace are ignored.
     """
-    authority, revoked, granted = Authority(state, changes), Revoked(changes), find_granted_rows(changes)
-    replaceable = {role.oid for role in state.roles.values() if role.login} | {row.group for row in state.memberships}
-    replaceable -= {change.role.oid for change in changes if isinstance(change, DropRole)}
+    authority = Authority(state, changes)
+    revoked = RevokedEntries(changes)
+    granted = find_granted_rows(changes)
+    active_roles = _find_active_roles(state, changes)
+
     drops: dict[tuple[str, str], list[str]] = defaultdict(list)
     for trigger in state.triggers:
         author = trigger.author
-        if author not in replaceable or authority.is_superuser(author):
+        if author not in active_roles or authority.is_superuser(author):
             continue
-        rows = (trigger.rows - revoked.of("pg_class", trigger.table, None)) | granted["pg_class", trigger.table]
-        holders = {grantee for grantee, privilege, _grantor in rows if privilege == "TRIGGER"} | {trigger.owner}
-        managed = state.schemas[trigger.schema].name in scope.schemas
-        if managed and holders.isdisjoint({PUBLIC_OID, *authority.find_groups(author)}):
+        if state.schemas[trigger.schema].name not in scope.schemas:
+            continue
+        rows = (trigger.rows - revoked.find("pg_class", trigger.table)) | granted["pg_class", trigger.table]
+        holders = {grantee for grantee, privilege, _grantor in rows if privilege == "TRIGGER"}
+        holders.add(trigger.owner)
+        if PUBLIC_OID not in holders and holders.isdisjoint(authority.find_groups(author)):
             drops[state.ref(author).name, trigger.function].append(trigger.drop)
-    return [
-        f"function {function} of {author} runs when others write to tables on which {author} holds no TRIGGER. "
-        f"Unless that is meant, run: {join_names(sorted(statements), comma='; ')}"
-        for (author, function), statements in sorted(drops.items())
-    ]
+
+    warnings = []
+    for (author_name, function), statements in sorted(drops.items()):
+        warnings.append(
+            f'trigger function {function} of role "{author_name}" fires on tables where that role lacks the TRIGGER '
+            f"privilege. If this is not intended, run: {join_names(sorted(statements), comma='; ')}"
+        )
+    return warnings
+
+
+def _find_active_roles(state: Snapshot, changes: Sequence[Change]) -> set[int]:
+    """Return the roles that can log in or have members, except those that the plan drops."""
+    logins = {role.oid for role in state.roles.values() if role.login}
+    groups = {row.group for row in state.memberships}
+    dropped = {change.role.oid for change in select(changes, DropRole)}
+    return (logins | groups) - dropped

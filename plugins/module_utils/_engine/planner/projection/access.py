@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find out who loses and gains access by a plan."""
+"""Compare effective access before and after a plan."""
 
 from __future__ import annotations
 
@@ -17,15 +17,22 @@ from .state import apply_plan
 
 
 class PlannedAccess:
-    """Who can do what before and after a plan. ``everything``: the state with the objects of all schemas.
+    """Effective access before and after a plan.
 
-    ``changes``: what everybody loses and gains.
+    Args:
+        state: The current state, with the objects of all schemas.
+        decision: The plan.
+
+    Attributes:
+        before: The current effective access.
+        after: The effective access after the plan. For an empty plan, it is the same object as ``before``.
+        changes: The access that roles lose and gain.
     """
 
-    def __init__(self, everything: Snapshot, decision: Decision) -> None:
-        self.before = EffectiveAccess(everything)
+    def __init__(self, state: Snapshot, decision: Decision) -> None:
+        self.before = EffectiveAccess(state)
         self.after = self.before
         self.changes: list[AccessChange] = []
         if decision.plan.changes:
-            self.after = EffectiveAccess(apply_plan(everything, decision), self.before.roles.names)
+            self.after = EffectiveAccess(apply_plan(state, decision), self.before.roles.names)
             self.changes = compare_access(self.before, self.after)

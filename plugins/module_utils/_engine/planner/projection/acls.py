@@ -4,13 +4,13 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Work out the ACLs after a plan. Undo scripts and explanations start from them."""
+"""Predict the ACLs that a plan will leave, as the basis for undo scripts and effective access."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, NamedTuple, Optional, Union
+from typing import NamedTuple, Optional, Union
 
 from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
@@ -23,15 +23,26 @@ from ..checks.permissions.authority import Authority
 from ..diff.privileges.acl_changes import list_entries
 from ..diff.roles.retirements import Leaving
 
-#: An object's entries under None, and those of its columns by name.
+#: The ACL entries of an object's columns by name, and of the object itself under the key None.
 ObjectEntries = dict[Optional[str], MutableEntries]
 
-#: Changes that are about objects and their ACLs.
+#: A change that modifies the ACL of an object.
 AclChange = Union[AlterSchemaOwner, Grant, Revoke]
+
+#: An object with its type.
+_ObjectKey = tuple[str, Object]
 
 
 class EquivalentObjects(NamedTuple):
-    """Objects with the same owner and equal ACLs, on their columns too, and the changes that are about each of them."""
+    """Objects that have the same owner, equal object and column ACLs, and the same planned changes.
+
+    Attributes:
+        group: The group of the first object, which supplies the type and owner.
+        schema: The name of their schema, if any.
+        acls: The ACLs of their columns by name, and of the objects themselves under the key None.
+        changes: The changes that apply to each of them, in statement order.
+        objects: The objects.
+    """
 
     group: ObjectGroup
     schema: str | None
@@ -40,123 +51,160 @@ class EquivalentObjects(NamedTuple):
     objects: list[Object]
 
 
-def order_as_statements(changes: Iterable[Change]) -> list[AclChange]:
-    """Return the changes of ACLs in the order of their statements, without revokes that another statement does."""
+def order_as_statements(changes: Sequence[Change]) -> list[AclChange]:
+    """Return the ACL changes in statement order, without the revokes that another statement covers."""
     grants = select(changes, Grant)
-    revokes = [change for change in changes if isinstance(change, Revoke) and not change.covered]
-    # Columns before their tables, and what depends on a grantor before the grantor.
+    revokes = [change for change in select(changes, Revoke) if not change.covered]
+    # Columns precede their tables, and dependent privileges precede those of their grantors.
     revokes.sort(key=lambda change: (not change.target.columns, -change.depth))
-    return [
-        *(change for change in changes if isinstance(change, AlterSchemaOwner)),
-        *(change for change in grants if not change.late),
-        *revokes,
-        *(change for change in grants if change.late),
-    ]
+
+    ordered: list[AclChange] = []
+    ordered += select(changes, AlterSchemaOwner)
+    ordered += [grant for grant in grants if not grant.late]
+    ordered += revokes
+    ordered += [grant for grant in grants if grant.late]
+    return ordered
 
 
 def affects_connected_database(change: AclChange) -> bool:
-    """Return whether a change is about the connected database or what all databases share."""
-    return isinstance(change, AlterSchemaOwner) or change.database is None or change.target.kind in SHARED_KINDS
+    """Return whether a change applies to an object in the connected database, or to a shared object."""
+    if isinstance(change, AlterSchemaOwner):
+        return True
+    return change.database is None or change.target.kind in SHARED_KINDS
 
 
 def group_equivalent_objects(
     state: Snapshot, changes: Sequence[AclChange], *, unchanged: bool = False
 ) -> Iterable[EquivalentObjects]:
-    """Group the objects by their ACLs and by the changes that are about them, so that each group is looked at once.
+    """Group objects by their ACLs and changes, so that each combination has to be projected only once.
 
-    ``unchanged``: also return objects that no change is about.
+    Args:
+        state: The state before the changes.
+        changes: The changes, in statement order.
+        unchanged: Also return the objects to which no change applies.
     """
-    numbers = _number_changes(changes)
-    kinds = {kind for kind, _item in numbers}
-    groups = [g for g in (*list_shared_groups(state), *state.groups) if unchanged or g.kind in kinds]
-    one_of_equal: dict[object, Acl] = {}
-    acls = {id(g): one_of_equal.setdefault(frozenset(g.acl.entries.items()), g.acl) for g in groups}
-    columns: dict[tuple[str, Object], dict[str | None, Acl]] = defaultdict(dict)
-    for group in groups:
+    positions = _index_changes(changes)
+    groups = [*list_shared_groups(state), *state.groups]
+    if not unchanged:
+        changed_kinds = {kind for kind, _item in positions}
+        groups = [group for group in groups if group.kind in changed_kinds]
+    acls = _intern_acls(groups)
+    column_acls = _index_column_acls(groups, acls)
+
+    equivalents: dict[object, EquivalentObjects] = {}
+    for group, group_acl in zip(groups, acls):
         if group.column is not None:
-            for item in group.members.objects():
-                columns[group.kind, item][group.column] = acls[id(group)]
-    alike: dict[Any, EquivalentObjects] = {}
-    for group in groups:
+            continue
         schema = None if group.schema is None else state.schemas[group.schema].name
-        same = (group.kind, schema, group.owner, group.extension, group.acl.explicit, id(acls[id(group)]))
-        for item in group.members.objects() if group.column is None else ():
-            about = tuple(numbers.get((group.kind, item), ()))
-            if about or unchanged:
-                on_columns = columns.get((group.kind, item), {})
-                key = (same, about, frozenset((column, id(one)) for column, one in on_columns.items()))
-                if key not in alike:
-                    found = {None: group.acl, **on_columns}
-                    alike[key] = EquivalentObjects(group, schema, found, [changes[number] for number in about], [])
-                alike[key].objects.append(item)
-    return alike.values()
+        group_key = (group.kind, schema, group.owner, group.extension, group.acl.explicit, id(group_acl))
+        for item in group.members.objects():
+            item_positions = tuple(positions.get((group.kind, item), ()))
+            if not item_positions and not unchanged:
+                continue
+            on_columns = column_acls.get((group.kind, item), {})
+            columns_key = frozenset((column, id(column_acl)) for column, column_acl in on_columns.items())
+            key = (group_key, item_positions, columns_key)
+            if key not in equivalents:
+                item_changes = [changes[position] for position in item_positions]
+                equivalents[key] = EquivalentObjects(group, schema, {None: group.acl, **on_columns}, item_changes, [])
+            equivalents[key].objects.append(item)
+    return equivalents.values()
 
 
-def _number_changes(changes: Sequence[AclChange]) -> dict[tuple[str, Object], list[int]]:
-    """Return the positions of the changes that are about each object, by kind and object."""
-    numbers: dict[tuple[str, Object], list[int]] = defaultdict(list)
-    for number, change in enumerate(changes):
+def _index_changes(changes: Sequence[AclChange]) -> dict[_ObjectKey, list[int]]:
+    """Return the positions of the changes that apply to each object."""
+    positions: dict[_ObjectKey, list[int]] = defaultdict(list)
+    for position, change in enumerate(changes):
         if isinstance(change, AlterSchemaOwner):
-            numbers["schema", Object(change.oid, change.name)].append(number)
+            positions["schema", Object(change.oid, change.name)].append(position)
         else:
             for item in change.target.objects:
-                numbers[change.target.kind, item].append(number)
-    return numbers
+                positions[change.target.kind, item].append(position)
+    return positions
+
+
+def _intern_acls(groups: Iterable[ObjectGroup]) -> list[Acl]:
+    """Return the ACL of each group, using one instance for equal ACLs so that they can be compared by identity."""
+    instances: dict[object, Acl] = {}
+    acls = []
+    for group in groups:
+        entries = frozenset(group.acl.entries.items())
+        acls.append(instances.setdefault(entries, group.acl))
+    return acls
+
+
+def _index_column_acls(groups: Iterable[ObjectGroup], acls: Iterable[Acl]) -> dict[_ObjectKey, dict[str | None, Acl]]:
+    column_acls: dict[_ObjectKey, dict[str | None, Acl]] = defaultdict(dict)
+    for group, group_acl in zip(groups, acls):
+        if group.column is not None:
+            for item in group.members.objects():
+                column_acls[group.kind, item][group.column] = group_acl
+    return column_acls
 
 
 class AclProjector:
-    """Applies a plan's statements to ACLs, as PostgreSQL does.
+    """Applies a plan's statements to ACLs in the same way as PostgreSQL.
 
-    ``after`` is the state with the plan's roles and schemas, ``authority`` who can act as whom when it grants.
+    Args:
+        changes: All changes of the plan.
+        after: The state with the plan's roles and schemas.
+        authority: The authority in effect for the plan's grants and revokes.
     """
 
     def __init__(self, changes: Sequence[Change], after: Snapshot, authority: Authority) -> None:
         self._leaving = Leaving.of(changes)
+        self._retired = self._leaving.roles | self._leaving.new_owners.keys()
         self._current_user = after.server.current_user
         self._authority = authority
 
-    def is_affected(self, group: ObjectGroup) -> bool:
-        """Return whether dropped roles change a group that no statement is about."""
-        if not self._leaving.roles and not self._leaving.heirs:
+    def involves_retired_role(self, group: ObjectGroup) -> bool:
+        """Return whether a retirement changes a group's owner or ACL, even if no statement names its objects."""
+        if not self._retired:
             return False
-        roles = {group.owner, *(oid for entry in group.acl.entries for oid in (entry.grantee, entry.grantor))}
-        return not (self._leaving.roles | self._leaving.heirs.keys()).isdisjoint(roles)
+        if group.owner in self._retired:
+            return True
+        return any(entry.grantee in self._retired or entry.grantor in self._retired for entry in group.acl.entries)
 
-    def of(self, alike: EquivalentObjects, changes: Iterable[AclChange]) -> tuple[int, ObjectEntries]:
-        """Return the owner of the objects and their entries after these changes, and after roles are dropped.
+    def project(self, objects: EquivalentObjects, changes: Iterable[AclChange]) -> tuple[int, ObjectEntries]:
+        """Return the owner and the ACL entries of the objects after these changes and the plan's retirements.
 
-        ``changes`` are in the order of their statements.
+        The changes must be in statement order.
         """
-        owner = alike.group.owner
-        found: ObjectEntries = {column: dict(one.entries) for column, one in alike.acls.items()}
+        owner = objects.group.owner
+        by_column: ObjectEntries = {column: dict(current.entries) for column, current in objects.acls.items()}
         for change in changes:
             if isinstance(change, AlterSchemaOwner):
-                found = {None: acl.change_owner(found[None], owner, change.owner.oid)}
+                by_column = {None: acl.change_owner(by_column[None], owner, change.owner.oid)}
                 owner = change.owner.oid
             elif isinstance(change, Grant):
-                self._grant(found, owner, change)
+                self._grant(by_column, owner, change)
             else:
-                self._revoke(found, owner, change)
-        heir, dropped = self._leaving.owner(owner), self._leaving.roles
-        return heir, {
-            column: acl.drop_roles(acl.change_owner(entries, owner, heir), dropped) for column, entries in found.items()
-        }
+                self._revoke(by_column, owner, change)
 
-    def _grant(self, found: ObjectEntries, owner: int, change: Grant) -> None:
-        role = change.run_as.oid if change.run_as is not None else self._current_user
-        inherited = (owner,) if self._authority.is_superuser(role) else self._authority.find_inherited(role)
+        new_owner = self._leaving.owner(owner)
+        projected: ObjectEntries = {}
+        for column, entries in by_column.items():
+            reassigned = acl.change_owner(entries, owner, new_owner)
+            projected[column] = acl.drop_roles(reassigned, self._leaving.roles)
+        return new_owner, projected
+
+    def _grant(self, by_column: ObjectEntries, owner: int, change: Grant) -> None:
+        role = self._current_user if change.run_as is None else change.run_as.oid
+        candidates: Iterable[int] = self._authority.find_inherited(role)
+        if self._authority.is_superuser(role):
+            candidates = (owner,)  # A superuser's GRANT is recorded as the owner's.
         for column in change.target.columns or (None,):
-            entries = found.setdefault(column, {})
-            options = acl.find_grant_options(found[None]) | acl.find_grant_options(entries)
-            grantor = acl.select_best_grantor(role, inherited, change.privileges, options, owner)
+            entries = by_column.setdefault(column, {})
+            options = acl.find_grant_options(by_column[None]) | acl.find_grant_options(entries)
+            grantor = acl.select_best_grantor(role, candidates, change.privileges, options, owner)
             for entry in list_entries(change, grantor):
                 acl.grant(entries, entry, change.with_grant_option)
 
-    def _revoke(self, found: ObjectEntries, owner: int, change: Revoke) -> None:
-        # On a table it reaches the columns too (ExecGrant_Relation in aclchk.c).
-        columns: Iterable[str | None] = change.target.columns or found
+    def _revoke(self, by_column: ObjectEntries, owner: int, change: Revoke) -> None:
+        # A REVOKE on a table also applies to all of its columns (ExecGrant_Relation in aclchk.c).
+        columns: Iterable[str | None] = change.target.columns or by_column.keys()
         for column in columns:
-            entries = found.get(column, {})
+            entries = by_column.get(column, {})
             for entry in list_entries(change):
                 lost_option = acl.revoke(entries, entry, option_only=change.option_only)
                 if lost_option and change.cascade:

@@ -4,13 +4,14 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Work out the state after a plan, to see who can do what then."""
+"""Predict the state that a plan will leave, without running it."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
 from ...model.acl import Acl, drop_roles
 from ...model.changes import AlterSchemaOwner, Change, CreateSchema, Grant, Plan, Revoke
@@ -22,70 +23,34 @@ from ..diff.privileges.defaults import change_layers, read_layers
 from ..diff.roles.attributes import apply_role_changes
 from ..diff.roles.memberships import with_membership_changes
 from ..diff.roles.retirements import Leaving
-from .acls import AclProjector, affects_connected_database, group_equivalent_objects, order_as_statements
+from .acls import AclChange, AclProjector, affects_connected_database, group_equivalent_objects, order_as_statements
 
 
 def apply_plan(before: Snapshot, decision: Decision) -> Snapshot:
     """Return the state as the plan will leave it.
 
-    ``before`` has all objects that matter. Groups that nothing changes stay as they are, so that their names are never
-    decoded.
+    In the result, ``groups`` also holds the objects outside schemas, and ``named`` is empty. Unaffected groups are
+    reused, so that their objects never have to be decoded.
+
+    Args:
+        before: The current state, with all objects of interest.
+        decision: The plan.
     """
-    plan, after = decision.plan, decision.after
+    plan = decision.plan
+    after = decision.after
     leaving = Leaving.of(plan.changes)
     changes = [change for change in order_as_statements(plan.changes) if affects_connected_database(change)]
-    resulting = AclProjector(plan.changes, after, decision.authority or Authority(after))
-    created = {change.name for change in plan.changes if isinstance(change, CreateSchema)}
-    new = {schema.oid: schema for schema in after.schemas.values() if schema.name in created}
-    touched: set[tuple[str, object]] = {
-        (change.target.kind, change.target.schema) for change in changes if not isinstance(change, AlterSchemaOwner)
-    }
+    projector = AclProjector(plan.changes, after, decision.authority or Authority(after))
+    affected, unaffected = _partition_groups(before, changes, projector)
 
-    def is_changed(group: ObjectGroup) -> bool:
-        place = None if group.schema is None else before.schemas[group.schema].name
-        return (group.kind, place) in touched or resulting.is_affected(group)
+    created = {change.name for change in select(plan.changes, CreateSchema)}
+    start = before.with_schemas(schema for schema in after.schemas.values() if schema.name in created)
+    start = replace(start, groups=tuple(affected), named=())
 
-    def work_out(start: Snapshot) -> Iterator[ObjectGroup]:
-        for alike in group_equivalent_objects(start, changes, unchanged=True):
-            group = alike.group
-            owner, acls = resulting.of(alike, alike.changes)
-            members = ObjectList.of(alike.objects)
-            if owner not in leaving.destroyed or group.kind in SHARED_KINDS:
-                for column, entries in acls.items():
-                    if column is None or entries:
-                        yield replace(group, owner=owner, acl=Acl(entries), members=members, column=column)
-
-    everything = (*before.groups, *before.named)
-    # The columns of a table are worked out together with it.
-    changed = {(group.kind, group.schema) for group in everything if is_changed(group)}
-    moving = tuple(group for group in everything if (group.kind, group.schema) in changed)
-    kept = [group for group in everything if (group.kind, group.schema) not in changed]
-    start = replace(before, schemas={**before.schemas, **new}, groups=moving, named=(), _schema_names={})
-    schemas, databases, groups = _split_by_type(work_out(start))
-    state = with_membership_changes(after, plan.changes)
-    return replace(
-        state,
-        default_acls=_apply_defaults(after, plan.changes, leaving),
-        roles={oid: role for oid, role in after.roles.items() if oid not in leaving.roles},
-        schemas=schemas,
-        databases=databases,
-        groups=tuple(group for group in (*kept, *groups) if group.schema is None or group.schema in schemas),
-        named=(),
-        code_use=before.code_use,
-        column_counts=before.column_counts,
-        _names={},
-        _schema_names={},
-    )
-
-
-def _split_by_type(
-    resulting: Iterable[ObjectGroup],
-) -> tuple[dict[int, Schema], dict[int, Database], list[ObjectGroup]]:
-    """Return the schemas and the databases by OID, and the groups of all other objects."""
     schemas: dict[int, Schema] = {}
     databases: dict[int, Database] = {}
-    groups: list[ObjectGroup] = []
-    for group in resulting:
+    groups = unaffected
+    for group in _project_groups(start, changes, projector, leaving):
         if group.kind == "schema":
             for item in group.members.objects():
                 schemas[item.oid] = Schema(item.oid, item.name, group.owner, group.acl)
@@ -94,7 +59,84 @@ def _split_by_type(
                 databases[item.oid] = Database(item.oid, item.name, group.owner, group.acl)
         else:
             groups.append(group)
-    return schemas, databases, groups
+
+    return replace(
+        with_membership_changes(after, plan.changes),
+        default_acls=_project_default_acls(after, plan.changes, leaving),
+        roles={oid: role for oid, role in after.roles.items() if oid not in leaving.roles},
+        schemas=schemas,
+        databases=databases,
+        groups=tuple(group for group in groups if group.schema is None or group.schema in schemas),
+        named=(),
+        code_use=before.code_use,
+        column_counts=before.column_counts,
+        _names={},
+        _schema_names={},
+    )
+
+
+def _partition_groups(
+    state: Snapshot, changes: Iterable[AclChange], projector: AclProjector
+) -> tuple[list[ObjectGroup], list[ObjectGroup]]:
+    """Return the groups that the plan may affect, and those that it does not.
+
+    The unit is an object type within a schema, so that a table and its columns are projected together.
+    """
+    targeted = set()
+    for change in changes:
+        if not isinstance(change, AlterSchemaOwner):
+            targeted.add((change.target.kind, change.target.schema))
+
+    groups = (*state.groups, *state.named)
+    affected_units = set()
+    for group in groups:
+        schema = None if group.schema is None else state.schemas[group.schema].name
+        if (group.kind, schema) in targeted or projector.involves_retired_role(group):
+            affected_units.add((group.kind, group.schema))
+
+    affected = []
+    unaffected = []
+    for group in groups:
+        if (group.kind, group.schema) in affected_units:
+            affected.append(group)
+        else:
+            unaffected.append(group)
+    return affected, unaffected
+
+
+def _project_groups(
+    state: Snapshot, changes: Sequence[AclChange], projector: AclProjector, leaving: Leaving
+) -> Iterator[ObjectGroup]:
+    """Yield the state's objects, including schemas and databases, as the plan leaves them."""
+    destroyed_owners = leaving.destroyed
+    for objects in group_equivalent_objects(state, changes, unchanged=True):
+        owner, entries_by_column = projector.project(objects, objects.changes)
+        if owner in destroyed_owners and objects.group.kind not in SHARED_KINDS:
+            continue  # DROP OWNED drops them.
+        members = ObjectList.of(objects.objects)
+        for column, entries in entries_by_column.items():
+            if column is None or entries:
+                yield replace(objects.group, owner=owner, acl=Acl(entries), members=members, column=column)
+
+
+def _project_default_acls(after: Snapshot, changes: Iterable[Change], leaving: Leaving) -> tuple[DefaultAcl, ...]:
+    """Return the default privileges that the plan leaves, without those of dropped roles and dropped schemas."""
+    layers = read_layers(after)
+    for layer, (_old_entries, new_entries) in change_layers(layers, changes, after.server.version).items():
+        layers[layer] = Acl(new_entries)
+
+    default_acls = []
+    for (owner, schema_name, kind), acl in layers.items():
+        if owner in leaving.roles:
+            continue
+        schema_oid = None
+        if schema_name is not None:
+            schema = after.schema_named(schema_name)
+            if schema is None:
+                continue
+            schema_oid = schema.oid
+        default_acls.append(DefaultAcl(owner, schema_oid, kind, Acl(drop_roles(acl.entries, leaving.roles))))
+    return tuple(default_acls)
 
 
 def assume_role_changes(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
@@ -111,10 +153,11 @@ def assume_privilege_changes(state: Snapshot, changes: Sequence[Change]) -> Snap
         return state
     decision = Decision(Plan(on_objects), (), state, None, DesiredState())
     after = apply_plan(state, decision)
+
     uninspected = state.uninspected
     if uninspected is not None:
-        others = apply_plan(replace(state, groups=uninspected.groups, named=()), decision)
-        uninspected = replace(uninspected, groups=others.groups)
+        projected = apply_plan(replace(state, groups=uninspected.groups, named=()), decision)
+        uninspected = replace(uninspected, groups=projected.groups)
     return replace(
         state,
         uninspected=uninspected,
@@ -123,17 +166,3 @@ def assume_privilege_changes(state: Snapshot, changes: Sequence[Change]) -> Snap
         groups=tuple(group for group in after.groups if group.schema is not None),
         named=tuple(group for group in after.groups if group.schema is None),
     )
-
-
-def _apply_defaults(after: Snapshot, changes: Iterable[Change], leaving: Leaving) -> tuple[DefaultAcl, ...]:
-    """Return the default privileges that the plan leaves, without those of dropped roles and of dropped schemas."""
-    layers = read_layers(after)
-    for layer, (_was, entries) in change_layers(layers, changes, after.server.version).items():
-        layers[layer] = Acl(entries)
-    found: list[DefaultAcl] = []
-    for (owner, name, kind), acl in layers.items():
-        schema = None if name is None else after.schema_named(name)
-        if owner not in leaving.roles and (name is None or schema is not None):
-            acl = Acl(drop_roles(acl.entries, leaving.roles))
-            found.append(DefaultAcl(owner, schema.oid if schema else None, kind, acl))
-    return tuple(found)

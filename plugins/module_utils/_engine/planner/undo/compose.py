@@ -6,14 +6,14 @@
 
 """Compose the statements that undo a plan, and list what they cannot restore.
 
-Roles and schemas are restored change by change. Privileges, default privileges and memberships are not, because
-statements merge, cascade and reach columns: the modules ``undo_...`` work out which entries there are after the plan,
-compare them with those that were found before it, and restore each in its grantor's name.
+Changes to roles and schemas are inverted one by one. That does not work for privileges, default privileges and
+memberships, because their statements merge, cascade and affect columns. The other modules in this package therefore
+predict the entries after the plan, compare them with the original ones, and restore each as its original grantor.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from ...common.grouping import group_by, select
@@ -37,94 +37,127 @@ DROP_ROLES = "drop new roles"
 
 @dataclass(frozen=True)
 class Undo:
-    """The statements that undo a plan, in blocks with a heading each, and a sentence for each thing that they cannot
-    restore.
+    """The contents of an undo script.
+
+    Attributes:
+        blocks: The statements in execution order, in blocks with a heading each. Headings can repeat.
+        limitations: One sentence for each effect of the plan that the statements do not fully reverse.
     """
 
     blocks: tuple[tuple[str, tuple[Statement, ...]], ...] = ()
-    left: tuple[str, ...] = ()
+    limitations: tuple[str, ...] = ()
 
 
 def compose_undo(
     plan: Plan, before: Snapshot, after: Snapshot, authority: Authority | None, *, session_role: str | None = None
 ) -> Undo:
-    """Return what undoes a plan.
+    """Return the statements that undo a plan in the connected database.
 
-    ``before``: the state that the plan was made for. ``after``: the same with the plan's roles and schemas. ``authority``:
-    who can act as whom when the plan grants and revokes; None if it had no rights to check.
+    Args:
+        plan: The plan to undo.
+        before: The state that the plan was made for.
+        after: The same state with the plan's roles and schemas.
+        authority: The authority in effect for the plan's grants and revokes, or None if it has none.
+        session_role: The role to return to after each SET ROLE, or None for the login itself.
     """
 
-    def statements(changes: Iterable[Change]) -> list[Statement]:
-        # Without an inventory they name each object, and leave alone what others have created since.
+    def to_statements(changes: Iterable[Change]) -> list[Statement]:
+        # Without an inventory, statements name each object, and so do not affect objects that were created since.
         return compose_statements(changes, {}, before.server.version, session_role=session_role)
 
+    limitations = list(_describe_irreversible_changes(plan.changes))
+    plan = replace(plan, changes=tuple(filter(_is_reversible, plan.changes)))
+    limitations += _describe_dropped_schema_owners(plan)
+
     authority = authority or Authority(after)
-    # A role that the plan created is dropped with all that belongs to it.
-    lasting = [change.describe_irreversible() for change in plan.changes if not change.created]
-    reversible = []
-    for change in plan.changes:
-        if isinstance(change, RemoveMember) and change.temporary:
-            # A script cannot record an expiry, so the membership would come back permanently.
-            lasting.append(f"the temporary membership of {change.member.name} in {change.group.name} is not restored")
-        elif change.database is None:
-            reversible.append(change)
-    plan = replace(plan, changes=tuple(reversible))
-    first_members, last_members, notes = restore_memberships(plan, before, after)
-    owners, refused = _restore_schema_owners(plan, after, authority)
-    # Until its privileges are restored, a role can use a schema by those from before the plan and by those from after
-    # it.
-    authority = authority.after([], replace(after, schemas={**after.schemas, **before.schemas}, _schema_names={}))
-    privileges, more_notes, problems = restore_privileges(plan, before, after, authority)
-    defaults, more_problems, _left_out = authorize_defaults(restore_defaults(plan, before), after, authority)
-    restored = [change.undo() for change in plan.changes if not change.created]
-    created = [change.role.name for change in select(plan.changes, CreateRole)]
-    blocks = (
-        ("restore memberships", statements(first_members)),
-        ("restore the owners of schemas", statements(owners)),
-        *(("restore privileges", statements(stage)) for stage in privileges),
-        ("restore default privileges", statements(defaults)),
-        ("drop new schemas", list(switch_roles(_drop_schemas(plan, before, authority), session_role))),
-        ("remove new memberships", statements(last_members)),
-        ("restore roles", statements(change for change in restored if change is not None)),
-        (DROP_ROLES, _drop("ROLE", created)),
-    )
-    dropped = Leaving.of(plan.changes).roles
-    lasting += [
-        f"schema {change.name} belonged to {change.before.name}, which is dropped"
-        for change in select(plan.changes, AlterSchemaOwner)
-        if change.before.oid in dropped
+    memberships = restore_memberships(plan, before, after)
+    owner_changes, problems = _restore_schema_owners(plan, after, authority)
+    # From here on, schemas that existed before the plan count with their original owners and privileges.
+    authority = authority.with_changes([], after.with_schemas(before.schemas.values()))
+    privileges = restore_privileges(plan, before, after, authority)
+    defaults = authorize_defaults(restore_defaults(plan, before), after, authority)
+    created_roles = [change.role.name for change in select(plan.changes, CreateRole)]
+
+    blocks = [
+        ("restore memberships", to_statements(memberships.first)),
+        ("restore the owners of schemas", to_statements(owner_changes)),
     ]
-    lasting += [*notes, *more_notes]
-    lasting += [f"this login cannot restore it: {problem.text}" for problem in (*refused, *problems, *more_problems)]
-    lasting = list(dict.fromkeys(filter(None, lasting)))
-    return Undo(tuple((title, tuple(found)) for title, found in blocks if found), tuple(lasting))
+    for stage in privileges.stages:
+        blocks.append(("restore privileges", to_statements(stage)))
+    blocks += [
+        ("restore default privileges", to_statements(defaults.changes)),
+        ("drop new schemas", list(switch_roles(_drop_schemas(plan, before, authority), session_role))),
+        ("remove new memberships", to_statements(memberships.last)),
+        ("restore roles", to_statements(_invert_changes(plan.changes))),
+        (DROP_ROLES, _compose_drops("ROLE", created_roles)),
+    ]
+
+    limitations += memberships.limitations
+    limitations += privileges.limitations
+    for problem in problems + privileges.problems + defaults.problems:
+        limitations.append(f"the admin login cannot restore this: {problem.text}")
+    nonempty_blocks = tuple((heading, tuple(statements)) for heading, statements in blocks if statements)
+    return Undo(nonempty_blocks, tuple(dict.fromkeys(limitations)))
 
 
-def _drop(keyword: str, names: Sequence[str]) -> list[Statement]:
-    parts = [names[start : start + BATCH] for start in range(0, len(names), BATCH)]
-    return [Statement.of(compose(f"DROP {keyword} {{}}", part)) for part in parts]
+def _is_reversible(change: Change) -> bool:
+    if isinstance(change, RemoveMember) and change.temporary:
+        return False  # A script cannot record an expiry, so the membership would become permanent.
+    return change.database is None
 
 
-def _drop_schemas(plan: Plan, before: Snapshot, authority: Authority) -> list[Section]:
-    """Drop the schemas that the plan created. If one is no longer empty, this fails, and with it the whole undo."""
-    current_user = before.server.current_user
+def _describe_irreversible_changes(changes: Sequence[Change]) -> Iterator[str]:
+    for change in changes:
+        description = change.describe_irreversible()
+        # Changes to a new role need no undo, because the role is dropped.
+        if description and not change.created:
+            yield description
+    for removal in select(changes, RemoveMember):
+        if removal.temporary:
+            yield f"the temporary membership of {removal.member.name} in {removal.group.name} is not restored"
 
-    def doer(change: CreateSchema) -> RoleRef | None:
-        return (
-            None
-            if change.owner is None or authority.has_privileges_of(current_user, change.owner.oid)
-            else change.owner
-        )
 
-    by_role = group_by(select(plan.changes, CreateSchema), doer)
-    return [Section(role, _drop("SCHEMA", [change.name for change in same])) for role, same in by_role.items()]
+def _describe_dropped_schema_owners(plan: Plan) -> Iterator[str]:
+    dropped = Leaving.of(plan.changes).roles
+    for change in select(plan.changes, AlterSchemaOwner):
+        if change.before.oid in dropped:
+            yield f"schema {change.name} belonged to {change.before.name}, which is dropped"
+
+
+def _invert_changes(changes: Iterable[Change]) -> Iterator[Change]:
+    """Yield the inverse of each change that has one, except for changes to new roles."""
+    for change in changes:
+        if change.created:
+            continue
+        inverse = change.undo()
+        if inverse is not None:
+            yield inverse
 
 
 def _restore_schema_owners(plan: Plan, after: Snapshot, authority: Authority) -> tuple[list[Change], list[Problem]]:
     leaving = Leaving.of(plan.changes)
-    restored: list[Change] = []
+    changes: list[Change] = []
     for change in reversed(select(plan.changes, AlterSchemaOwner)):
         if change.before.oid not in leaving.roles:
-            owner = after.ref(leaving.owner(change.owner.oid))
-            restored.append(replace(change, owner=change.before, before=owner, run_as=None))
-    return authorize_schemas(restored, after, authority)
+            current_owner = after.ref(leaving.owner(change.owner.oid))
+            changes.append(replace(change, owner=change.before, before=current_owner, run_as=None))
+    return authorize_schemas(changes, after, authority)
+
+
+def _drop_schemas(plan: Plan, before: Snapshot, authority: Authority) -> Iterator[Section]:
+    """Drop the schemas that the plan created. If one of them is no longer empty, the whole undo script fails."""
+
+    def select_role(change: CreateSchema) -> RoleRef | None:
+        if change.owner is None or authority.has_privileges_of(before.server.current_user, change.owner.oid):
+            return None
+        return change.owner
+
+    for role, changes in group_by(select(plan.changes, CreateSchema), select_role).items():
+        yield Section(role, _compose_drops("SCHEMA", [change.name for change in changes]))
+
+
+def _compose_drops(keyword: str, names: Sequence[str]) -> list[Statement]:
+    statements = []
+    for start in range(0, len(names), BATCH):
+        statements.append(Statement.of(compose(f"DROP {keyword} {{}}", names[start : start + BATCH])))
+    return statements

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Undo changes of default privileges."""
+"""Undo changes to default privileges."""
 
 from __future__ import annotations
 
@@ -18,21 +18,28 @@ from ..diff.roles.retirements import Leaving
 
 
 def restore_defaults(plan: Plan, before: Snapshot) -> list[Change]:
-    """Return the changes that make the default privileges what they were before the plan."""
-    created = {change.name for change in select(plan.changes, CreateSchema)}
+    """Return the changes that restore the default privileges in ``before``, except in new schemas."""
+    created_schemas = {change.name for change in select(plan.changes, CreateSchema)}
     dropped = Leaving.of(plan.changes).roles
-    made = [change for change in plan.changes if isinstance(change, (GrantDefault, RevokeDefault))]
-    #: Roles by OID, because the plan may have created them.
-    roles = {role.oid: role for change in made for role in (change.owner, change.grantee)}
+    planned = []
+    roles = {}  # The state lacks the roles that the plan creates.
+    for change in plan.changes:
+        if isinstance(change, (GrantDefault, RevokeDefault)):
+            planned.append(change)
+            roles[change.owner.oid] = change.owner
+            roles[change.grantee.oid] = change.grantee
+
     changes: list[Change] = []
-    for (owner, schema, kind), entries in change_layers(read_layers(before), made, before.server.version).items():
-        if schema in created or owner in dropped:
+    layers = change_layers(read_layers(before), planned, before.server.version)
+    for (owner, schema, kind), (old_entries, new_entries) in layers.items():
+        if schema in created_schemas or owner in dropped:
             continue
-        layer = roles[owner], schema, kind
-        was, now = (drop_roles(side, dropped) for side in entries)
-        surplus = {entry: entry in was for entry in find_missing(now, was)}
-        for grantee, privileges, option in group_by_grantee(find_missing(was, now)):
-            changes.append(GrantDefault(*layer, roles[grantee], privileges, option))
+        original = drop_roles(old_entries, dropped)
+        current = drop_roles(new_entries, dropped)
+        for grantee, privileges, grantable in group_by_grantee(find_missing(original, current)):
+            changes.append(GrantDefault(roles[owner], schema, kind, roles[grantee], privileges, grantable))
+        # An entry that existed before has gained only its grant option.
+        surplus = {entry: entry in original for entry in find_missing(current, original)}
         for grantee, privileges, option_only in group_by_grantee(surplus):
-            changes.append(RevokeDefault(*layer, roles[grantee], privileges, option_only))
+            changes.append(RevokeDefault(roles[owner], schema, kind, roles[grantee], privileges, option_only))
     return changes

@@ -4,13 +4,15 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Undo changes of memberships: restore their options and, as far as the admin login can, their grantors."""
+"""Undo changes to memberships, restoring their options and, where the admin login is allowed to, their grantors."""
 
 from __future__ import annotations
 
-from collections.abc import Set
+from collections.abc import Container, Mapping, Set
 from dataclasses import replace
+from typing import NamedTuple
 
+from ...common.grouping import select
 from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
 from ...model.memberships import Memberships, find_admins
 from ...model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
@@ -19,81 +21,158 @@ from ..diff.roles.membership_grantors import in_order
 from ..diff.roles.memberships import RowKey, find_default_grantor, remove_row, with_membership_changes
 
 
-def restore_memberships(plan: Plan, before: Snapshot, after: Snapshot) -> tuple[list[Change], list[Change], list[str]]:
-    """Return the changes that restore memberships, those that remove new ones at the end, and what does not come back.
+class MembershipUndo(NamedTuple):
+    """The changes that restore memberships.
 
-    ``after`` has the roles as the plan leaves them, and the memberships as they were.
+    Attributes:
+        first: The changes that run at the start of the undo script.
+        last: The revokes that run at its end, because its other statements may need those memberships.
+        limitations: One sentence for each membership that is not restored exactly.
     """
-    dropped = {change.role.oid for change in plan.changes if isinstance(change, DropRole)}
-    if not dropped and not any(isinstance(change, (AddMember, RemoveMember)) for change in plan.changes):
-        return [], [], []
-    changed = with_membership_changes(after, plan.changes)
-    new = {row.key: row for row in changed.memberships}
-    members = {(row.group, row.member) for row in changed.memberships}
-    old, notes = _restorable_rows(before, after, changed, dropped)
-    # These came with roles that the plan created, and go with them.
+
+    first: list[Change]
+    last: list[Change]
+    limitations: list[str]
+
+
+def restore_memberships(plan: Plan, before: Snapshot, after: Snapshot) -> MembershipUndo:
+    """Return the changes that restore the memberships in ``before``.
+
+    Args:
+        plan: The plan to undo.
+        before: The state that the plan was made for.
+        after: The state with the plan's roles, but without its membership changes.
+    """
+    if not any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes):
+        return MembershipUndo([], [], [])
+    dropped = {change.role.oid for change in select(plan.changes, DropRole)}
+    applied = with_membership_changes(after, plan.changes)
+    wanted, limitations = _find_restorable_rows(before, after, applied, dropped)
+    # PostgreSQL adds these for the creator of a role, and removes them when the undo script drops that role.
     automatic = {row.key for row in after.memberships} - {row.key for row in before.memberships}
-    additions: list[AddMember] = []
-    removals: list[RemoveMember] = []
-    for key in sorted({*old, *new} - automatic, key=lambda key: (key[0], key[1], key[2] or 0)):
-        was, now = old.get(key), new.get(key)
-        if was is None:
-            removals.append(remove_row(new[key], after))
+    additions, removals = _compare_rows(wanted, applied, automatic, after)
+
+    admin_depths = find_admins(wanted.values())
+
+    def get_grantor_depth(change: AddMember) -> int:
+        if change.grantor is None:
+            return 0
+        return admin_depths.get((change.group.oid, change.grantor.oid), 0)
+
+    # A grantor must regain its own ADMIN OPTION before it can grant the membership to others.
+    additions.sort(key=get_grantor_depth)
+    changes, cycles = prevent_cycles([*additions, *in_order(removals, applied)], applied)
+
+    undo = MembershipUndo([], [], limitations)
+    for change in changes:
+        if isinstance(change, RemoveMember) and not change.early:
+            undo.last.append(change)
+        else:
+            undo.first.append(change)
+    for problem in cycles:
+        undo.limitations.append(problem.text)
+    return undo
+
+
+def _compare_rows(
+    wanted: Mapping[RowKey, Membership], applied: Snapshot, ignored: Set[RowKey], after: Snapshot
+) -> tuple[list[AddMember], list[RemoveMember]]:
+    """Return the grants and revokes that turn the memberships in ``applied`` into the wanted ones."""
+    current_rows = {row.key: row for row in applied.memberships}
+    members = {(row.group, row.member) for row in applied.memberships}
+    keys = (wanted.keys() | current_rows.keys()) - ignored
+
+    additions = []
+    removals = []
+    for key in sorted(keys, key=lambda key: (key[0], key[1], key[2] or 0)):
+        original = wanted.get(key)
+        current = current_rows.get(key)
+        if original is None:
+            removals.append(remove_row(current_rows[key], after))
             continue
-        exists = (was.group, was.member) in members
-        surplus = now.options - was.options if now else frozenset()
-        if now and surplus and now.grantor != was.grantor:
-            # Before PostgreSQL 16 REVOKE ADMIN OPTION leaves the new grantor, so the membership is made anew.
-            removals.append(remove_row(now, after, early=True))
-            now, exists = None, False
-        if now:
-            removals += [remove_row(was, after, option=name) for name in sorted(surplus)]
-            options = dict.fromkeys(was.options - now.options, True)
-        elif after.server.version < 16:
-            options = dict.fromkeys(was.options, True)
-        else:
-            options = {name: name in was.options for name in MEMBERSHIP_OPTIONS}
-        if options or not now:
-            grantor = None if was.grantor == find_default_grantor(after) else after.ref(was.grantor)
-            refs = after.ref(was.group), after.ref(was.member)
-            additions.append(AddMember(*refs, options, "", grantor, exists=exists))
-    admins = find_admins(old.values())
-    # A grantor needs its own ADMIN OPTION first.
-    additions.sort(key=lambda change: admins.get((change.group.oid, change.grantor.oid), 0) if change.grantor else 0)
-    changes, cycles = prevent_cycles([*additions, *in_order(removals, changed)], changed)
-    last: list[Change] = [change for change in changes if isinstance(change, RemoveMember) and not change.early]
-    first = [change for change in changes if change not in last]
-    return first, last, [*notes, *(problem.text for problem in cycles)]
+        if current is None:
+            exists = (original.group, original.member) in members
+            additions.append(_make_grant(original, _list_all_options(original, after), after, exists=exists))
+            continue
+
+        surplus = current.options - original.options
+        if surplus and current.grantor != original.grantor:
+            # Before PostgreSQL 16, REVOKE ADMIN OPTION keeps the new grantor, so the membership must be recreated.
+            removals.append(remove_row(current, after, early=True))
+            additions.append(_make_grant(original, _list_all_options(original, after), after, exists=False))
+            continue
+        for option in sorted(surplus):
+            removals.append(remove_row(original, after, option=option))
+        missing = original.options - current.options
+        if missing:
+            additions.append(_make_grant(original, dict.fromkeys(missing, True), after, exists=True))
+    return additions, removals
 
 
-def _restorable_rows(
-    before: Snapshot, after: Snapshot, changed: Snapshot, dropped: Set[int]
+def _list_all_options(row: Membership, state: Snapshot) -> dict[str, bool]:
+    """Return the options that a GRANT must specify to recreate a row."""
+    if state.server.version < 16:
+        return dict.fromkeys(row.options, True)
+    return {name: name in row.options for name in MEMBERSHIP_OPTIONS}
+
+
+def _make_grant(row: Membership, options: Mapping[str, bool], state: Snapshot, *, exists: bool) -> AddMember:
+    grantor = None
+    if row.grantor != find_default_grantor(state):
+        grantor = state.ref(row.grantor)
+    return AddMember(state.ref(row.group), state.ref(row.member), options, "", grantor, exists=exists)
+
+
+def _find_restorable_rows(
+    before: Snapshot, after: Snapshot, applied: Snapshot, dropped: Set[int]
 ) -> tuple[dict[RowKey, Membership], list[str]]:
-    """Return the old rows as the admin login can restore them, and a note for each that gets another grantor."""
-    rows = [row for row in before.memberships if dropped.isdisjoint((row.group, row.member))]
-    unchanged = set(changed.memberships)
+    """Return the original rows as the admin login can restore them, and a limitation for each changed grantor."""
+    rows = [row for row in before.memberships if row.group not in dropped and row.member not in dropped]
+    unchanged = set(applied.memberships)
     admins = find_admins(rows)
-    default = find_default_grantor(after)
-    superuser = after.roles[after.server.current_user].superuser
+    remaining_roles = before.roles.keys() - dropped
     inherited = Memberships(after).find_inherited(after.server.current_user)
+
     restorable: dict[RowKey, Membership] = {}
-    notes: list[str] = []
+    limitations = []
     for row in rows:
-        if row in unchanged or row.grantor == default:
-            grantor = row.grantor
-        elif before.server.version < 16:
-            # Only a superuser can name another grantor, who needs no rights.
-            grantor = row.grantor if superuser and row.grantor in before.roles.keys() - dropped else default
-        else:
-            able = [role for role in (row.grantor, *inherited) if (row.group, role) in admins]
-            grantor = next((role for role in able if superuser or role in inherited), default)
+        grantor = row.grantor
+        if row not in unchanged:
+            grantor = _select_grantor(row, after, remaining_roles, admins, inherited)
         if grantor != row.grantor:
-            group, member, old, new = (after.ref(oid).name for oid in (row.group, row.member, row.grantor, grantor))
-            notes.append(
-                f"the membership of {member} in {group} was granted by {old}; it comes back as granted by {new}"
+            limitations.append(
+                f"the membership of {after.ref(row.member).name} in {after.ref(row.group).name} is restored with "
+                f"grantor {after.ref(grantor).name} instead of {after.ref(row.grantor).name}"
             )
             row = replace(row, grantor=grantor)
-        # If the new grantor has a row of its own for the same membership, that one gives the options of both.
-        other = restorable.get(row.key, row)
-        restorable[row.key] = row.with_options(dict.fromkeys(other.options, True))
-    return restorable, notes
+        # If the new grantor has its own row for this membership, that row gets the options of both.
+        existing = restorable.get(row.key, row)
+        restorable[row.key] = row.with_options(dict.fromkeys(existing.options, True))
+    return restorable, limitations
+
+
+def _select_grantor(
+    row: Membership, state: Snapshot, remaining_roles: Set[int], admins: Container[tuple[int, int]], inherited: Set[int]
+) -> int:
+    """Return the original grantor if the admin login can grant in its name, and otherwise a substitute.
+
+    Args:
+        row: The membership to restore.
+        state: The state with the plan's roles.
+        remaining_roles: The original roles that the plan does not drop.
+        admins: The group and the role of each original ADMIN OPTION.
+        inherited: The roles whose privileges the admin login has, nearest first.
+    """
+    default = find_default_grantor(state)
+    if row.grantor == default:
+        return default
+    is_superuser = state.roles[state.server.current_user].superuser
+    if state.server.version < 16:
+        # Only a superuser can specify another grantor, which then needs no privileges of its own.
+        if is_superuser and row.grantor in remaining_roles:
+            return row.grantor
+        return default
+    for candidate in (row.grantor, *inherited):
+        if (row.group, candidate) in admins and (is_superuser or candidate in inherited):
+            return candidate
+    return default

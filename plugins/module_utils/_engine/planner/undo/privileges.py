@@ -4,11 +4,11 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Undo changes of privileges on objects.
+"""Undo changes to privileges on objects.
 
-This compares the entries that the plan leaves with those from before it. What is missing is granted, and what is
-surplus is revoked, each entry in its grantor's name. An example: a had SELECT on t with grant option and had granted it
-to b, and the plan revoked both. Then the undo is::
+The ACL entries that the plan leaves are compared with the original ones. Missing entries are granted and surplus ones
+are revoked, each as its grantor. For example, a had SELECT on t with grant option and had granted it to b, and the plan
+revoked both. The undo is then::
 
     GRANT SELECT ON t TO a WITH GRANT OPTION        as the owner
     GRANT SELECT ON t TO b                          as a
@@ -17,9 +17,9 @@ to b, and the plan revoked both. Then the undo is::
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence, Set
-from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from collections.abc import Iterator, Mapping, Sequence, Set
+from enum import IntEnum
+from typing import NamedTuple
 
 from ...common.problems import Problem
 from ...model import acl
@@ -39,175 +39,290 @@ from ..projection.acls import (
     order_as_statements,
 )
 
-#: The stages of the undo. Columns come after their table, because a REVOKE there reaches them.
-_GRANT, _FREE_COLUMNS, _REVOKE, _GRANT_COLUMNS, _REVOKE_COLUMNS = range(5)
+#: The number of privileges that are listed for each combination of objects, grantee and changed grantor.
+_MAX_SIMILAR_LIMITATIONS = 3
+
+
+class PrivilegeUndo(NamedTuple):
+    """The changes that restore privileges on objects.
+
+    Attributes:
+        stages: The changes, in batches that must run in this order.
+        limitations: Sentences about privileges that are restored with a different grantor.
+        problems: One problem for each change that the admin login cannot make.
+    """
+
+    stages: list[list[Change]]
+    limitations: list[str]
+    problems: list[Problem]
+
+
+class _Stage(IntEnum):
+    """The order of the statements. Columns are restored last, because a REVOKE on a table also affects them."""
+
+    GRANT = 0
+    REVOKE_DEPENDENT_COLUMNS = 1
+    REVOKE = 2
+    GRANT_COLUMNS = 3
+    REVOKE_COLUMNS = 4
 
 
 class _Step(NamedTuple):
-    """Entries that one grantor grants or revokes at the same time. ``level``: the order within a stage."""
+    """Identifies the entries that one grantor grants or revokes together. ``level`` is the order within a stage."""
 
-    stage: int
+    stage: _Stage
     level: int
     column: str | None
     grantor: int
     option_only: bool = False
 
 
-def restore_privileges(
-    plan: Plan, before: Snapshot, after: Snapshot, authority: Authority
-) -> tuple[list[list[Change]], list[str], list[Problem]]:
-    """Return the changes in stages, what comes back otherwise than it was, and what this login cannot do."""
-    resulting = AclProjector(plan.changes, after, authority)
+def restore_privileges(plan: Plan, before: Snapshot, after: Snapshot, authority: Authority) -> PrivilegeUndo:
+    """Return the changes that restore the ACLs in ``before``.
+
+    Args:
+        plan: The plan to undo.
+        before: The state that the plan was made for.
+        after: The same state with the plan's roles and schemas.
+        authority: The authority in effect when the undo script restores privileges.
+    """
+    projector = AclProjector(plan.changes, after, authority)
     dropped = Leaving.of(plan.changes).roles
-    steps: dict[tuple[int, int, int], list[Grant | Revoke]] = defaultdict(list)
-    notes: dict[tuple[str, ...], list[str]] = defaultdict(list)
-    for alike in group_equivalent_objects(before, order_as_statements(plan.changes)):
-        owner, now = resulting.of(alike, alike.changes)
-        if alike.group.owner not in dropped:
-            now = {column: acl.change_owner(found, owner, alike.group.owner) for column, found in now.items()}
-            owner = alike.group.owner
+    by_position: dict[tuple[int, ...], list[Grant | Revoke]] = defaultdict(list)
+    limitations: dict[tuple[str, ...], list[str]] = defaultdict(list)
+    for objects in group_equivalent_objects(before, order_as_statements(plan.changes)):
+        owner, entries = _project_with_original_owner(objects, projector, dropped)
         if owner in dropped:
-            continue  # the objects go with it
-        undo = _Undo(alike, after.ref(owner), now, dropped, after, authority)
-        for step, change in undo.changes():
-            # A schema's USAGE comes first and goes last, because what lies in the schema is named through it.
-            place = 1 if alike.group.kind != "schema" else 0 if step.stage == _GRANT else 2
-            steps[place, step.stage, step.level].append(change)
-        for key, note in undo.notes:
-            notes[key].append(note)
-    stages: list[list[Change]] = []
-    problems: list[Problem] = []
-    for _key, found in sorted(steps.items()):
-        changes, refused = authorize_privileges(merge_columns(found), after, authority, given=plan.changes)
-        stages.append(changes)
-        problems += refused
-    return stages, [note for found in notes.values() for note in found[:3]], problems
+            continue  # DROP OWNED has dropped the objects.
+        restorer = _AclRestorer(objects, after.ref(owner), entries, dropped, after, authority)
+        for step, change in restorer.restore():
+            by_position[_get_position(objects.group.kind, step)].append(change)
+        for key, text in restorer.limitations:
+            limitations[key].append(text)
+
+    undo = PrivilegeUndo([], [], [])
+    for position in sorted(by_position):
+        merged = merge_columns(by_position[position])
+        changes, problems = authorize_privileges(merged, after, authority, earlier_changes=plan.changes)
+        undo.stages.append(changes)
+        undo.problems.extend(problems)
+    for similar in limitations.values():
+        undo.limitations.extend(similar[:_MAX_SIMILAR_LIMITATIONS])
+    return undo
 
 
-@dataclass
-class _Undo:
-    """Find the undo for objects with equal entries.
+def _project_with_original_owner(
+    objects: EquivalentObjects, projector: AclProjector, dropped: Set[int]
+) -> tuple[int, ObjectEntries]:
+    """Return the owner and ACL entries after the plan, once the undo script has restored the owner where it can."""
+    owner, by_column = projector.project(objects, objects.changes)
+    original_owner = objects.group.owner
+    if original_owner in dropped:
+        return owner, by_column
+    restored = {}
+    for column, entries in by_column.items():
+        restored[column] = acl.change_owner(entries, owner, original_owner)
+    return original_owner, restored
 
-    ``now``: the entries by column, which change with each step that is found. ``notes``: what comes back with another
-    grantor; of those with an equal key a few are enough.
+
+def _get_position(kind: str, step: _Step) -> tuple[int, ...]:
+    """Return a sort key. Schemas are granted first and revoked last, because naming their objects requires USAGE."""
+    if kind != "schema":
+        phase = 1
+    elif step.stage == _Stage.GRANT:
+        phase = 0
+    else:
+        phase = 2
+    return phase, step.stage, step.level
+
+
+class _AclRestorer:
+    """Finds the statements that restore the ACLs of equivalent objects.
+
+    Args:
+        objects: The objects, with their original ACLs.
+        owner: Their owner when the statements run.
+        current: Their entries after the plan. They are updated in place as each step is found.
+        dropped: The roles that the plan drops.
+        state: The state with the plan's roles and schemas.
+        authority: The authority in effect when the statements run.
+
+    Attributes:
+        limitations: A sentence for each entry that gets a different grantor, with a key that similar ones share.
     """
 
-    alike: EquivalentObjects
-    owner: RoleRef
-    now: ObjectEntries
-    dropped: Set[int]
-    after: Snapshot
-    authority: Authority
-    notes: list[tuple[tuple[str, ...], str]] = field(default_factory=list)
-    steps: dict[_Step, MutableEntries] = field(default_factory=lambda: defaultdict(dict))
+    def __init__(
+        self,
+        objects: EquivalentObjects,
+        owner: RoleRef,
+        current: ObjectEntries,
+        dropped: Set[int],
+        state: Snapshot,
+        authority: Authority,
+    ) -> None:
+        self.limitations: list[tuple[tuple[str, ...], str]] = []
+        self._objects = objects
+        self._owner = owner
+        self._current = current
+        self._dropped = dropped
+        self._state = state
+        self._authority = authority
+        self._steps: dict[_Step, MutableEntries] = defaultdict(dict)
 
-    def changes(self) -> list[tuple[_Step, Grant | Revoke]]:
-        """Return the changes with the steps that they belong to."""
-        self._restore(None)
-        for column in sorted(column for column in {*self.now, *self.alike.acls} if column is not None):
-            self._restore(column)
-        found: list[tuple[_Step, Grant | Revoke]] = []
-        current_user, owner = self.after.server.current_user, self.owner.oid
-        for step, entries in self.steps.items():
-            flags: dict[str, Any] = {}
-            # Whether the admin login acts as an owner that it inherits is found out later.
-            if step.grantor != owner or (
-                self.authority.can_become(owner) and not self.authority.has_privileges_of(current_user, owner)
-            ):
-                flags["run_as"] = self.after.ref(step.grantor)
-            target = self._target(step.column)
-            if step.stage in (_GRANT, _GRANT_COLUMNS):
-                changes: Sequence[Grant | Revoke] = make_grants(target, entries, self.after, **flags)
+    def restore(self) -> Iterator[tuple[_Step, Grant | Revoke]]:
+        """Yield each change with the step that it belongs to."""
+        self._restore_acl(None)
+        columns = self._current.keys() | self._objects.acls.keys()
+        for column in sorted(name for name in columns if name is not None):
+            self._restore_acl(column)
+
+        for step, entries in self._steps.items():
+            target = self._make_target(step.column)
+            run_as = self._select_role(step.grantor)
+            changes: Sequence[Grant | Revoke]
+            if step.stage in (_Stage.GRANT, _Stage.GRANT_COLUMNS):
+                changes = make_grants(target, entries, self._state, run_as=run_as)
             else:
-                changes = make_revokes(target, entries, self.after, option_only=step.option_only, **flags)
-            found += [(step, change) for change in changes]
-        return found
+                changes = make_revokes(target, entries, self._state, option_only=step.option_only, run_as=run_as)
+            for change in changes:
+                yield step, change
 
-    def _target(self, column: str | None) -> Target:
-        objects, columns = tuple(sorted(self.alike.objects)), () if column is None else (column,)
-        return Target(self.alike.group.kind, self.alike.schema, objects, self.owner, columns)
+    def _select_role(self, grantor: int) -> RoleRef | None:
+        """Return the role that must run a grantor's statements, or None to let ``authorize_privileges`` decide."""
+        owner = self._owner.oid
+        if grantor != owner:
+            return self._state.ref(grantor)
+        inherits_owner = self._authority.has_privileges_of(self._state.server.current_user, owner)
+        if not inherits_owner and self._authority.can_become(owner):
+            return self._owner
+        return None
 
-    def _restore(self, column: str | None) -> None:
-        """Grant what is missing on the objects or on one of their columns, and then revoke what is surplus."""
-        now, was = self.now.setdefault(column, {}), self._find_entries_before(column)
-        by_table = set() if column is None else acl.find_grant_options(self.now[None])
-        replaced = self._grant_missing(column, now, was, by_table)
-        surplus = {entry: entry in was for entry in acl.find_missing(now, was) if entry not in replaced}
+    def _make_target(self, column: str | None) -> Target:
+        objects = tuple(sorted(self._objects.objects))
+        columns = () if column is None else (column,)
+        return Target(self._objects.group.kind, self._objects.schema, objects, self._owner, columns)
+
+    def _restore_acl(self, column: str | None) -> None:
+        """Grant the missing entries of the objects or of one column, and then revoke the surplus ones."""
+        current = self._current.setdefault(column, {})
+        original = self._find_original_entries(column)
+        table_options: Set[GrantOption] = frozenset()
+        if column is not None:
+            table_options = acl.find_grant_options(self._current[None])
+        substitutes = self._grant_missing(column, original, table_options)
+
+        # The value says whether only the grant option is surplus.
+        surplus = {}
+        for entry in acl.find_missing(current, original):
+            if entry not in substitutes:
+                surplus[entry] = entry in original
+
         if column is None:
-            self._free_columns(surplus)
-        stage = _REVOKE if column is None else _REVOKE_COLUMNS
-        depths = acl.measure_depths(now, self.owner.oid, by_table)
+            self._revoke_dependent_columns(surplus)
+            stage = _Stage.REVOKE
+            affected_acls = list(self._current.values())
+        else:
+            stage = _Stage.REVOKE_COLUMNS
+            affected_acls = [current]
+        depths = acl.measure_depths(current, self._owner.oid, table_options)
         for entry, option_only in sorted(surplus.items()):
-            self.steps[_Step(stage, -depths.get(entry.needs, 0), column, entry.grantor, option_only)][entry] = True
-            for entries in self.now.values() if column is None else [now]:
+            step = _Step(stage, -depths.get(entry.needs, 0), column, entry.grantor, option_only)
+            self._steps[step][entry] = True
+            for entries in affected_acls:
                 acl.revoke(entries, entry, option_only=option_only)
 
-    def _find_entries_before(self, column: str | None) -> Entries:
-        found = self.alike.acls.get(column, Acl())
-        entries = acl.change_owner(found.entries, self.alike.group.owner, self.owner.oid)
-        return acl.remove_entries(entries, {entry for entry in entries if entry.grantee in self.dropped})
+    def _find_original_entries(self, column: str | None) -> Entries:
+        """Return the entries to restore: the original ones under the current owner, without dropped grantees."""
+        original = self._objects.acls.get(column, Acl())
+        entries = acl.change_owner(original.entries, self._objects.group.owner, self._owner.oid)
+        return {entry: grantable for entry, grantable in entries.items() if entry.grantee not in self._dropped}
 
-    def _grant_missing(
-        self, column: str | None, now: MutableEntries, was: Entries, by_table: Set[GrantOption]
-    ) -> set[Entry]:
-        """Grant what is missing, the owner first. Return the owner's entries that replace those of other grantors."""
-        stage = _GRANT if column is None else _GRANT_COLUMNS
-        lacking = acl.find_missing(was, now)
+    def _grant_missing(self, column: str | None, original: Entries, table_options: Set[GrantOption]) -> Entries:
+        """Grant the missing entries in rounds, starting from the owner and following the grant options.
+
+        Returns:
+            The entries that the owner grants as substitutes for those whose grantor is unavailable.
+        """
+        stage = _Stage.GRANT if column is None else _Stage.GRANT_COLUMNS
+        current = self._current[column]
+        missing = acl.find_missing(original, current)
         level = 0
-        while lacking:
-            options = acl.find_grant_options(now) | by_table
-            ready = [entry for entry in sorted(lacking) if self._is_ready(entry, lacking[entry], now, options)]
-            # Only the option of another role, which it inherits, lets a role grant itself one.
-            ready = [entry for entry in ready if entry.grantee != entry.grantor] or ready
-            if not ready:
-                break
+        while ready := self._find_grantable(missing, current, table_options):
             for entry in ready:
-                option = lacking.pop(entry)
-                acl.grant(now, entry, option)
-                self.steps[_Step(stage, level, column, entry.grantor)][entry] = option
+                self._record_grant(_Step(stage, level, column, entry.grantor), entry, missing.pop(entry))
             level += 1
-        replaced = acl.merge_grantors(self.owner.oid, lacking)
-        for entry, option in acl.find_missing(replaced, now).items():
-            acl.grant(now, entry, option)
-            self.steps[_Step(stage, level, column, entry.grantor)][entry] = option
-        for entry in sorted(lacking):
-            self._note(column, entry)
-        return set(replaced)
 
-    def _is_ready(self, entry: Entry, option: bool, now: Entries, options: Set[GrantOption]) -> bool:
-        """Return whether an entry can be granted already, and in its grantor's name."""
-        grantor, authority = entry.grantor, self.authority
-        if grantor == self.owner.oid:
+        substitutes = acl.merge_grantors(self._owner.oid, missing)
+        for entry, grantable in acl.find_missing(substitutes, current).items():
+            self._record_grant(_Step(stage, level, column, entry.grantor), entry, grantable)
+        for entry in sorted(missing):
+            self._record_changed_grantor(column, entry)
+        return substitutes
+
+    def _record_grant(self, step: _Step, entry: Entry, grantable: bool) -> None:
+        acl.grant(self._current[step.column], entry, grantable)
+        self._steps[step][entry] = grantable
+
+    def _find_grantable(self, missing: Entries, current: Entries, table_options: Set[GrantOption]) -> list[Entry]:
+        """Return the missing entries that their grantors can grant in the next round."""
+        options = acl.find_grant_options(current) | table_options
+        to_others = []
+        to_self = []
+        for entry in sorted(missing):
+            if not self._can_grant(entry, missing[entry], current, options):
+                continue
+            if entry.grantee == entry.grantor:
+                to_self.append(entry)
+            else:
+                to_others.append(entry)
+        # A role can grant itself a grant option only through one that it inherits, so such entries go last.
+        return to_others or to_self
+
+    def _can_grant(self, entry: Entry, grantable: bool, current: Entries, options: Set[GrantOption]) -> bool:
+        """Return whether an entry can be granted now, with its original grantor."""
+        grantor = entry.grantor
+        if grantor == self._owner.oid:
             return True
-        if entry.needs not in options or grantor not in self.after.roles or grantor in self.dropped:
+        if entry.needs not in options or grantor not in self._state.roles or grantor in self._dropped:
             return False
-        # A superuser's GRANT is the owner's.
-        if authority.is_superuser(grantor) or not authority.can_become(grantor):
+        if self._authority.is_superuser(grantor):
+            return False  # A superuser's GRANT is recorded as the owner's.
+        if not self._authority.can_become(grantor):
             return False
-        return not (option and acl.is_circular(now, entry, self.owner.oid, authority.has_privileges_of))
+        if not grantable:
+            return True
+        return not acl.is_circular(current, entry, self._owner.oid, self._authority.has_privileges_of)
 
-    def _free_columns(self, surplus: Mapping[Entry, bool]) -> None:
-        """Revoke on columns what depends on grant options that the table loses. What was there comes back later."""
-        table, owner = self.now[None], self.owner.oid
-        by_table = acl.find_grant_options(acl.remove_entries(table, surplus))
-        for column, entries in self.now.items():
+    def _revoke_dependent_columns(self, surplus: Mapping[Entry, bool]) -> None:
+        """Revoke the column entries that depend on grant options which the table is about to lose.
+
+        Those that existed originally are granted again in a later stage.
+        """
+        table = self._current[None]
+        owner = self._owner.oid
+        kept_table_options = acl.find_grant_options(acl.remove_entries(table, surplus))
+        for column, entries in self._current.items():
             if column is None:
                 continue
-            left = dict(entries)
+            remaining = dict(entries)
             for entry, option_only in surplus.items():
-                # PostgreSQL takes the column's entry along, and asks only for options on the column.
-                goes_along = acl.revoke(left, entry, option_only=option_only)
-                if goes_along or entry.gives not in by_table:
-                    acl.cascade(left, entry.gives, owner, self.authority.has_privileges_of)
+                # PostgreSQL also revokes the matching column entry, and then considers only the column's options.
+                lost_column_option = acl.revoke(remaining, entry, option_only=option_only)
+                if lost_column_option or entry.gives not in kept_table_options:
+                    acl.cascade(remaining, entry.gives, owner, self._authority.has_privileges_of)
+
             depths = acl.measure_depths(entries, owner, acl.find_grant_options(table))
-            for entry in sorted(entries.keys() - left.keys() - surplus.keys()):
-                self.steps[_Step(_FREE_COLUMNS, -depths.get(entry.needs, 0), column, entry.grantor)][entry] = True
+            for entry in sorted(entries.keys() - remaining.keys() - surplus.keys()):
+                step = _Step(_Stage.REVOKE_DEPENDENT_COLUMNS, -depths.get(entry.needs, 0), column, entry.grantor)
+                self._steps[step][entry] = True
                 del entries[entry]
 
-    def _note(self, column: str | None, entry: Entry) -> None:
-        grantee, grantor = self.after.ref(entry.grantee).name, self.after.ref(entry.grantor).name
-        label, owner = describe_target(self._target(column)), self.owner.name
-        note = (
-            f"{entry.privilege} on {label} was granted to {grantee} by {grantor}; it comes back as granted by {owner}"
+    def _record_changed_grantor(self, column: str | None, entry: Entry) -> None:
+        label = describe_target(self._make_target(column))
+        grantee = self._state.ref(entry.grantee).name
+        grantor = self._state.ref(entry.grantor).name
+        text = (
+            f"{entry.privilege} on {label} is restored to {grantee} with grantor {self._owner.name} "
+            f"instead of {grantor}"
         )
-        self.notes.append(((label, grantee, grantor), note))
+        self.limitations.append(((label, grantee, grantor), text))

@@ -4,12 +4,12 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Stop plans that are larger than ``max_revokes`` and ``max_member_removals`` allow."""
+"""Guard against plans that exceed ``max_revokes`` or ``max_member_removals``, or that affect unexpected logins."""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from ....common.grouping import select
 from ....common.problems import Problem, join_names
@@ -18,97 +18,148 @@ from ....model.desired_state import DesiredState
 from ....model.policy import Policy
 from ....model.snapshot import Membership, Role, Snapshot
 
-#: How many members a group can lose in a run, if the task does not say it. So few can be all of its members.
-MOST_LEAVING, _FEW = 10, 2
+#: The number of members that a group can lose in one run if the task does not set ``max_member_removals``.
+_DEFAULT_MAX_MEMBER_REMOVALS = 10
+
+#: Up to this many removals are not suspicious merely because they are a large share of the group.
+_FEW_REMOVALS = 2
 
 
 def check_max_revokes(plan: Plan, max_revokes: int | None) -> list[Problem]:
     """Return a problem if the plan revokes too many privileges. A new or earlier expiry counts as a revoke."""
-    changes = (*plan.changes, *plan.scheduled_revokes)
-    revoked = [change for change in changes if isinstance(change, (Revoke, RevokeDefault)) and not change.compensating]
-    count = sum(map(count_privileges, revoked))
-    if max_revokes is None or count <= max_revokes:
+    if max_revokes is None:
         return []
-    message = f"the plan revokes {count} privilege{'' if count == 1 else 's'}, and max_revokes is {max_revokes}"
+    count = 0
+    for change in (*plan.changes, *plan.scheduled_revokes):
+        if isinstance(change, (Revoke, RevokeDefault)) and not change.compensating:
+            count += count_privileges(change)
+    if count <= max_revokes:
+        return []
+
+    noun = "privilege" if count == 1 else "privileges"
+    message = f"the plan revokes {count} {noun}, and max_revokes is {max_revokes}"
     if select(plan.scheduled_revokes, Revoke):
         message += " (a new or earlier expiry counts as a revoke)"
-    hint = "Check the plan. If it is right, raise max_revokes for this run."
+    hint = "Review the plan and, if it is correct, raise max_revokes for this run."
     return [Problem(path="max_revokes", message=message, hint=hint, code="plan_too_large")]
 
 
-def check_member_removals(plan: Plan, state: Snapshot, policy: Policy, most: int | None) -> list[Problem]:
-    """Return a problem for each group that loses too many members.
+def check_member_removals(plan: Plan, state: Snapshot, policy: Policy, limit: int | None) -> list[Problem]:
+    """Return a problem for each group that loses too many members, starting with the largest loss.
 
-    ``most``: the limit that the task gives. Without one, a group of three or more cannot lose all of them either, and
-    a list of people neither a third of them nor the last one.
+    Args:
+        plan: The plan, whose scheduled revokes also count.
+        state: The state before the plan.
+        policy: Identifies the groups of directory users.
+        limit: The value of ``max_member_removals``, or None for the default rules.
     """
-    lost: dict[int, set[int]] = defaultdict(set)
+    removed: dict[int, set[int]] = defaultdict(set)
     for change in select((*plan.changes, *plan.scheduled_revokes), RemoveMember):
-        if not (change.replaced or change.option):
-            lost[change.group.oid].add(change.member.oid)
-    if not lost:
+        if not change.replaced and not change.option:
+            removed[change.group.oid].add(change.member.oid)
+    if not removed:
         return []
-    problems: list[Problem] = []
-    totals = Counter(group for group, _member in {(row.group, row.member) for row in _list_rows(state)})
-    ranked = sorted(lost.items(), key=lambda item: -len(item[1]))
-    for group, members in ranked:
-        count, total, name = len(members), max(totals[group], len(members)), state.ref(group).name
-        part, few = (total / 3, 0 if count == total else _FEW) if name in policy.directory_groups else (total, _FEW)
-        if count > (MOST_LEAVING if most is None else most) or (most is None and count >= part and count > few):
-            lost_part = f"{'all' if count == total else count} of its {total} members"
-            message = f"{name} would lose {lost_part if total > 1 else 'its only member'}"
-            hint = f"If the list of members is right, approve the plan, or set max_member_removals to {count}."
-            problems.append(
-                Problem(path="max_member_removals", role=name, message=message, hint=hint, code="plan_too_large")
-            )
+
+    memberships = {(row.group, row.member) for row in _list_deliberate_memberships(state)}
+    sizes = Counter(group for group, _member in memberships)
+    problems = []
+    for group in sorted(removed, key=lambda group: -len(removed[group])):
+        name = state.ref(group).name
+        count = len(removed[group])
+        size = max(sizes[group], count)
+        if _is_excessive(count, size, limit, is_directory_group=name in policy.directory_groups):
+            problems.append(_report_removals(name, count, size))
     return problems
 
 
-def _list_rows(state: Snapshot) -> list[Membership]:
-    """Return the memberships without those that an admin login has because it has created the role."""
-    created = {(row.group, row.member) for row in state.memberships if row.automatic}
-    return [
-        row
-        for row in state.memberships
-        if not ((row.group, row.member) in created and state.roles[row.member].createrole)
-    ]
+def _is_excessive(count: int, size: int, limit: int | None, *, is_directory_group: bool) -> bool:
+    """Return whether removing ``count`` of a group's ``size`` members requires approval."""
+    if limit is not None:
+        return count > limit
+    if count > _DEFAULT_MAX_MEMBER_REMOVALS:
+        return True
+    if not is_directory_group:
+        return count == size and count > _FEW_REMOVALS
+    if count == size:
+        return True
+    return count > _FEW_REMOVALS and 3 * count >= size
+
+
+def _report_removals(group: str, count: int, size: int) -> Problem:
+    if size == 1:
+        members = "its only member"
+    elif count == size:
+        members = f"all of its {size} members"
+    else:
+        members = f"{count} of its {size} members"
+    message = f'role "{group}" would lose {members}'
+    hint = f"If the member list is correct, approve the plan or set max_member_removals to {count}."
+    return Problem(path="max_member_removals", role=group, message=message, hint=hint, code="plan_too_large")
+
+
+def _list_deliberate_memberships(state: Snapshot) -> Iterator[Membership]:
+    """Yield all memberships except those that an admin login has because it created the group."""
+    automatic = {(row.group, row.member) for row in state.memberships if row.automatic}
+    for row in state.memberships:
+        is_creator = (row.group, row.member) in automatic and state.roles[row.member].createrole
+        if not is_creator:
+            yield row
 
 
 def find_joining_roles(plan: Plan, state: Snapshot, policy: Policy) -> list[Role]:
-    """Return the roles that exist already, and become members of their first list of people."""
-    lists = {state.role_oid(name) for name in policy.directory_groups}
-    known = {row.member for row in state.memberships if row.group in lists}
-    added = {
-        change.member.oid for change in select(plan.changes, AddMember) if change.group.name in policy.directory_groups
-    }
-    return [state.roles[oid] for oid in sorted(added - known) if oid in state.roles]
+    """Return the existing roles that the plan adds to their first group of directory users."""
+    groups = {state.role_oid(name) for name in policy.directory_groups}
+    current_members = {row.member for row in state.memberships if row.group in groups}
+    joining = set()
+    for change in select(plan.changes, AddMember):
+        oid = change.member.oid
+        if change.group.name in policy.directory_groups and oid in state.roles and oid not in current_members:
+            joining.add(oid)
+    return [state.roles[oid] for oid in sorted(joining)]
 
 
 def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: Snapshot) -> list[Problem]:
-    """Return a problem if the logins of people would be existing roles, which can belong to an application.
+    """Return a problem if directory users would get existing roles, which might belong to an application.
 
-    A locked role that has nothing is that of a person who comes back. ``used``: roles with objects or privileges.
+    A role without LOGIN, special attributes, memberships or objects is assumed to be that of a returning user.
+
+    Args:
+        joining: The result of ``find_joining_roles``.
+        used: The OIDs of the roles that own objects or have privileges.
+        state: The state before the plan.
     """
-    used = {*used, *(oid for row in _list_rows(state) for oid in (row.group, row.member))}
-    roles = [
-        role
-        for role in joining
-        if role.oid in used or any((role.login, role.superuser, role.createrole, role.replication, role.bypassrls))
-    ]
-    if not roles:
+    in_use = set(used)
+    for row in _list_deliberate_memberships(state):
+        in_use.update((row.group, row.member))
+
+    names = []
+    for role in joining:
+        has_attributes = role.login or role.superuser or role.createrole or role.replication or role.bypassrls
+        if has_attributes or role.oid in in_use:
+            names.append(role.name)
+    if not names:
         return []
-    names = join_names(sorted(role.name for role in roles), most=5)
-    message = f"{names} {'exists' if len(roles) == 1 else 'exist'} already, and would become the login of a person"
-    hint = "If it belongs to this person, approve the plan. If not, leave the name out of the list of people."
-    return [Problem(role=roles[0].name if len(roles) == 1 else None, message=message, hint=hint, code="unsafe_plan")]
+
+    hint = "If the roles belong to these users, approve the plan; otherwise, remove the names from the member list."
+    if len(names) == 1:
+        message = f'role "{names[0]}" already exists and would become the login of a directory user'
+        return [Problem(role=names[0], message=message, hint=hint, code="unsafe_plan")]
+    message = f"roles {_join_quoted(names)} already exist and would become the logins of directory users"
+    return [Problem(message=message, hint=hint, code="unsafe_plan")]
 
 
 def find_unlisted_members(plan: Plan, policy: DesiredState) -> list[Problem]:
-    """Return a problem if the plan locks members of a list of people who were never in it."""
-    strangers = policy.unrecorded_users & {change.role.name for change in select(plan.changes, AlterRole)}
-    if not strangers:
+    """Return a problem if the plan disables members of a directory group who were never recorded as directory users."""
+    altered = {change.role.name for change in select(plan.changes, AlterRole)}
+    unlisted = policy.unrecorded_users & altered
+    if not unlisted:
         return []
-    names = join_names(sorted(strangers), most=5)
-    message = f"{names} would lose LOGIN and all groups, because the list of people has no such name"
-    hint = "If these people have left, approve the plan. If not, list them, or take them out of the group first."
+    message = (
+        f"members that are not listed as directory users would lose LOGIN and all memberships: {_join_quoted(unlisted)}"
+    )
+    hint = "If these users have left, approve the plan; otherwise, list them or remove them from the group first."
     return [Problem(message=message, hint=hint, code="unsafe_plan")]
+
+
+def _join_quoted(names: Collection[str]) -> str:
+    return join_names([f'"{name}"' for name in sorted(names)], most=5)

@@ -4,20 +4,20 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Stop a plan that would disarm the admin login, the bootstrap superuser or the last superuser.
+"""Reject plans that would lock out or demote the admin login, the bootstrap superuser or the last superuser.
 
-If the manifest only leaves an attribute out, the run skips that change instead, see ``filters.py``.
+If the manifest merely omits an attribute of such a role, the change is skipped instead (see ``diff/filters.py``).
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from datetime import datetime
 
 from ....access.role_sets import AFTER_SET_ROLE
 from ....catalog.hba_rules import AuthenticationChange
-from ....common.grouping import select
+from ....common.grouping import group_by, select
 from ....common.privileges import BOOTSTRAP_OID
 from ....common.problems import Problem
 from ....common.timestamps import is_past
@@ -27,186 +27,210 @@ from ...projection.access import PlannedAccess
 
 CODE = "self_protection"
 
-#: What a protected role keeps, in the order in which messages name it.
-ARMS = ("superuser", "login", "createrole")
+#: The attributes that a protected role must keep, in the order in which messages list them.
+_PROTECTED_ATTRIBUTES = ("superuser", "login", "createrole")
 
-_WORDS: Mapping[str, str] = {
-    **{name: f"lose {name.upper()}" for name in ARMS},
+#: How a message describes a harmful change to each attribute.
+_EFFECTS: Mapping[str, str] = {
+    "superuser": "lose SUPERUSER",
+    "login": "lose LOGIN",
+    "createrole": "lose CREATEROLE",
     "valid_until": "be expired",
     "connection_limit": "have a connection limit of 0",
 }
 
-#: PostgreSQL's units of time.
+#: The units of idle_session_timeout in seconds. Without a unit, the value is in milliseconds.
 _SECONDS: Mapping[str, float] = {"us": 1e-6, "": 1e-3, "ms": 1e-3, "min": 60, "h": 3600, "d": 86400}
 
-_LAST = "without whom no superuser could log in any more"
+_DURATION = re.compile(r"\s*(\d+\.?\d*|\.\d+)\s*([a-z]*)\s*")
+
+_ADMIN_LOGIN = "which this run logs in as"
+_LAST_SUPERUSER = "without which no superuser could log in"
 
 
 def check_protected_roles(
     changes: Iterable[Change],
-    withheld: Iterable[SkippedChange],
+    skipped: Iterable[SkippedChange],
     before: Snapshot,
     after: Snapshot,
     drops: Sequence[DropRole] = (),
 ) -> list[Problem]:
-    """Return a problem for each role that would be disarmed.
+    """Return a problem for each protected role that the plan would lock out or demote.
 
-    ``changes``: those that remain after the filters. ``withheld``: those that do not, because a manifest that disarms
-    the bootstrap superuser by name is refused, too. ``after``: the state with the changes. ``drops``: the roles to
-    drop.
+    Args:
+        changes: The role changes that remain after the filters.
+        skipped: The changes that the filters removed. Explicitly demoting the bootstrap superuser is an error anyway.
+        before: The state before the plan.
+        after: The state with ``changes`` applied.
+        drops: The roles that the plan drops.
     """
-    altered = select(changes, AlterRole)
-    altered += [
-        item.change for item in withheld if isinstance(item.change, AlterRole) and item.change.role.oid == BOOTSTRAP_OID
-    ]
-    problems: list[Problem] = []
-    told: set[int] = set()
-    for change in altered:
-        lost = _by_name(change, before, after)
-        if lost:
-            hint = "Leave that out of the manifest; another superuser can still do it by hand."
-            problems.append(_problem(change, lost, _who(change.role.oid, before), hint))
-            told.add(change.role.oid)
-    able = _able(before)
+    alterations = select(changes, AlterRole)
+    for item in skipped:
+        if isinstance(item.change, AlterRole) and item.change.role.oid == BOOTSTRAP_OID:
+            alterations.append(item.change)
+
+    problems = []
+    reported = set()
+    for change in alterations:
+        harmed = _list_explicit_harm(change, before, after)
+        if harmed:
+            hint = "Remove that from the manifest; if it is intended, have another superuser do it manually."
+            problems.append(_report_alteration(change, harmed, _describe_protection(change.role.oid, before), hint))
+            reported.add(change.role.oid)
+
+    superusers = _find_usable_superusers(before)
     dropped = {change.role.oid for change in drops}
-    if not able or _able(after) - dropped:
-        return problems
-    problems += [
-        Problem(
-            path=change.source,
-            role=change.role.name,
-            object=f"role {change.role.name}",
-            message=f"role {change.role.name} is to be dropped, {_LAST}",
-            hint="Give another superuser LOGIN first.",
-            code=CODE,
-        )
-        for change in drops
-        # These are never dropped, and another problem says so.
-        if change.role.oid in able - told - {BOOTSTRAP_OID, *before.running_as}
-    ]
-    last: dict[int, tuple[AlterRole, list[str]]] = {}
-    for change in altered:
-        if change.role.oid in able - told:
-            # What the manifest names and what it leaves out are two changes.
-            last.setdefault(change.role.oid, (change, []))[1].extend(_lost(change, before.server.clock))
-    who = _LAST
-    hint = "Declare it with superuser: true and login: true."
-    return problems + [_problem(change, lost, who, hint) for change, lost in last.values() if lost]
-
-
-def find_unusable_settings(changes: Iterable[Change], state: Snapshot) -> list[Problem]:
-    """Return a problem for each setting with which the server could refuse the next login of this run, or end it at
-    once.
-    """
-    return [
-        Problem(
-            path=change.source,
-            role=change.role.name,
-            object=f"role {change.role.name}",
-            message=f"{change.name} = {', '.join(change.value)} could keep role {change.role.name}, which this run "
-            "logs in as, from logging in again",
-            hint=f"Leave {change.name} out for this role; another superuser can still set it by hand.",
-            code=CODE,
-        )
-        for change in changes
-        if isinstance(change, SetConfig) and change.value and change.role.oid == state.server.session_user
-        if change.name.lower().endswith("_preload_libraries") or _ends_at_once(change.name, change.value[0])
-    ]
-
-
-def _ends_at_once(name: str, value: str) -> bool:
-    """Return whether a session would have less than a second for its first statement. Then it could not change its
-    timeouts.
-
-    Without a unit the value is in milliseconds.
-    """
-    if name.lower() != "idle_session_timeout":
-        return False
-    found = re.fullmatch(r"\s*(\d+\.?\d*|\.\d+)\s*([a-z]*)\s*", value)
-    return found is not None and 0 < float(found[1]) * _SECONDS.get(found[2], 1) < 1
-
-
-def _by_name(change: AlterRole, before: Snapshot, after: Snapshot) -> list[str]:
-    """Return what the manifest takes by name from the admin login or the bootstrap superuser."""
-    oid = change.role.oid
-    if oid != BOOTSTRAP_OID and oid not in before.running_as:
-        return []
-    lost = [name for name in ARMS if change.attributes.get(name) is False and name not in change.omitted]
-    if oid == before.server.session_user and not change.external:
-        if is_past(change.attributes.get("valid_until"), before.server.clock):
-            lost.append("valid_until")
-        # A superuser's connections are not limited.
-        if change.attributes.get("connection_limit") == 0 and not after.roles[oid].superuser:
-            lost.append("connection_limit")
-    return lost
-
-
-def _lost(change: AlterRole, clock: datetime) -> list[str]:
-    """Return what makes a superuser useless: lost attributes, and an expiry in the past."""
-    lost = [name for name in ("superuser", "login") if change.attributes.get(name) is False]
-    return lost + (["valid_until"] if is_past(change.attributes.get("valid_until"), clock) else [])
-
-
-def _able(state: Snapshot) -> Set[int]:
-    """Return the superusers that can log in. The admin login just did, whatever its expiry says."""
-    clock, login = state.server.clock, state.server.session_user
-    return {
-        role.oid
-        for role in state.roles.values()
-        if role.superuser and role.login and (role.oid == login or not is_past(role.valid_until, clock))
-    }
-
-
-def _who(oid: int, state: Snapshot) -> str:
-    if oid == state.server.session_user:
-        return "which this run logs in as"
-    return "which is session_role" if oid in state.running_as else "the superuser that initdb made"
-
-
-def _problem(change: AlterRole, lost: Sequence[str], who: str, hint: str) -> Problem:
-    words = " and ".join(_WORDS[name] for name in lost)
-    return Problem(
-        path=change.source,
-        role=change.role.name,
-        object=f"role {change.role.name}",
-        message=f"role {change.role.name}, {who}, would {words}",
-        hint=hint,
-        code=CODE,
-    )
-
-
-def find_lockout(access: PlannedAccess) -> list[Problem]:
-    """Return a problem if the login could no longer connect to this database, or set its session_role."""
-    before, after = access.before, access.after
-    server = before.state.server
-    login, current_user = before.state.ref(server.session_user), before.state.ref(server.current_user)
-    bit = before.roles.bits[login.oid]
-    problems: list[Problem] = []
-    if (
-        after.state.role_oid(current_user.name)
-        and not after.roles.find_becoming(AFTER_SET_ROLE, current_user.oid) & bit
-    ):
-        name = current_user.name
-        problems.append(_locked(login, f"role {name}", f"set session_role {name}", f"Keep its membership in {name}."))
-    if before.find_connecting() & ~after.find_connecting() & bit:
-        hint = "Declare CONNECT on the database for it."
-        problems.append(_locked(login, f"database {server.database}", "connect to this database", hint))
+    remaining_superusers = _find_usable_superusers(after) - dropped
+    if not remaining_superusers:
+        problems += _report_last_superusers(superusers - reported, alterations, drops, before)
     return problems
 
 
-def check_admin_authentication(moved: Mapping[str, AuthenticationChange], state: Snapshot) -> list[Problem]:
-    """Return a problem if pg_hba.conf would treat the login differently. ``moved``: see ``find_authentication_changes``."""
-    login = state.ref(state.server.session_user)
-    if login.name not in moved:
+def _report_last_superusers(
+    superusers: Set[int], alterations: Iterable[AlterRole], drops: Iterable[DropRole], before: Snapshot
+) -> Iterator[Problem]:
+    """Yield a problem for each of these superusers that the plan drops or makes unusable."""
+    for drop in drops:
+        # find_drop_blockers reports the roles that are never dropped.
+        is_never_dropped = drop.role.oid == BOOTSTRAP_OID or drop.role.oid in before.running_as
+        if drop.role.oid in superusers and not is_never_dropped:
+            message = f'role "{drop.role.name}", {_LAST_SUPERUSER}, would be dropped'
+            yield _report(drop, message, "Give another superuser LOGIN first.")
+
+    # A role can have two changes: one for the attributes that the manifest sets, and one for those that it omits.
+    for oid, changes in group_by(alterations, lambda change: change.role.oid).items():
+        if oid not in superusers:
+            continue
+        harmed = []
+        for change in changes:
+            harmed += _list_superuser_harm(change, before.server.clock)
+        if harmed:
+            hint = "Declare it with superuser: true and login: true."
+            yield _report_alteration(changes[0], harmed, _LAST_SUPERUSER, hint)
+
+
+def _list_explicit_harm(change: AlterRole, before: Snapshot, after: Snapshot) -> list[str]:
+    """Return the attributes of the admin login or bootstrap superuser that the manifest explicitly sets harmfully."""
+    oid = change.role.oid
+    if oid != BOOTSTRAP_OID and oid not in before.running_as:
         return []
-    groups = ", ".join(moved[login.name].groups)
-    verb = "become" if moved[login.name].joined else "no longer be"
-    rules = f"the pg_hba.conf rules for members of {groups}"
-    message = f"{login.name}, which this run logs in as, will {verb} subject to {rules}"
-    hint = "Keep its memberships as they are, or run as another login."
-    return [Problem(role=login.name, object=f"role {groups}", message=message, hint=hint, code=CODE)]
+    harmed = []
+    for name in _PROTECTED_ATTRIBUTES:
+        if change.attributes.get(name) is False and name not in change.omitted:
+            harmed.append(name)
+    if oid == before.server.session_user and not change.external:
+        if is_past(change.attributes.get("valid_until"), before.server.clock):
+            harmed.append("valid_until")
+        # Connection limits do not apply to superusers.
+        if change.attributes.get("connection_limit") == 0 and not after.roles[oid].superuser:
+            harmed.append("connection_limit")
+    return harmed
 
 
-def _locked(login: RoleRef, label: str, what: str, hint: str) -> Problem:
-    message = f"after the plan {login.name}, which this run logs in as, could not {what} any more"
+def _list_superuser_harm(change: AlterRole, now: datetime) -> list[str]:
+    """Return the attributes whose new values make a superuser unusable."""
+    harmed = [name for name in ("superuser", "login") if change.attributes.get(name) is False]
+    if is_past(change.attributes.get("valid_until"), now):
+        harmed.append("valid_until")
+    return harmed
+
+
+def _find_usable_superusers(state: Snapshot) -> set[int]:
+    """Return the superusers that can log in. The admin login evidently can, regardless of its VALID UNTIL."""
+    superusers = set()
+    for role in state.roles.values():
+        if not (role.superuser and role.login):
+            continue
+        if role.oid == state.server.session_user or not is_past(role.valid_until, state.server.clock):
+            superusers.add(role.oid)
+    return superusers
+
+
+def _describe_protection(oid: int, state: Snapshot) -> str:
+    if oid == state.server.session_user:
+        return _ADMIN_LOGIN
+    if oid in state.running_as:
+        return "which is the session_role"
+    return "the bootstrap superuser"
+
+
+def _report_alteration(change: AlterRole, harmed: Sequence[str], protection: str, hint: str) -> Problem:
+    effects = " and ".join(_EFFECTS[name] for name in harmed)
+    return _report(change, f'role "{change.role.name}", {protection}, would {effects}', hint)
+
+
+def _report(change: AlterRole | DropRole | SetConfig, message: str, hint: str) -> Problem:
+    name = change.role.name
+    return Problem(path=change.source, role=name, object=f"role {name}", message=message, hint=hint, code=CODE)
+
+
+def check_admin_settings(changes: Iterable[Change], state: Snapshot) -> list[Problem]:
+    """Return a problem for each setting that could make the admin login's next session fail or end immediately."""
+    problems = []
+    for change in select(changes, SetConfig):
+        if not change.value or change.role.oid != state.server.session_user:
+            continue
+        if _can_prevent_login(change.name.lower(), change.value[0]):
+            setting = f"{change.name} = {', '.join(change.value)}"
+            message = f'{setting} could prevent role "{change.role.name}", {_ADMIN_LOGIN}, from logging in again'
+            hint = f"Remove {change.name} from this role; if it is intended, have another superuser set it manually."
+            problems.append(_report(change, message, hint))
+    return problems
+
+
+def _can_prevent_login(name: str, value: str) -> bool:
+    if name.endswith("_preload_libraries"):
+        return True
+    if name != "idle_session_timeout":
+        return False
+    match = _DURATION.fullmatch(value)
+    if match is None:
+        return False
+    # With less than a second, the session might end before its first statement can override the timeout.
+    seconds = float(match[1]) * _SECONDS.get(match[2], 1)
+    return 0 < seconds < 1
+
+
+def find_lockout(access: PlannedAccess) -> list[Problem]:
+    """Return a problem if the admin login could no longer set its ``session_role`` or connect to the database."""
+    before = access.before
+    after = access.after
+    server = before.state.server
+    login = before.state.ref(server.session_user)
+    login_bit = before.roles.bits[login.oid]
+    session_role = before.state.ref(server.current_user)
+
+    problems = []
+    if after.state.role_oid(session_role.name):
+        can_set_role = after.roles.find_becoming(AFTER_SET_ROLE, session_role.oid) & login_bit
+        if not can_set_role:
+            action = f'set session_role "{session_role.name}"'
+            hint = f'Keep its membership in "{session_role.name}".'
+            problems.append(_report_lockout(login, f"role {session_role.name}", action, hint))
+
+    locked_out = before.find_connecting() & ~after.find_connecting()
+    if locked_out & login_bit:
+        action = f'connect to database "{server.database}"'
+        hint = "Declare CONNECT on the database for it."
+        problems.append(_report_lockout(login, f"database {server.database}", action, hint))
+    return problems
+
+
+def _report_lockout(login: RoleRef, label: str, action: str, hint: str) -> Problem:
+    message = f'role "{login.name}", {_ADMIN_LOGIN}, could no longer {action}'
     return Problem(role=login.name, object=label, message=message, hint=hint, code=CODE)
+
+
+def check_admin_authentication(changes: Mapping[str, AuthenticationChange], state: Snapshot) -> list[Problem]:
+    """Return a problem if the admin login is among the logins that pg_hba.conf would treat differently."""
+    login = state.ref(state.server.session_user)
+    change = changes.get(login.name)
+    if change is None:
+        return []
+    groups = ", ".join(change.groups)
+    verb = "become" if change.joined else "no longer be"
+    message = (
+        f'role "{login.name}", {_ADMIN_LOGIN}, would {verb} subject to the pg_hba.conf rules for members of {groups}'
+    )
+    hint = "Keep its memberships unchanged, or run as another login."
+    return [Problem(role=login.name, object=f"role {groups}", message=message, hint=hint, code=CODE)]

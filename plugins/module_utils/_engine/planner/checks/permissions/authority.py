@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Tell what roles can do while the plan runs, and above all the login that runs it."""
+"""Determine what roles, especially the admin login, are allowed to do at a given point in a plan."""
 
 from __future__ import annotations
 
@@ -18,15 +18,20 @@ from ....model.memberships import Memberships
 from ....model.snapshot import RoleRef, Snapshot
 from ...diff.roles.memberships import with_membership_changes
 
-#: Predefined roles that have USAGE on every schema (PostgreSQL documentation, "Predefined Roles").
-USE_EVERY_SCHEMA = {name for name, rights in PREDEFINED_PRIVILEGES.items() if ("USAGE", ("schema",)) in rights}
+#: The predefined roles that have USAGE on every schema (see "Predefined Roles" in the PostgreSQL documentation).
+USE_EVERY_SCHEMA = {name for name, held in PREDEFINED_PRIVILEGES.items() if ("USAGE", ("schema",)) in held}
 
 
 class Authority(Memberships):
-    """What roles can do in a state after some changes: of memberships, and grants of USAGE on schemas.
+    """The role attributes, memberships and schema privileges that determine which statements a role may run.
 
-    ``first`` is the state before the plan. An attribute that the plan gives the admin login does not help it with the
-    same plan.
+    Roles are identified by OID.
+
+    Args:
+        state: The starting point.
+        changes: The changes that have run since. Only membership changes and grants of USAGE on schemas count.
+        first: The state before the plan, if it differs from ``state``.
+        usage: The schema name and the grantee of each earlier grant of USAGE in the plan.
     """
 
     def __init__(
@@ -40,71 +45,79 @@ class Authority(Memberships):
         changes = list(changes)
         super().__init__(with_membership_changes(state, changes))
         self._first = first or state
-        self._usage = usage | {
-            (schema.name, change.grantee.oid)
-            for change in changes
-            if isinstance(change, Grant) and change.target.kind == "schema" and "USAGE" in change.privileges
-            for schema in change.target.objects
-        }
+        self._usage = set(usage)
+        for change in changes:
+            if isinstance(change, Grant) and change.target.kind == "schema" and "USAGE" in change.privileges:
+                for schema in change.target.objects:
+                    self._usage.add((schema.name, change.grantee.oid))
 
-    def after(self, changes: Iterable[Change], state: Snapshot | None = None) -> Authority:
-        """Return the authority after more changes, and with the roles and schemas of another state."""
+    def with_changes(self, changes: Iterable[Change], state: Snapshot | None = None) -> Authority:
+        """Return the authority after further changes, optionally with the roles and schemas of another state."""
         state = replace(state or self._state, memberships=self._state.memberships)
         return Authority(state, changes, first=self._first, usage=self._usage)
 
     def is_superuser(self, role: int) -> bool:
-        """Return whether a role is a superuser, who can do everything."""
-        return self.has(role, "superuser")
+        """Return whether a role is a superuser."""
+        return self.has_attribute(role, "superuser")
 
-    def has(self, role: int, attribute: str) -> bool:
-        """Return whether a role has an attribute. For the admin login only those count that it had before the plan."""
-        states = [self._state, self._first] if role in self._state.running_as else [self._state]
-        return all(role in state.roles and bool(getattr(state.roles[role], attribute)) for state in states)
+    def has_attribute(self, role: int, attribute: str) -> bool:
+        """Return whether a role has an attribute. The admin login cannot rely on one that the same plan sets."""
+        if role in self._state.running_as and not _has_attribute(self._first, role, attribute):
+            return False
+        return _has_attribute(self._state, role, attribute)
 
     def has_privileges_of(self, role: int, other: int) -> bool:
-        """Return whether a role can do what another one can, without SET ROLE."""
+        """Return whether a role has the privileges of another without SET ROLE (has_privs_of_role)."""
         return self.is_superuser(role) or other in self.find_inherited(role)
 
     def can_set_role(self, role: int, other: int) -> bool:
-        """Return whether a session of a role can SET ROLE to another one."""
+        """Return whether a session that logged in as ``role`` can SET ROLE to ``other``."""
         return self.is_superuser(role) or other in self.find_settable(role)
 
     def can_become(self, role: int) -> bool:
-        """Return whether the admin login can SET ROLE to a role. What it has set now does not matter."""
+        """Return whether the admin login can SET ROLE to a role. That depends only on the session user."""
         return self.can_set_role(self._state.server.session_user, role)
 
-    def administers(self, role: int, group: int) -> bool:
-        """Return whether a role has ADMIN OPTION on a group, itself or by any membership, inherited or not."""
+    def has_admin_option(self, role: int, group: int) -> bool:
+        """Return whether a role has ADMIN OPTION on a group, directly or through any membership (is_admin_of_role)."""
         if self.is_superuser(role):
             return True
         server = self._state.server
         if role == group:
-            # In PostgreSQL 14 a session can manage the role that it logged in as.
+            # In PostgreSQL 14, a session can administer the role that it logged in as.
             return server.version < 15 and role == server.session_user == server.current_user
         return any(self.find_admin_rows(member, group) for member in self.find_groups(role))
 
     def can_add_members(self, role: int, group: int) -> bool:
-        """Return whether a role can grant membership in a group that is no superuser."""
-        return self.administers(role, group) or (self._state.server.version < 16 and self.has(role, "createrole"))
+        """Return whether a role can grant membership in a group, provided that the group is not a superuser."""
+        if self.has_admin_option(role, group):
+            return True
+        return self._state.server.version < 16 and self.has_attribute(role, "createrole")
 
     def can_create_schemas(self, role: int) -> bool:
-        """Return whether a role has CREATE on the connected database, before the plan's grants."""
-        acting = (*self.find_inherited(role), PUBLIC_OID)
-        return self.is_superuser(role) or any("CREATE" in self._state.database.acl.of(other) for other in acting)
+        """Return whether a role has CREATE on the connected database, ignoring the plan's grants."""
+        if self.is_superuser(role):
+            return True
+        acl = self._state.database.acl
+        return any("CREATE" in acl.of(grantee) for grantee in (*self.find_inherited(role), PUBLIC_OID))
 
     def can_use_schema(self, role: int, name: str | None) -> bool:
-        """Return whether a role has USAGE on a schema, which it needs to name the objects there."""
-        schema = self._state.schema_named(name) if name is not None else None
+        """Return whether a role has USAGE on a schema, which it needs to name the objects in that schema."""
+        if name is None:
+            return True
+        schema = self._state.schema_named(name)
         if schema is None or self.is_superuser(role):
             return True
-        acting = (*self.find_inherited(role), PUBLIC_OID)
-        if not USE_EVERY_SCHEMA.isdisjoint(self._state.ref(other).name for other in acting):
-            return True
-        # An owner can have revoked its own.
-        return any("USAGE" in schema.acl.of(other) or (name, other) in self._usage for other in acting)
+        # Ownership is not enough, because an owner can revoke its own USAGE.
+        for grantee in (*self.find_inherited(role), PUBLIC_OID):
+            if self._state.ref(grantee).name in USE_EVERY_SCHEMA:
+                return True
+            if "USAGE" in schema.acl.of(grantee) or (name, grantee) in self._usage:
+                return True
+        return False
 
-    def lend_usage(self, role: RoleRef, name: str) -> TransientUsage | None:
-        """Return how the admin login lets a role use a schema for a moment, or None if it cannot."""
+    def plan_transient_usage(self, role: RoleRef, name: str) -> TransientUsage | None:
+        """Return the change that grants a role USAGE on a schema for a few statements, or None if that is denied."""
         schema = self._state.schema_named(name)
         if schema is None:
             return None
@@ -113,3 +126,7 @@ class Authority(Memberships):
         if self.can_become(schema.owner):
             return TransientUsage(role, name, self._state.ref(schema.owner))
         return None
+
+
+def _has_attribute(state: Snapshot, role: int, attribute: str) -> bool:
+    return role in state.roles and bool(getattr(state.roles[role], attribute))

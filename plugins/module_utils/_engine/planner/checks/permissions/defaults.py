@@ -4,9 +4,9 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Decide whether the admin login can change an owner's default privileges, itself or as the owner.
+"""Check that the admin login can change default privileges, either directly or after SET ROLE to their owner.
 
-FOR ROLE needs a membership in the owner, which from PostgreSQL 16 on must be an inherited one
+FOR ROLE requires membership in the owner. In PostgreSQL 16 and later, that membership must be inherited
 (ExecAlterDefaultPrivilegesStmt in aclchk.c).
 """
 
@@ -23,42 +23,50 @@ from . import hints
 from .authority import Authority
 
 
-class Authorized(NamedTuple):
-    """The changes, each with the role in whose name it runs; a problem for each owner out of reach; and the owners out
-    of reach whose changes are left out.
+class AuthorizedDefaults(NamedTuple):
+    """The result of ``authorize_defaults``.
+
+    Attributes:
+        changes: The changes, with ``run_as`` set where necessary.
+        problems: One problem for each owner whose required changes the admin login cannot make.
+        skipped_owners: The owners whose optional changes were omitted for the same reason.
     """
 
     changes: list[Change]
     problems: list[Problem]
-    left_out: list[RoleRef]
+    skipped_owners: list[RoleRef]
 
 
-def authorize_defaults(changes: Sequence[Change], state: Snapshot, authority: Authority) -> Authorized:
-    """Find out whether the admin login may change the default privileges that a plan changes."""
-    current_user = state.ref(state.server.current_user)
-    result: list[Change] = []
+def authorize_defaults(changes: Sequence[Change], state: Snapshot, authority: Authority) -> AuthorizedDefaults:
+    """Choose the role that runs each change of default privileges. Other changes pass through unmodified."""
+    authorized: list[Change] = []
     problems: dict[RoleRef, Problem] = {}
-    left_out: dict[RoleRef, None] = {}
+    skipped_owners: dict[RoleRef, None] = {}
     for change in changes:
-        if isinstance(change, (GrantDefault, RevokeDefault)):
-            owner = change.owner
-            if state.server.version >= 16:
-                direct = authority.has_privileges_of(current_user.oid, owner.oid)
-            else:
-                direct = authority.can_set_role(current_user.oid, owner.oid)
-            if not direct:
-                if authority.can_become(owner.oid):
-                    change = replace(change, run_as=owner)
-                elif change.optional:
-                    left_out[owner] = None
-                    continue
-                elif owner not in problems:
-                    problems[owner] = hints.problem(
-                        owner,
-                        f"default privileges of {owner.name}",
-                        f"{current_user.name} may not change default privileges of {owner.name}, "
-                        "whose privileges it does not have",
-                        hints.membership(current_user, owner, "inherit", state, authority),
-                    )
-        result.append(change)
-    return Authorized(result, list(problems.values()), list(left_out))
+        if not isinstance(change, (GrantDefault, RevokeDefault)) or _can_alter_for(change.owner, state, authority):
+            authorized.append(change)
+        elif authority.can_become(change.owner.oid):
+            authorized.append(replace(change, run_as=change.owner))
+        elif change.optional:
+            skipped_owners[change.owner] = None
+        else:
+            authorized.append(change)
+            if change.owner not in problems:
+                problems[change.owner] = _report_denied(change.owner, state, authority)
+    return AuthorizedDefaults(authorized, list(problems.values()), list(skipped_owners))
+
+
+def _can_alter_for(owner: RoleRef, state: Snapshot, authority: Authority) -> bool:
+    if state.server.version >= 16:
+        return authority.has_privileges_of(state.server.current_user, owner.oid)
+    return authority.can_set_role(state.server.current_user, owner.oid)
+
+
+def _report_denied(owner: RoleRef, state: Snapshot, authority: Authority) -> Problem:
+    admin = state.ref(state.server.current_user)
+    message = (
+        f'role "{admin.name}" cannot change default privileges of role "{owner.name}" '
+        "without the privileges of that role"
+    )
+    hint = hints.suggest_membership(admin, owner, "inherit", state, authority)
+    return hints.report_denied(owner, f"default privileges of {owner.name}", message, hint)

@@ -24,18 +24,26 @@ from .privileges import authorize_privileges
 
 
 def check_expiry_permissions(decision: Decision) -> Decision:
-    """Return the decision with a problem for each scheduled revoke that would fail, and a warning about sessions."""
+    """Return the decision with a problem for each scheduled revoke that would fail.
+
+    A warning is added if the admin login cannot terminate the sessions of a login whose access expires.
+    """
     plan = decision.plan
     if not select(plan.state_changes, SetExpiry) and not plan.scheduled_revokes:
         return decision
     state = with_membership_changes(decision.after, plan.changes)
     authority = Authority(state)
-    members = list(dict.fromkeys(select(plan.scheduled_revokes, RemoveMember)))
-    privileges = [replace(change, run_as=None) for change in select(plan.scheduled_revokes, Revoke)]
-    refused = [*authorize_members(members, state, authority)[1], *authorize_privileges(privileges, state, authority)[1]]
-    problems = [replace(problem, message=f"the expiry could not be enforced: {problem.message}") for problem in refused]
-    plan = replace(plan, warnings=(*plan.warnings, *_warn_about_sessions(plan, state, authority)))
-    return replace(decision, plan=plan, problems=(*decision.problems, *problems))
+
+    removals = list(dict.fromkeys(select(plan.scheduled_revokes, RemoveMember)))
+    membership_problems = authorize_members(removals, state, authority).problems
+    revokes = [replace(change, run_as=None) for change in select(plan.scheduled_revokes, Revoke)]
+    _changes, privilege_problems = authorize_privileges(revokes, state, authority)
+
+    problems = list(decision.problems)
+    for problem in membership_problems + privilege_problems:
+        problems.append(replace(problem, message=f"the expiry could not be enforced: {problem.message}"))
+    warnings = (*plan.warnings, *_warn_about_sessions(plan, state, authority))
+    return replace(decision, plan=replace(plan, warnings=warnings), problems=tuple(problems))
 
 
 def _warn_about_sessions(plan: Plan, state: Snapshot, authority: Authority) -> list[str]:
@@ -43,6 +51,7 @@ def _warn_about_sessions(plan: Plan, state: Snapshot, authority: Authority) -> l
     signal_backend = state.role_oid("pg_signal_backend")
     if signal_backend is None or authority.has_privileges_of(admin.oid, signal_backend):
         return []
+
     logins = set()
     for change in select(plan.state_changes, SetExpiry):
         oid = state.role_oid(change.subject.role)

@@ -4,17 +4,17 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Revoke what another role than the owner granted, and keep what depends on it.
+"""Revoke privileges that were granted by a role other than the owner, and preserve those that depend on them.
 
-An example: o owns table t and granted SELECT to a with grant option, and a granted it to b. Only b is to keep it.
-PostgreSQL refuses to revoke it from a ("dependent privileges exist"), and what a granted can only be revoked as a. So
-the plan is::
+For example, o owns table t and has granted SELECT to a with grant option, and a has granted it to b. Only b is to keep
+it. PostgreSQL refuses to revoke it from a ("dependent privileges exist"), and only a can revoke its own grant. The plan
+is therefore::
 
-    GRANT SELECT ON t TO b           as o, so that b never goes without
+    GRANT SELECT ON t TO b           as o, so that b never loses access
     REVOKE SELECT ON t FROM b        as a, which still has the grant option
     REVOKE SELECT ON t FROM a        as o
 
-If the login cannot become a, the owner uses CASCADE, and grants again what has to stay::
+If the admin login cannot SET ROLE to a, the owner uses CASCADE and then restores the privileges that must remain::
 
     REVOKE GRANT OPTION FOR SELECT ON t FROM a CASCADE
     GRANT SELECT ON t TO b
@@ -36,48 +36,63 @@ from ...diff.privileges.acl_changes import apply_change, list_entries, make_gran
 from ...diff.privileges.columns import TableRevokes
 from ...diff.privileges.objects import Bucket
 from .authority import Authority
-from .hints import membership
+from .hints import suggest_membership
 from .privileges import describe_target
 
 
-def settle(
+def resolve_grant_chains(
     changes: Sequence[Change], buckets: Sequence[Bucket], state: Snapshot, authority: Authority
 ) -> tuple[list[Change], list[Problem]]:
-    """Return the changes so that they also work on what other roles than the owner granted.
+    """Extend privilege changes so that they work on objects with grantors other than the owner.
 
-    Also return a problem for each entry that cannot be revoked, or that its grantee must not lose. ``buckets``: the
-    objects with such entries. Changes of other objects stay as they are.
+    Args:
+        changes: The planned changes. Those on other objects pass through unmodified.
+        buckets: The objects that have such grantors.
+        state: The state with the plan's roles and schemas.
+        authority: The authority in effect when the changes run.
+
+    Returns:
+        The changes, and a problem for each privilege that cannot be revoked or that its grantee must not lose.
     """
     if not buckets:
         return list(changes), []
-    result: list[Change] = []
+    resolved: list[Change] = []
     by_bucket: dict[object, list[Grant | Revoke]] = defaultdict(list)
     for change in changes:
         if isinstance(change, (Grant, Revoke)):
-            by_bucket[_key(change.target)].append(change)
+            by_bucket[_get_bucket_key(change.target)].append(change)
         else:
-            result.append(change)
+            resolved.append(change)
+
     problems: list[Problem] = []
     acls = AclLookup(state)
-    # Tables first: what is revoked there goes from their columns too.
+    # Tables come first, because a REVOKE on a table also affects its columns.
     for on_columns in (False, True):
-        table_revokes = TableRevokes([*changes, *result])
+        table_revokes = TableRevokes([*changes, *resolved])
         for bucket in buckets:
-            if bool(bucket.target.columns) is on_columns:
-                found = by_bucket.pop(_key(bucket.target), [])
-                settlement = _Settlement(bucket, found, table_revokes, acls, state, authority)
-                result.extend(settlement.changes())
-                problems.extend(settlement.problems)
-    return [*result, *(change for found in by_bucket.values() for change in found)], problems
+            if bool(bucket.target.columns) != on_columns:
+                continue
+            bucket_changes = by_bucket.pop(_get_bucket_key(bucket.target), [])
+            resolver = _ChainResolver(bucket, bucket_changes, table_revokes, acls, state, authority)
+            resolved += resolver.resolve()
+            problems += resolver.problems
+
+    for unaffected in by_bucket.values():
+        resolved += unaffected
+    return resolved, problems
 
 
-def _key(target: Target) -> object:
-    """Return what identifies a bucket: no object is in two of them."""
+def _get_bucket_key(target: Target) -> object:
+    """Identify a bucket by its first object, since no object is in two buckets."""
     return target.kind, target.columns, target.objects[0].oid
 
 
-class _Settlement:
-    """Finds what it takes to change the entries of one bucket, as the example above shows it."""
+class _ChainResolver:
+    """Resolves the grant chains of one bucket, as described in the module's docstring.
+
+    Attributes:
+        problems: The problems that ``resolve`` has found.
+    """
 
     def __init__(
         self,
@@ -97,200 +112,245 @@ class _Settlement:
         self._target = bucket.target
         self._owner = bucket.group.owner
         self._entries = bucket.group.acl.entries
-        #: On columns: what roles can grant with a grant option on the table, before the plan and after it.
-        self._by_table = self._find_table_options(TableRevokes(()))
-        self._by_table_after = self._find_table_options(table_revokes)
-        #: On columns: the entries that a REVOKE on the table removes. Those that stay are granted again afterwards.
-        tables = [item.oid for item in self._target.objects] if self._target.columns else []
-        self._with_table = {e for e, option in self._entries.items() if table_revokes.reach(e, option, tables)}
-        self._options = acl.find_grant_options(self._entries) | self._by_table
-        #: The entries as the plan leaves them, first by its changes alone.
-        self._planned = acl.remove_entries(self._entries, self._with_table)
-        for change in sorted(changes, key=lambda change: isinstance(change, Grant)):
+
+        # These concern only buckets of columns, and are otherwise empty.
+        self._tables: list[int] = []
+        if self._target.columns:
+            self._tables = [item.oid for item in self._target.objects]
+        self._table_options_before = self._find_table_options(TableRevokes(()))
+        self._table_options_after = self._find_table_options(table_revokes)
+        self._revoked_with_table = set()
+        for entry, grantable in self._entries.items():
+            if table_revokes.reach(entry, grantable, self._tables):
+                self._revoked_with_table.add(entry)
+
+        self._options_before = acl.find_grant_options(self._entries) | self._table_options_before
+        # The ACL after the plan. At first, it reflects only the original changes.
+        self._planned = acl.remove_entries(self._entries, self._revoked_with_table)
+        revokes_first = sorted(changes, key=lambda change: isinstance(change, Grant))
+        for change in revokes_first:
             apply_change(self._planned, change)
 
     def _find_table_options(self, revokes: TableRevokes) -> set[GrantOption]:
-        """Return the grant options that roles have on all tables of a column after these revokes."""
-        options: list[set[GrantOption]] = []
-        for item in self._target.objects if self._target.columns else ():
-            entries = self._acls.of(self._target.kind, item.oid).entries
-            revoked = {entry for entry in entries if revokes.reach(entry, True, [item.oid])}
-            options.append(acl.find_grant_options(acl.remove_entries(entries, revoked)))
-        return set.intersection(*options) if options else set()
+        """Return the grant options that remain on every table of the bucket's columns after these revokes."""
+        options_by_table = []
+        for table in self._tables:
+            entries = self._acls.of(self._target.kind, table).entries
+            revoked = {entry for entry in entries if revokes.reach(entry, True, [table])}
+            options_by_table.append(acl.find_grant_options(acl.remove_entries(entries, revoked)))
+        if not options_by_table:
+            return set()
+        return set.intersection(*options_by_table)
 
-    def changes(self) -> list[Change]:
-        """Return the changes of the bucket with all that they need. Their statements are ordered later."""
+    def resolve(self) -> list[Change]:
+        """Return the bucket's changes, with the additional ones that they require, in no particular order."""
         revoked, regranted = self._replace_dependents()
-        for entry in self._find_hasty(revoked):
+        for entry in self._find_early_dependents(revoked):
             revoked.add(entry)
             acl.grant(regranted, entry._replace(grantor=self._owner), self._entries[entry])
-        depths = acl.measure_depths(self._entries, self._owner, self._by_table)
-        result: list[Change] = []
-        of_others: list[Revoke] = []
-        for change in (
-            *self._changes,
-            *make_grants(self._target, regranted, self._state, compensating=True),
-            *make_revokes(self._target, revoked, self._state, compensating=True),
-        ):
+
+        changes = list(self._changes)
+        changes += make_grants(self._target, regranted, self._state, compensating=True)
+        changes += make_revokes(self._target, revoked, self._state, compensating=True)
+
+        depths = acl.measure_depths(self._entries, self._owner, self._table_options_before)
+        by_owner: list[Change] = []
+        by_grantors: list[Revoke] = []
+        for change in changes:
             if isinstance(change, Revoke) and change.grantor.oid != self._owner:
                 depth = max(depths.get(entry.needs, 0) for entry in list_entries(change))
-                of_others.append(replace(change, depth=depth))
+                by_grantors.append(replace(change, depth=depth))
             else:
-                result.append(change)
-        return [*result, *self._revoke_of_others(of_others)]
-
-    # ---- what depends on a grant option that goes
+                by_owner.append(change)
+        return by_owner + self._revoke_as_grantors(by_grantors)
 
     def _replace_dependents(self) -> tuple[set[Entry], MutableEntries]:
-        """Return the entries that go because their grantor loses the grant option, and what the owner grants instead.
+        """Find the entries whose grantor loses the grant option.
 
-        An entry that goes may itself be what others depend on, so this repeats until none is left.
+        Other entries can depend on these in turn, so the search repeats until it finds no more.
+
+        Returns:
+            The entries to revoke, and those that the owner grants in their place.
         """
         revoked: set[Entry] = set()
         regranted: MutableEntries = {}
-        on_column = acl.find_grant_options(self._entries)
-        while True:
-            left = acl.find_grant_options(self._planned)
-            # A role that loses its option on the column itself cannot use the one on the table in its place.
-            left |= self._by_table_after - (on_column - left)
-            lost = self._options - left
-            dependents = [e for e in sorted(self._planned) if e.grantor != self._owner and e.needs in lost]
-            if not dependents:
-                return revoked, regranted
+        while dependents := self._find_dependents():
             revoked.update(dependents)
-            options = {entry: self._planned.pop(entry) for entry in dependents}
-            held = acl.merge_grantors(self._owner, self._planned)
-            for entry, option in options.items():
-                by_owner = entry._replace(grantor=self._owner)
-                if not acl.find_missing({by_owner: option}, held):
-                    continue  # the grantee has it from another role as well
-                if self._is_decided(entry):
-                    for entries in (held, self._planned, regranted):
-                        acl.grant(entries, by_owner, option)
+            self._planned = acl.remove_entries(self._planned, dependents)
+            remaining = acl.merge_grantors(self._owner, self._planned)
+            for entry, grantable in dependents.items():
+                replacement = entry._replace(grantor=self._owner)
+                if not acl.find_missing({replacement: grantable}, remaining):
+                    continue  # The grantee also has the privilege from another grantor.
+                if self._is_managed(entry):
+                    for entries in (remaining, self._planned, regranted):
+                        acl.grant(entries, replacement, grantable)
                 else:
-                    self.problems.append(self._report_undecided(entry))
+                    self.problems.append(self._report_unmanaged(entry))
+        return revoked, regranted
 
-    def _is_decided(self, entry: Entry) -> bool:
-        """Return whether the manifest decides about an entry. What it does not revoke is kept then."""
+    def _find_dependents(self) -> Entries:
+        """Return the planned entries whose grantor no longer has the grant option, in sorted order."""
+        kept_options = acl.find_grant_options(self._planned)
+        # A role that loses its grant option on a column cannot fall back on the one it has on the table.
+        revoked_options = acl.find_grant_options(self._entries) - kept_options
+        kept_options |= self._table_options_after - revoked_options
+        lost_options = self._options_before - kept_options
+
+        dependents = {}
+        for entry, grantable in sorted(self._planned.items()):
+            if entry.grantor != self._owner and entry.needs in lost_options:
+                dependents[entry] = grantable
+        return dependents
+
+    def _is_managed(self, entry: Entry) -> bool:
+        """Return whether the manifest covers an entry, in which case it must remain unless the plan revokes it."""
+        if self._bucket.managed:
+            return True
         wanted = self._bucket.wanted.get(entry.grantee)
-        return self._bucket.managed or (wanted is not None and entry.privilege in wanted.given | wanted.needed)
+        return wanted is not None and entry.privilege in wanted.given | wanted.needed
 
-    def _find_hasty(self, revoked: Set[Entry]) -> list[Entry]:
-        """Return entries that cannot wait for the REVOKE on the table: their grantor loses the column before it."""
-        by_plan = {e for change in self._changes if isinstance(change, Revoke) for e in list_entries(change)}
-        losers = {entry.gives for entry in by_plan}
-        return [entry for entry in self._with_table - by_plan - revoked if entry.needs in losers]
+    def _find_early_dependents(self, revoked: Set[Entry]) -> list[Entry]:
+        """Return the column entries that cannot wait for the REVOKE on the table.
 
-    # ---- in whose name entries are revoked
+        Their grantor loses its privilege on the column before that statement runs.
+        """
+        revoked_by_plan: set[Entry] = set()
+        for change in self._changes:
+            if isinstance(change, Revoke):
+                revoked_by_plan.update(list_entries(change))
+        lost_options = {entry.gives for entry in revoked_by_plan}
+        waiting = self._revoked_with_table - revoked_by_plan - revoked
+        return [entry for entry in waiting if entry.needs in lost_options]
 
-    def _revoke_of_others(self, revokes: Sequence[Revoke]) -> list[Change]:
-        """Revoke in the grantor's name, or by CASCADE if the login cannot become the grantor."""
-        reachable: list[Revoke] = []
+    def _revoke_as_grantors(self, revokes: Sequence[Revoke]) -> list[Change]:
+        """Run each revoke as its grantor or, if the admin login cannot do that, through the owner's CASCADE."""
+        feasible: list[Revoke] = []
         cascading: set[GrantOption] = set()
         for change in revokes:
-            options: set[GrantOption] = set()
-            if not self._can_become_grantor(change):
-                for entry in list_entries(change):
-                    options |= acl.find_options_above(self._entries, entry.needs, self._owner)
-            obstacle = self._find_obstacle(options)
-            if obstacle is None:
+            options = self._find_options_to_cascade(change)
+            blocker = self._find_cascade_blocker(options)
+            if blocker is None:
                 cascading |= options
-                reachable.append(change)
+                feasible.append(change)
             else:
-                why = f"{obstacle} can still grant it, as a superuser or through another role"
-                hint = f"Remove the superuser attribute or the membership of {obstacle} for this run."
-                self.problems.append(_report_out_of_reach(change, why, hint))
-        by_owner, left = self._cascade(cascading)
-        result: list[Change] = []
-        for change in reachable:
-            entries = [entry for entry in list_entries(change) if entry.needs in cascading]
-            covered = frozenset(entry.privilege for entry in entries)
-            rest = change.privileges - covered
-            if any(entry in left for entry in entries):
-                # In each grantor's name it works: what the owner granted still holds the others up.
-                login = self._state.ref(self._state.server.session_user)
-                hint = membership(login, change.grantor, "set", self._state, self._authority)
-                why = "the roles that granted it have their grant option from each other"
-                self.problems.append(_report_out_of_reach(change, why, hint))
+                reason = f'role "{blocker}" can still grant it, as a superuser or through another role'
+                hint = f'Remove SUPERUSER or that membership from "{blocker}" for this run.'
+                self.problems.append(_report_irrevocable(change, reason, hint))
+
+        owner_changes, after_cascade = self._cascade(cascading)
+        changes: list[Change] = []
+        for change in feasible:
+            cascaded = [entry for entry in list_entries(change) if entry.needs in cascading]
+            if any(entry in after_cascade for entry in cascaded):
+                self.problems.append(self._report_circular(change))
                 continue
+            covered = frozenset(entry.privilege for entry in cascaded)
+            uncovered = change.privileges - covered
             if covered:
-                result.append(replace(change, privileges=covered, covered=True))
-            if rest:
-                result.append(replace(change, privileges=rest, run_as=change.grantor))
-        return [*result, *by_owner]
+                changes.append(replace(change, privileges=covered, covered=True))
+            if uncovered:
+                changes.append(replace(change, privileges=uncovered, run_as=change.grantor))
+        return changes + owner_changes
 
-    def _can_become_grantor(self, change: Revoke) -> bool:
-        """Return whether the login can act as the grantor, which still has the grant option."""
+    def _find_options_to_cascade(self, change: Revoke) -> set[GrantOption]:
+        """Return the grant options that the owner must revoke in place of this change, if any."""
+        options: set[GrantOption] = set()
+        if not self._can_run_as_grantor(change):
+            for entry in list_entries(change):
+                options |= acl.find_options_above(self._entries, entry.needs, self._owner)
+        return options
+
+    def _can_run_as_grantor(self, change: Revoke) -> bool:
         grantor = change.grantor.oid
-        if grantor not in self._state.roles or self._authority.is_superuser(grantor):
-            return False  # a superuser's REVOKE acts as the owner
-        return self._authority.can_become(grantor) and all(e.needs in self._options for e in list_entries(change))
+        if grantor not in self._state.roles:
+            return False
+        if self._authority.is_superuser(grantor):
+            return False  # A superuser's REVOKE acts as the owner.
+        if not self._authority.can_become(grantor):
+            return False
+        return all(entry.needs in self._options_before for entry in list_entries(change))
 
-    def _find_obstacle(self, options: Iterable[GrantOption]) -> str | None:
-        """Return a role that can grant the privilege even without its grant option, where CASCADE stops."""
-        for option in sorted(options):
-            others = acl.remove_grantee(self._entries, option[0])
-            if option[0] not in self._state.roles or acl.can_grant(
-                others, option, self._owner, self._authority.has_privileges_of
+    def _find_cascade_blocker(self, options: Iterable[GrantOption]) -> str | None:
+        """Return a role at which CASCADE stops, because it is gone or can grant the privilege without its own entry."""
+        for role, privilege in sorted(options):
+            other_entries = acl.remove_grantee(self._entries, role)
+            is_dropped = role not in self._state.roles
+            if is_dropped or acl.can_grant(
+                other_entries, (role, privilege), self._owner, self._authority.has_privileges_of
             ):
-                return self._state.ref(option[0]).name
+                return self._state.ref(role).name
         return None
 
     def _cascade(self, options: Set[GrantOption]) -> tuple[list[Change], Entries]:
-        """Let the owner revoke these grant options with all that depends on them, and grant again what has to stay.
+        """Revoke grant options as the owner with CASCADE, and then restore the privileges that must remain.
 
-        Return the changes for that, and the entries that CASCADE leaves.
+        Returns:
+            The changes, and the ACL as CASCADE leaves it.
         """
         entries = dict(self._entries)
-        for entry, option in self._planned.items():
+        for entry, grantable in self._planned.items():
             if entry.grantor == self._owner:
-                acl.grant(entries, entry, option)
-        by_owner = [Entry(role, privilege, self._owner) for role, privilege in options]
-        # CASCADE has to start from a grant option, so a role that has none at all is lent one.
-        held = acl.find_grant_options(entries)
-        lent = {entry: True for entry in by_owner if entry.gives not in held}
-        returned = [entry for entry in lent if entry not in entries]
-        entries.update(lent)
-        revoked = [entry for entry in by_owner if entries.get(entry)]
+                acl.grant(entries, entry, grantable)
+
+        # CASCADE has to start from a grant option, so a role that has none is granted one first.
+        starting_points = [Entry(role, privilege, self._owner) for role, privilege in options]
+        held_options = acl.find_grant_options(entries)
+        transient = {entry: True for entry in starting_points if entry.gives not in held_options}
+        added = [entry for entry in transient if entry not in entries]
+        entries.update(transient)
+
+        revoked = [entry for entry in starting_points if entries.get(entry)]
         for entry in revoked:
             acl.revoke(entries, entry, option_only=True)
         for entry in revoked:
             acl.cascade(entries, entry.gives, self._owner, self._authority.has_privileges_of)
-        left = {entry: option for entry, option in entries.items() if entry in self._planned}
-        again = acl.find_missing(acl.merge_grantors(self._owner, self._planned), acl.merge_grantors(self._owner, left))
-        target, state = self._target, self._state
-        # After what runs in the name of grantors further down, before the owner's own.
-        flags = {"option_only": True, "depth": 1, "cascade": True, "compensating": True}
-        changes: list[Change] = [
-            *make_grants(target, lent, state, compensating=True, transient=True),
-            *make_revokes(target, revoked, state, **flags),
-            *make_revokes(target, returned, state, compensating=True),
-            *make_grants(target, again, state, compensating=True, late=True),
-        ]
+
+        target = self._target
+        state = self._state
+        changes: list[Change] = []
+        changes += make_grants(target, transient, state, compensating=True, transient=True)
+        # Depth 1 places these after the revokes of grantors further down the chain, and before the owner's own.
+        changes += make_revokes(target, revoked, state, option_only=True, depth=1, cascade=True, compensating=True)
+        changes += make_revokes(target, added, state, compensating=True)
+        changes += make_grants(target, self._find_collateral_losses(entries), state, compensating=True, late=True)
         return changes, entries
 
-    # ---- problems
+    def _find_collateral_losses(self, after_cascade: Entries) -> Entries:
+        """Return the planned privileges that CASCADE removes, as entries for the owner to grant."""
+        surviving = {}
+        for entry, grantable in after_cascade.items():
+            if entry in self._planned:
+                surviving[entry] = grantable
+        wanted = acl.merge_grantors(self._owner, self._planned)
+        return acl.find_missing(wanted, acl.merge_grantors(self._owner, surviving))
 
-    def _report_undecided(self, entry: Entry) -> Problem:
-        grantee, grantor = self._state.ref(entry.grantee), self._state.ref(entry.grantor).name
+    def _report_circular(self, change: Revoke) -> Problem:
+        # Revoking as each grantor would work, because the owner's grant still supports the others at that point.
+        login = self._state.ref(self._state.server.session_user)
+        hint = suggest_membership(login, change.grantor, "set", self._state, self._authority)
+        return _report_irrevocable(change, "its grantors have their grant options from each other", hint)
+
+    def _report_unmanaged(self, entry: Entry) -> Problem:
+        grantee = self._state.ref(entry.grantee)
+        grantor = self._state.ref(entry.grantor)
         message = (
-            f"{entry.privilege} on {describe_target(self._target)} cannot be revoked from {grantor}, who granted it to "
-            f"{grantee.name}: the manifest does not say whether {grantee.name} keeps it"
+            f'cannot revoke {entry.privilege} on {describe_target(self._target)} from "{grantor.name}", because it '
+            f'has granted that privilege to "{grantee.name}", for which the manifest has no entry'
         )
-        hint = f"Add a grant for {grantee.name}, or one with state: absent."
+        hint = f'Add a grant for "{grantee.name}" to keep the privilege, or one with state: absent to revoke it.'
         return _report_dependent(grantee, self._target, message, hint)
 
 
-def _report_out_of_reach(change: Revoke, why: str, hint: str) -> Problem:
-    privileges, grantee = ", ".join(sorted(change.privileges)), change.grantee
+def _report_irrevocable(change: Revoke, reason: str, hint: str) -> Problem:
+    privileges = ", ".join(sorted(change.privileges))
     message = (
-        f"{privileges} on {describe_target(change.target)}, granted to {grantee.name} by {change.grantor.name}, cannot be "
-        f"revoked: {why}"
+        f'cannot revoke {privileges} on {describe_target(change.target)}, granted to "{change.grantee.name}" by '
+        f'"{change.grantor.name}": {reason}'
     )
-    return _report_dependent(grantee, change.target, message, hint)
+    return _report_dependent(change.grantee, change.target, message, hint)
 
 
 def _report_dependent(grantee: RoleRef, target: Target, message: str, hint: str) -> Problem:
-    return Problem(
-        role=grantee.name, object=describe_target(target), message=message, hint=hint, code="dependent_privileges"
-    )
+    label = describe_target(target)
+    return Problem(role=grantee.name, object=label, message=message, hint=hint, code="dependent_privileges")

@@ -4,117 +4,163 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Check whether the admin login can grant and revoke memberships, each in the state in which its statement will run.
+"""Check that the admin login can grant and revoke memberships, each in the state in which its statement will run.
 
-Before PostgreSQL 16 CREATEROLE is enough for every group that is no superuser. Since then it takes ADMIN OPTION on the
-group, and the privileges of the role in whose name a membership is granted or revoked (check_role_grantor in user.c).
+Before PostgreSQL 16, CREATEROLE suffices for every group that is not a superuser. Later versions require ADMIN OPTION
+on the group, and the privileges of the role that is recorded as the grantor (check_role_grantor in user.c).
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from ....common.grouping import select
 from ....common.problems import Problem
 from ....model.changes import AddMember, Change, RemoveMember
-from ....model.snapshot import Snapshot
+from ....model.snapshot import RoleRef, Snapshot
 from ...sql.memberships import sort_into_phases
 from . import hints
 from .authority import Authority
 
 
-def authorize_members(
-    changes: Sequence[Change], state: Snapshot, authority: Authority
-) -> tuple[list[Change], list[Problem], Authority]:
-    """Return the changes in an order in which the admin login can make them, and a problem for each that it cannot.
+class AuthorizedMemberships(NamedTuple):
+    """The result of ``authorize_members``.
 
-    The authority are those once all members are added, before the late removals.
+    Attributes:
+        changes: The changes, in an order in which the admin login can make them.
+        problems: One problem for each change that it cannot make.
+        authority: The authority after all grants, but before the late revokes.
     """
-    additions = select(changes, AddMember)
-    removals = select(changes, RemoveMember)
-    ahead, early, others, late = sort_into_phases(additions, removals)
+
+    changes: list[Change]
+    problems: list[Problem]
+    authority: Authority
+
+
+def authorize_members(changes: Sequence[Change], state: Snapshot, authority: Authority) -> AuthorizedMemberships:
+    """Order membership changes so that the admin login can make them, and report those that it cannot make."""
+    phases = sort_into_phases(select(changes, AddMember), select(changes, RemoveMember))
     if authority.is_superuser(state.server.current_user):
-        return list(changes), [], authority.after([*ahead, *early, *others])
-    ahead, problems, authority = _add(ahead, state, authority)
-    early_problems, authority = _remove(early, state, authority)
-    others, other_problems, authority = _add(others, state, authority)
-    late_problems, _after = _remove(late, state, authority)
-    problems += [*early_problems, *other_problems, *late_problems]
-    return [*ahead, *early, *others, *late], problems, authority
+        authority = authority.with_changes([*phases.regrants, *phases.early_revokes, *phases.grants])
+        return AuthorizedMemberships(list(changes), [], authority)
 
+    regrants = _authorize_grants(phases.regrants, state, authority)
+    early_revokes = _authorize_revokes(phases.early_revokes, state, regrants.authority)
+    grants = _authorize_grants(phases.grants, state, early_revokes.authority)
+    late_revokes = _authorize_revokes(phases.late_revokes, state, grants.authority)
 
-def _add(
-    changes: list[AddMember], state: Snapshot, authority: Authority
-) -> tuple[list[AddMember], list[Problem], Authority]:
-    """Put additions in order, because one can give the admin login the right to make another."""
-    ordered: list[AddMember] = []
-    while changes:
-        judged = [(change, _find_problem(change, state, authority)) for change in changes]
-        allowed = [change for change, problem in judged if problem is None]
-        if not allowed:
-            return [*ordered, *changes], [problem for _change, problem in judged if problem], authority
-        ordered += allowed
-        authority = authority.after(allowed)
-        changes = [change for change, problem in judged if problem]
-    return ordered, [], authority
-
-
-def _remove(changes: Sequence[RemoveMember], state: Snapshot, authority: Authority) -> tuple[list[Problem], Authority]:
-    """Check removals in their order, because one can cost the admin login the right to make another."""
+    ordered: list[Change] = []
     problems: list[Problem] = []
-    allowed: list[RemoveMember] = []
+    for phase in (regrants, early_revokes, grants, late_revokes):
+        ordered += phase.changes
+        problems += phase.problems
+    return AuthorizedMemberships(ordered, problems, grants.authority)
+
+
+def _authorize_grants(changes: list[AddMember], state: Snapshot, authority: Authority) -> AuthorizedMemberships:
+    """Order grants in rounds, because one grant can authorize the admin login to make another."""
+    ordered: list[Change] = []
+    pending = changes
+    while pending:
+        allowed = []
+        denied = []
+        problems = []
+        for change in pending:
+            problem = _check_change(change, state, authority)
+            if problem is None:
+                allowed.append(change)
+            else:
+                denied.append(change)
+                problems.append(problem)
+        if not allowed:
+            return AuthorizedMemberships([*ordered, *denied], problems, authority)
+        ordered += allowed
+        authority = authority.with_changes(allowed)
+        pending = denied
+    return AuthorizedMemberships(ordered, [], authority)
+
+
+def _authorize_revokes(changes: Sequence[RemoveMember], state: Snapshot, authority: Authority) -> AuthorizedMemberships:
+    """Check revokes in sequence, because one revoke can cost the admin login the permission for another."""
+    allowed = []
+    problems = []
     for change in changes:
-        problem = _find_problem(change, state, authority)
-        if problem:
+        problem = _check_change(change, state, authority)
+        if problem is not None:
             problems.append(problem)
             continue
         allowed.append(change)
+        # Rebuilding the authority is expensive, so do it only if the revoke can affect the admin login.
         if change.member.oid in authority.find_groups(state.server.current_user):
-            authority = authority.after([change])
-    return problems, authority.after(allowed)
+            authority = authority.with_changes([change])
+    return AuthorizedMemberships(list(changes), problems, authority.with_changes(allowed))
 
 
-def _find_problem(change: AddMember | RemoveMember, state: Snapshot, authority: Authority) -> Problem | None:
-    """Return why the admin login cannot make the change, or None if it can."""
-    group, member, grantor = change.group, change.member.name, change.grantor
-    user, before_16 = state.ref(state.server.current_user), state.server.version < 16
-    verb = "grant" if isinstance(change, AddMember) else "revoke"
-    hint = ""
+def _check_change(change: AddMember | RemoveMember, state: Snapshot, authority: Authority) -> Problem | None:
+    """Return the reason why the admin login cannot make a change, or None if it can."""
+    group = change.group
     if group.oid < 0:
-        return None  # The role that creates a group can do all this.
-    if grantor and not authority.has_privileges_of(user.oid, grantor.oid):
-        message = (
-            f"only {grantor.name} can {verb} the membership of {member} in {group.name}, "
-            f"and {user.name} does not have its privileges"
-        )
-        hint = hints.membership(user, grantor, "inherit", state, authority)
-        if hint == hints.SUPERUSER and isinstance(change, RemoveMember):
-            hint += f" Or declare {f'{change.option}: true' if change.option else 'the membership'} to keep it."
-    elif authority.is_superuser(group.oid):
-        message, hint = f"only a superuser can {verb} membership in {group.name}, which is one", hints.SUPERUSER
-    elif not authority.can_add_members(user.oid, group.oid):
-        needed = "CREATEROLE or ADMIN OPTION" if before_16 else "ADMIN OPTION"
-        message = f"{user.name} cannot {verb} membership in {group.name} without {needed} on it"
-    elif before_16 or isinstance(change, RemoveMember):
-        return None
-    elif change.lost_admins:
-        through = " and ".join(role.name for role in change.lost_admins)
-        message = (
-            f"{user.name} has ADMIN OPTION on {group.name} only through {through} and the plan ends that, "
-            f"so it cannot grant the membership of {member} again"
-        )
-    elif authority.find_best_admin((grantor or user).oid, group.oid) is None:
-        message = f"{(grantor or user).name} cannot grant membership in {group.name}: it does not inherit ADMIN OPTION"
-    else:
-        return None
-    hint = hint or _suggest_admin_option(change, state, authority)
-    return hints.problem(change.member, f"role {group.name}", message, hint, change.source)
+        return None  # The admin login creates the group, and so administers it.
 
+    admin = state.ref(state.server.current_user)
+    if change.grantor and not authority.has_privileges_of(admin.oid, change.grantor.oid):
+        return _report_other_grantor(change, change.grantor, state, authority)
+    if authority.is_superuser(group.oid):
+        message = f'only a superuser can {_get_verb(change)} membership in the superuser role "{group.name}"'
+        return _report(change, message, hints.RUN_AS_SUPERUSER)
 
-def _suggest_admin_option(change: AddMember | RemoveMember, state: Snapshot, authority: Authority) -> str:
-    """Return a hint on how to let the admin login manage the group's members."""
-    user = state.ref(state.server.current_user)
-    hint = hints.admin_option(user, change.group, state.server.version, authority)
+    reason = _describe_missing_admin_option(change, state, authority)
+    if reason is None:
+        return None
+    hint = hints.suggest_admin_option(admin, group, state.server.version, authority)
     if state.server.version < 16:
-        hint += f"; or {hints.attribute(user, 'createrole')}"
-    return hint
+        hint += f"; or {hints.suggest_attribute(admin, 'createrole')}"
+    return _report(change, reason, hint)
+
+
+def _describe_missing_admin_option(
+    change: AddMember | RemoveMember, state: Snapshot, authority: Authority
+) -> str | None:
+    group = change.group
+    admin = state.ref(state.server.current_user)
+    before_16 = state.server.version < 16
+    if not authority.can_add_members(admin.oid, group.oid):
+        required = "CREATEROLE or ADMIN OPTION" if before_16 else "ADMIN OPTION"
+        return f'role "{admin.name}" cannot {_get_verb(change)} membership in "{group.name}" without {required} on it'
+    if before_16 or isinstance(change, RemoveMember):
+        return None
+
+    if change.lost_admins:
+        sources = " and ".join(f'"{role.name}"' for role in change.lost_admins)
+        return (
+            f'role "{admin.name}" cannot regrant the membership of "{change.member.name}" in "{group.name}", '
+            f"because the plan revokes the ADMIN OPTION that it has through {sources}"
+        )
+    grantor = change.grantor or admin
+    if authority.find_best_admin(grantor.oid, group.oid) is None:
+        return f'role "{grantor.name}" cannot grant membership in "{group.name}": it does not inherit ADMIN OPTION'
+    return None
+
+
+def _report_other_grantor(
+    change: AddMember | RemoveMember, grantor: RoleRef, state: Snapshot, authority: Authority
+) -> Problem:
+    admin = state.ref(state.server.current_user)
+    message = (
+        f'role "{admin.name}" cannot {_get_verb(change)} the membership of "{change.member.name}" in '
+        f'"{change.group.name}" without the privileges of its grantor "{grantor.name}"'
+    )
+    hint = hints.suggest_membership(admin, grantor, "inherit", state, authority)
+    if hint == hints.RUN_AS_SUPERUSER and isinstance(change, RemoveMember):
+        declaration = f"{change.option}: true" if change.option else "the membership"
+        hint = f"Run as a superuser, or declare {declaration} to keep it."
+    return _report(change, message, hint)
+
+
+def _get_verb(change: AddMember | RemoveMember) -> str:
+    return "grant" if isinstance(change, AddMember) else "revoke"
+
+
+def _report(change: AddMember | RemoveMember, message: str, hint: str) -> Problem:
+    return hints.report_denied(change.member, f"role {change.group.name}", message, hint, change.source)

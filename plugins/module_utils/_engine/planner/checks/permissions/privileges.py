@@ -4,213 +4,292 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Decide in whose name each GRANT and REVOKE on objects runs, and find those that the admin login cannot run.
+"""Choose the role that runs each GRANT and REVOKE on objects, and report those that no available role can run.
 
-A statement runs as the admin login if that is the owner or has the right, and otherwise as the owner (SET ROLE).
+A statement runs as the admin login if that has the owner's privileges or a suitable grant option. Otherwise, it runs as
+the owner, after SET ROLE.
 """
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 
+from ....common.grouping import select
 from ....common.problems import Problem
-from ....model.acl import find_grant_options
+from ....model.acl import GrantOption, find_grant_options
 from ....model.acl_lookup import AclLookup, select_groups
 from ....model.changes import Change, Grant, Revoke, Target
-from ....model.snapshot import RoleRef, Snapshot
+from ....model.snapshot import Object, RoleRef, Snapshot
 from ....model.statement import Statement
-from ...diff.privileges.acl_changes import list_entries
+from . import hints
 from .authority import Authority
-from .hints import SUPERUSER, compose, membership, problem
 
-#: A word in a list of types, and the dot after a schema.
-_WORD = re.compile(r'("(?:[^"]|"")*"|[^\s",.]+)(\.)?')
+#: An identifier in a list of type names. The second group matches if the identifier is a schema name.
+_IDENTIFIER = re.compile(r'("(?:[^"]|"")*"|[^\s",.]+)(\.)?')
 
-_USAGE = "GRANT USAGE ON SCHEMA {} TO {}"
+_GRANT_USAGE = "GRANT USAGE ON SCHEMA {} TO {}"
 
 
 def authorize_privileges(
-    changes: Sequence[Change], state: Snapshot, authority: Authority, *, given: Sequence[Change] = ()
+    changes: Sequence[Change], state: Snapshot, authority: Authority, *, earlier_changes: Sequence[Change] = ()
 ) -> tuple[list[Change], list[Problem]]:
-    """Return the changes, each with the role in whose name it runs, and a problem for each that cannot be made.
+    """Choose the role that runs each grant and revoke. Other changes pass through unmodified.
 
-    A role that cannot use the schema of an object is lent USAGE. ``given``: what was granted since the ACLs in
-    ``state`` were read.
+    If that role lacks USAGE on the object's schema, it is granted USAGE for the duration of its statements.
+
+    Args:
+        changes: The planned changes.
+        state: The state with the plan's roles and schemas.
+        authority: The authority in effect when the changes run.
+        earlier_changes: The changes that have run since the ACLs in ``state`` were read.
+
+    Returns:
+        The changes with ``run_as`` set, and a problem for each change that cannot be made.
     """
-    current_user = state.ref(state.server.current_user)
-    rights = _Rights(state, authority, changes, given)
-    result: list[Change] = []
+    admin = state.ref(state.server.current_user)
+    selector = _RoleSelector(state, authority, changes, earlier_changes)
+    authorized: list[Change] = []
     problems: list[Problem] = []
     for change in changes:
-        if isinstance(change, (Grant, Revoke)):
-            role, wrong = (change.run_as, None) if change.run_as else rights.find_role(change)
-            schema = change.target.schema
-            if wrong is None and schema is not None and not authority.can_use_schema(role.oid, schema):
-                lending = None if role == current_user else authority.lend_usage(role, schema)
-                if lending is not None:
-                    result.append(lending)
-                else:
-                    wrong = _report_no_usage(role, schema, change.grantee, describe_target(change.target))
-            if wrong is not None:
-                problems.append(wrong)
-            change = replace(change, run_as=None if role == current_user else role)
-        result.append(change)
-    return result, problems
+        if not isinstance(change, (Grant, Revoke)):
+            authorized.append(change)
+            continue
+
+        role, problem = selector.select_role(change)
+        run_as = None if role == admin else role
+        schema = change.target.schema
+        if problem is not None:
+            problems.append(problem)
+        elif schema is not None and not authority.can_use_schema(role.oid, schema):
+            usage = None
+            if run_as is not None:
+                usage = authority.plan_transient_usage(run_as, schema)
+            if usage is None:
+                problems.append(_report_missing_usage(role, schema, change.grantee, describe_target(change.target)))
+            else:
+                authorized.append(usage)
+        authorized.append(replace(change, run_as=run_as))
+    return authorized, problems
 
 
-class _Rights:
-    """What the admin login can do. It may inherit the owner of an object, and roles that can grant something there."""
+class _RoleSelector:
+    """Selects the role for a GRANT or REVOKE, based on the owners and grant options that the admin login inherits."""
 
     def __init__(
-        self, state: Snapshot, authority: Authority, changes: Sequence[Change], given: Sequence[Change]
+        self, state: Snapshot, authority: Authority, changes: Sequence[Change], earlier_changes: Sequence[Change]
     ) -> None:
         self._state = state
         self._authority = authority
-        self._current_user = state.ref(state.server.current_user)
-        self._inherited = authority.find_inherited(self._current_user.oid)
+        self._admin = state.ref(state.server.current_user)
+        self._inherited = authority.find_inherited(self._admin.oid)
         self._acls = AclLookup(state)
-        self._grants = [c for c in (*changes, *given) if isinstance(c, Grant) and c.with_grant_option]
-        #: What the plan revokes from these roles, by kind, object and column; perhaps only the grant option.
-        self._lost = {
-            (change.target.kind, item.oid, column, entry.grantee, entry.privilege)
-            for change in changes
-            if isinstance(change, Revoke) and change.grantee.oid in self._inherited
-            for item in change.target.objects
-            for column in (change.target.columns or (None,))
-            for entry in list_entries(change)
-        }
-        self._options: dict[str, dict[int, set[tuple[int, str]]]] = {}
+        self._options_by_kind: dict[str, dict[int, set[GrantOption]]] = {}
 
-    def find_role(self, change: Grant | Revoke) -> tuple[RoleRef, Problem | None]:
-        """Return the role that the statement runs as, or the admin login and a problem if there is none."""
-        owner, current_user = change.target.owner, self._current_user
-        is_owner = self._authority.has_privileges_of(current_user.oid, owner.oid)
-        if (is_owner and not self._may_act_as_other(change)) or (not is_owner and self._can_pass_on(change)):
-            return current_user, None
+        # The grants that give the inherited roles a grant option.
+        self._option_grants = []
+        for grant in select([*changes, *earlier_changes], Grant):
+            if grant.with_grant_option and grant.grantee.oid in self._inherited:
+                self._option_grants.append(grant)
+
+        # The grant options that the inherited roles lose, by object type, OID and column.
+        self._lost_options: dict[tuple[str, int, str | None], set[GrantOption]] = defaultdict(set)
+        for revoke in select(changes, Revoke):
+            if revoke.grantee.oid in self._inherited:
+                self._record_lost_options(revoke)
+
+    def _record_lost_options(self, revoke: Revoke) -> None:
+        options = _list_grant_options(revoke)
+        for item in revoke.target.objects:
+            for column in revoke.target.columns or (None,):
+                self._lost_options[revoke.target.kind, item.oid, column] |= options
+
+    def select_role(self, change: Grant | Revoke) -> tuple[RoleRef, Problem | None]:
+        """Return the role that runs the statement. If none can, return the admin login with a problem."""
+        if change.run_as:
+            return change.run_as, None
+        owner = change.target.owner
+        inherits_owner = self._authority.has_privileges_of(self._admin.oid, owner.oid)
+        if inherits_owner and not self._is_grantor_ambiguous(change):
+            return self._admin, None
+        if not inherits_owner and self._can_run_with_grant_option(change):
+            return self._admin, None
         if self._authority.can_become(owner.oid):
             return owner, None
-        if not is_owner:
-            return current_user, self._report_not_owner(change)
+        if not inherits_owner:
+            return self._admin, self._report_not_owner(change)
         if isinstance(change, Grant):
-            return current_user, None  # it works in whichever name it runs
-        label = describe_target(change.target)
-        message = (
-            f"{current_user.name} inherits {owner.name}, who owns {label}, and also a role that holds the grant option "
-            f"there: its REVOKE may not act as {owner.name}"
-        )
-        hint = compose("GRANT {} TO {} WITH SET TRUE", owner, current_user)
-        return current_user, problem(change.grantee, label, message, hint)
+            return self._admin, None  # A GRANT takes effect regardless of the recorded grantor.
+        return self._admin, self._report_ambiguous_grantor(change)
 
-    def _may_act_as_other(self, change: Grant | Revoke) -> bool:
-        """Return whether PostgreSQL may take a member of the owner for another role that it inherits.
+    def _is_grantor_ambiguous(self, change: Grant | Revoke) -> bool:
+        """Return whether PostgreSQL might run the statement as another inherited role instead of the owner.
 
-        It acts as the first of these roles that can grant the privileges (select_best_grantor in acl.c), and a REVOKE
-        then does not reach what the owner granted.
+        It acts as the first inherited role that can grant the privileges (select_best_grantor in acl.c). A REVOKE as
+        such a role does not remove the privileges that the owner granted.
         """
         owner = change.target.owner.oid
-        if self._current_user.oid == owner or self._authority.is_superuser(self._current_user.oid):
+        if self._admin.oid == owner or self._authority.is_superuser(self._admin.oid):
             return False
-        options = self._find_options(change.target.kind)
-        return any(
-            role != owner and privilege in change.privileges
-            for item in change.target.objects
-            for role, privilege in options.get(item.oid, ())
-        )
+        options = self._find_inherited_options(change.target.kind)
+        for item in change.target.objects:
+            for role, privilege in options.get(item.oid, ()):
+                if role != owner and privilege in change.privileges:
+                    return True
+        return False
 
-    def _find_options(self, kind: str) -> Mapping[int, Set[tuple[int, str]]]:
-        """Return the grant options of the inherited roles by object, on its columns too, and with those of the plan."""
-        if kind not in self._options:
-            options = self._options[kind] = defaultdict(set)
-            for group in select_groups(self._state, kind):
-                held = {option for option in find_grant_options(group.acl.entries) if option[0] in self._inherited}
-                for item in group.members.objects() if held else ():
+    def _find_inherited_options(self, kind: str) -> Mapping[int, Set[GrantOption]]:
+        """Return the grant options of the inherited roles by object OID, including column-level and planned ones."""
+        if kind in self._options_by_kind:
+            return self._options_by_kind[kind]
+
+        options: dict[int, set[GrantOption]] = defaultdict(set)
+        for group in select_groups(self._state, kind):
+            held = {option for option in find_grant_options(group.acl.entries) if option[0] in self._inherited}
+            if held:  # Avoid decoding the objects of other groups.
+                for item in group.members.objects():
                     options[item.oid] |= held
-            for change in self._grants:
-                if change.target.kind == kind and change.grantee.oid in self._inherited:
-                    for item in change.target.objects:
-                        options[item.oid].update((change.grantee.oid, privilege) for privilege in change.privileges)
-        return self._options[kind]
+        for grant in self._option_grants:
+            if grant.target.kind == kind:
+                for item in grant.target.objects:
+                    options[item.oid] |= _list_grant_options(grant)
+        self._options_by_kind[kind] = options
+        return options
 
-    def _can_pass_on(self, change: Grant | Revoke, *, before: bool = False) -> bool:
-        """Return whether the login has a grant option that the plan leaves it; for a REVOKE, whether it is the grantor.
+    def _can_run_with_grant_option(self, change: Grant | Revoke, *, ignore_revokes: bool = False) -> bool:
+        """Return whether the admin login can make a change without the owner's privileges.
 
-        ``before``: whether it has one before the plan.
+        A REVOKE requires the privileges of the grantor. A GRANT requires one inherited role with all the grant options,
+        which the plan must not revoke unless ``ignore_revokes`` is set.
         """
-        target = change.target
         if isinstance(change, Revoke):
-            return change.grantor.oid in self._inherited and change.grantor.oid != target.owner.oid
+            return change.grantor.oid in self._inherited and change.grantor.oid != change.target.owner.oid
+        return any(self._can_grant_all(role, change, ignore_revokes) for role in self._inherited)
 
-        def holds(role: int, privilege: str, oid: int, column: str | None) -> bool:
-            # A REVOKE on a table reaches its columns.
-            lost = any((target.kind, oid, place, role, privilege) in self._lost for place in (column, None))
-            grantors = self._acls.of(target.kind, oid, column).of(role).get(privilege, {})
-            return any(grantors.values()) and (before or not lost)
+    def _can_grant_all(self, role: int, grant: Grant, ignore_revokes: bool) -> bool:
+        for privilege in grant.privileges:
+            for item in grant.target.objects:
+                if not self._can_grant((role, privilege), grant, item, ignore_revokes):
+                    return False
+        return True
 
-        def can_grant(role: int, privilege: str, oid: int) -> bool:
-            columns = target.columns
-            # An option on the table is not enough to pass on the option on a column (check_circularity in acl.c).
-            by_table = not (columns and change.with_grant_option) and holds(role, privilege, oid, None)
-            return by_table or (bool(columns) and all(holds(role, privilege, oid, column) for column in columns))
+    def _can_grant(self, option: GrantOption, grant: Grant, item: Object, ignore_revokes: bool) -> bool:
+        kind = grant.target.kind
+        columns = grant.target.columns
 
-        return any(
-            all(can_grant(role, privilege, item.oid) for privilege in change.privileges for item in target.objects)
-            for role in self._inherited
+        def holds_option(column: str | None) -> bool:
+            role, privilege = option
+            grantable_by_grantor = self._acls.of(kind, item.oid, column).of(role).get(privilege, {})
+            if not any(grantable_by_grantor.values()):
+                return False
+            return ignore_revokes or not self._is_lost(option, kind, item.oid, column)
+
+        if not columns:
+            return holds_option(None)
+        # A grant option on the table is not enough to grant the option on a column (check_circularity in acl.c).
+        if not grant.with_grant_option and holds_option(None):
+            return True
+        return all(holds_option(column) for column in columns)
+
+    def _is_lost(self, option: GrantOption, kind: str, oid: int, column: str | None) -> bool:
+        lost_on_column = self._lost_options.get((kind, oid, column), ())
+        lost_on_object = self._lost_options.get((kind, oid, None), ())  # A REVOKE on a table includes its columns.
+        return option in lost_on_column or option in lost_on_object
+
+    def _report_ambiguous_grantor(self, change: Revoke) -> Problem:
+        owner = change.target.owner
+        label = describe_target(change.target)
+        message = (
+            f'a REVOKE on {label} by role "{self._admin.name}" may not act as the owner "{owner.name}", '
+            "because it also inherits a role that has the grant option"
         )
+        hint = hints.compose("GRANT {} TO {} WITH SET TRUE", owner, self._admin)
+        return hints.report_denied(change.grantee, label, message, hint)
 
     def _report_not_owner(self, change: Grant | Revoke) -> Problem:
-        current_user, authority = self._current_user, self._authority
-        label, owner, schema = describe_target(change.target), change.target.owner, change.target.schema
-        hint = membership(current_user, owner, "set", self._state, authority)
-        if hint == SUPERUSER:
-            hint = f"Run as {owner.name} or a superuser."
-        elif schema is not None and not authority.can_use_schema(owner.oid, schema):
-            # The statement is going to run in the owner's name, and the next run would ask for this.
-            if owner.oid > 0 and authority.lend_usage(owner, schema) is None:
-                hint += f"; {compose(_USAGE, schema, owner)}"
+        label = describe_target(change.target)
         verb = "grant" if isinstance(change, Grant) else "revoke"
         privileges = ", ".join(sorted(change.privileges))
-        message = f"{current_user.name} may not {verb} {privileges} on {label}, which belongs to {owner.name}"
-        if self._can_pass_on(change, before=True):
-            message += ": its grant option is one that the plan revokes"
-        return problem(change.grantee, label, message, hint)
+        owner = change.target.owner
+        message = f'role "{self._admin.name}" cannot {verb} {privileges} on {label}, which belongs to "{owner.name}"'
+        if self._can_run_with_grant_option(change, ignore_revokes=True):
+            message += ", because the plan revokes its grant option"
+        return hints.report_denied(change.grantee, label, message, self._suggest_acting_as_owner(change.target))
+
+    def _suggest_acting_as_owner(self, target: Target) -> str:
+        owner = target.owner
+        hint = hints.suggest_membership(self._admin, owner, "set", self._state, self._authority)
+        if hint == hints.RUN_AS_SUPERUSER:
+            return f'Run as "{owner.name}" or a superuser.'
+        if target.schema is None or self._authority.can_use_schema(owner.oid, target.schema):
+            return hint
+        # The statement would then run as the owner, so the next run would fail for lack of USAGE.
+        if owner.oid > 0 and self._authority.plan_transient_usage(owner, target.schema) is None:
+            hint += f"; {hints.compose(_GRANT_USAGE, target.schema, owner)}"
+        return hint
 
 
-def _report_no_usage(role: RoleRef, schema: str, grantee: RoleRef, label: str) -> Problem:
-    message = f"{role.name} may not use schema {schema}, so it cannot name {label}"
-    return problem(grantee, label, message, compose(_USAGE, schema, role))
+def _list_grant_options(change: Grant | Revoke) -> set[GrantOption]:
+    return {(change.grantee.oid, privilege) for privilege in change.privileges}
+
+
+def _report_missing_usage(role: RoleRef, schema: str, grantee: RoleRef, label: str) -> Problem:
+    message = f'role "{role.name}" cannot refer to {label} without USAGE on schema "{schema}"'
+    return hints.report_denied(grantee, label, message, hints.compose(_GRANT_USAGE, schema, role))
 
 
 def check_argument_types(statements: Iterable[Statement], state: Snapshot, authority: Authority) -> list[Problem]:
-    """Return a problem for each overloaded routine that the role can only name by types of a schema it cannot use."""
-    current_user = state.ref(state.server.current_user)
-    if authority.is_superuser(current_user.oid):
+    """Return a problem for each overloaded routine whose signature uses a type from an inaccessible schema.
+
+    A statement must name such a routine with its argument types, which requires USAGE on their schemas.
+    """
+    admin = state.ref(state.server.current_user)
+    if authority.is_superuser(admin.oid):
         return []
     problems: dict[tuple[int, str], Problem] = {}
-    for change in (change for statement in statements if not statement.all_in_schema for change in statement.changes):
-        if isinstance(change, (Grant, Revoke)) and change.target.kind == "function":
-            role = change.run_as or current_user
-            for item in change.target.objects:
-                for schema in _find_schemas(item.arguments or "") if item.overloaded else ():
-                    if not authority.can_use_schema(role.oid, schema):
-                        label = f"function {change.target.schema}.{item.label}"
-                        problems.setdefault((item.oid, schema), _report_no_usage(role, schema, change.grantee, label))
+    for change in _list_named_routine_changes(statements):
+        role = change.run_as or admin
+        for routine in change.target.objects:
+            if not routine.overloaded:
+                continue
+            for schema in _list_type_schemas(routine.arguments or ""):
+                if not authority.can_use_schema(role.oid, schema):
+                    label = f"function {change.target.schema}.{routine.label}"
+                    problem = _report_missing_usage(role, schema, change.grantee, label)
+                    problems.setdefault((routine.oid, schema), problem)
     return list(problems.values())
 
 
-def _find_schemas(types: str) -> list[str]:
-    """Return the schemas that a list of types names."""
-    words = [match.group(1) for match in _WORD.finditer(types) if match.group(2)]
-    return [word[1:-1].replace('""', '"') if word[0] == '"' else word for word in words]
+def _list_named_routine_changes(statements: Iterable[Statement]) -> Iterator[Grant | Revoke]:
+    for statement in statements:
+        if statement.all_in_schema:
+            continue
+        for change in statement.changes:
+            if isinstance(change, (Grant, Revoke)) and change.target.kind == "function":
+                yield change
+
+
+def _list_type_schemas(types: str) -> Iterator[str]:
+    """Yield the unquoted schema names in a comma-separated list of type names."""
+    for identifier, dot in _IDENTIFIER.findall(types):
+        if not dot:
+            continue
+        if identifier.startswith('"'):
+            yield identifier[1:-1].replace('""', '"')
+        else:
+            yield identifier
 
 
 def describe_target(target: Target) -> str:
-    """Return a short description of the target."""
-    first = target.objects[0].label
-    label = f"{target.schema}.{first}" if target.schema else first
-    more = len(target.objects) - 1
-    columns = f" ({', '.join(target.columns)})" if target.columns else ""
-    others = f" and {more} more" if more else ""
-    return f"{target.kind.replace('_', ' ')} {label}{columns}{others}"
+    """Return a short description of a target, such as ``table sales.orders (total) and 3 more``."""
+    name = target.objects[0].label
+    if target.schema:
+        name = f"{target.schema}.{name}"
+    description = f"{target.kind.replace('_', ' ')} {name}"
+    if target.columns:
+        description += f" ({', '.join(target.columns)})"
+    if len(target.objects) > 1:
+        description += f" and {len(target.objects) - 1} more"
+    return description

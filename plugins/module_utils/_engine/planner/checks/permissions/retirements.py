@@ -4,16 +4,16 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the rights that the admin login is missing to retire roles.
+"""Check that the admin login can retire roles.
 
-- REASSIGN OWNED needs the privileges of both roles. For everything but relations and types it also needs what ALTER ...
-  OWNER TO needs: SET on the heir (until PostgreSQL 15 a membership), and CREATE for the heir on the object's schema.
-- DROP OWNED needs the role's privileges, and revokes only what the login could revoke.
-- The minor releases of November 2026 always want SET on the heir for REASSIGN OWNED, and CREATEDB for databases. DROP
-  OWNED skips policies on tables of owners whose privileges the login does not have.
-- DROP ROLE needs CREATEROLE, and from PostgreSQL 16 on ADMIN OPTION.
+- REASSIGN OWNED requires the privileges of both roles. For objects other than relations and types, it has the same
+  requirements as ALTER ... OWNER TO: the ability to SET ROLE to the new owner, who must have CREATE on the schema.
+- DROP OWNED requires the role's privileges, and revokes only the privileges that the admin login could revoke.
+- As of the minor releases of November 2026, REASSIGN OWNED always requires the ability to SET ROLE to the new owner,
+  and CREATEDB for databases. DROP OWNED skips a policy unless the admin login has the privileges of the table's owner.
+- DROP ROLE requires CREATEROLE and, in PostgreSQL 16 and later, ADMIN OPTION.
 
-(user.c, pg_shdepend.c and alter.c in PostgreSQL; measured on 14 to 19)
+See user.c, pg_shdepend.c and alter.c in PostgreSQL. These rules were measured on versions 14 to 19.
 """
 
 from __future__ import annotations
@@ -22,52 +22,58 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Union
 
+from ....common.grouping import select
 from ....common.privileges import KINDS, PUBLIC_OID
 from ....common.problems import Problem, join_names
 from ....model.changes import Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
 from ....model.dependencies import OWNER, Wrapper, group_by_role
 from ....model.snapshot import Database, RoleRef, Schema, Snapshot
 from ...diff.roles.retirements import Leaving
-from ..drop_blockers import never_dropped, remaining_entries
+from ..drop_blockers import index_labels, is_never_dropped
+from ..remaining_acls import list_remaining_entries
 from . import hints
 from .authority import Authority
 
-#: Its members can end the sessions of roles that are not superusers.
-SIGNAL = "pg_signal_backend"
+#: Members of this role can terminate the sessions of roles that are not superusers.
+_SIGNAL_BACKEND = "pg_signal_backend"
 
-_Target = Union[Schema, Database, Wrapper]
+#: For objects in these catalogs, REASSIGN OWNED requires only the privileges of both roles.
+_UNCHECKED_CATALOGS = ("pg_class", "pg_type", "pg_user_mapping", "pg_default_acl")
 
-#: REASSIGN OWNED needs no more than both roles' privileges for these catalogs.
-_WITHOUT_CHECKS = ("pg_class", "pg_type", "pg_user_mapping", "pg_default_acl")
+_Container = Union[Schema, Database, Wrapper]
+
+#: The descriptions of the objects that a role owns, by catalog.
+_Owned = Mapping[str, Sequence[str]]
 
 
 def check_retirement_permissions(changes: Sequence[Change], state: Snapshot, authority: Authority) -> list[Problem]:
-    """Return all rights that the admin login is missing for the plan's drops.
+    """Return a problem for each privilege that the admin login lacks for the plan's retirements.
 
-    ``state`` and ``authority`` are those with the plan's roles, schemas and memberships, but before its late removals of
-    memberships, which run before the drops.
+    Args:
+        changes: All changes of the plan.
+        state: The state with the plan's roles and schemas.
+        authority: The authority before the plan's late membership revokes, which run before the retirements.
     """
-    if authority.is_superuser(state.server.current_user) or not any(isinstance(change, DropRole) for change in changes):
+    if authority.is_superuser(state.server.current_user) or not select(changes, DropRole):
         return []
-    late = [change for change in changes if isinstance(change, RemoveMember) and not change.early]
-    rights = _DropRights(changes, state, authority.after(late))
+    late_revokes = [change for change in select(changes, RemoveMember) if not change.early]
+    checker = _RetirementChecker(changes, state, authority.with_changes(late_revokes))
+
     problems: list[Problem] = []
     for change in changes:
-        if not isinstance(change, (ReassignOwned, DropOwned, DropRole)) or never_dropped(change.role, state):
+        if not isinstance(change, (ReassignOwned, DropOwned, DropRole)) or is_never_dropped(change.role, state):
             continue
         if isinstance(change, ReassignOwned):
-            problems += rights.check_reassign_owned(change)
+            problems += checker.check_reassign_owned(change)
         elif isinstance(change, DropOwned):
-            problems += rights.check_drop_owned(change)
+            problems += checker.check_drop_owned(change)
         else:
-            problems += rights.check_drop_role(change)
+            problems += checker.check_drop_role(change)
     return list(dict.fromkeys(problems))
 
 
-class _DropRights:
-    """Check the admin login's rights for single changes. What an object needs is only known in the connected
-    database.
-    """
+class _RetirementChecker:
+    """Checks the permissions for single statements. Objects are examined only in the state's database."""
 
     def __init__(self, changes: Sequence[Change], state: Snapshot, authority: Authority) -> None:
         self._changes = changes
@@ -77,111 +83,172 @@ class _DropRights:
         self._dependencies = group_by_role(state.role_dependencies.dependencies)
 
     def check_reassign_owned(self, change: ReassignOwned) -> Iterator[Problem]:
-        """Yield the rights that are missing for REASSIGN OWNED."""
-        role, heir, admin = change.role, change.new_owner, self._admin
-        action = f"{admin.name} cannot reassign what {role.name} owns to {heir.name}"
-        for other in (role, heir):
-            if not self._authority.has_privileges_of(admin.oid, other.oid):
-                message = f"{action}: it does not have the privileges of {other.name}"
-                yield self._problem(change, other, message, self._advise_membership(other, "inherit"))
+        """Yield a problem for each privilege that is missing for REASSIGN OWNED."""
+        for role in (change.role, change.new_owner):
+            if not self._authority.has_privileges_of(self._admin.oid, role.oid):
+                message = f'{self._describe_denied_reassignment(change)} without the privileges of "{role.name}"'
+                yield _report(change, role, message, self._suggest_membership(role, "inherit"))
         if change.database is not None:
             return
-        owned = {
-            dependency.catalog: [label for _address, label in dependency.describe()]
-            for dependency in self._dependencies[role.oid]
-            if dependency.deptype == OWNER and dependency.database in (None, self._state.server.database)
-        }
-        strict = self._state.server.checks_ownership
-        checked = [label for catalog in owned if strict or catalog not in _WITHOUT_CHECKS for label in owned[catalog]]
-        if (checked or strict) and not self._authority.can_set_role(admin.oid, heir.oid):
-            needed_for = f", which is needed for {join_names(checked)}" if checked else ""
-            message = f"{action}: it cannot become {heir.name}{needed_for}"
-            yield self._problem(change, heir, message, self._advise_membership(heir, "set"))
-        databases = owned.get("pg_database", [])
-        if strict and databases and not self._authority.has(admin.oid, "createdb"):
-            message = f"{action}: it has no CREATEDB, which is needed for {join_names(databases)}"
-            yield self._problem(change, admin, message, hints.attribute(admin, "createdb"))
-        yield from self._check_privileges(change, owned)
-        superuser_only = [*owned.get("pg_event_trigger", []), *owned.get("pg_foreign_data_wrapper", [])]
-        for label in self._state.role_dependencies.superuser_objects.get(role.oid, ()):
-            # The privileges of a superuser role are enough to give it publications of all tables.
-            if not (label.startswith("publication ") and self._authority.is_superuser(heir.oid)):
-                superuser_only.append(label)
-        if superuser_only:
-            message = f"only a superuser can reassign {join_names(superuser_only)} of {role.name}"
-            yield self._problem(change, role, message, hints.SUPERUSER)
 
-    def _check_privileges(self, change: ReassignOwned, owned: Mapping[str, Sequence[str]]) -> Iterator[Problem]:
-        """Yield the privileges that are missing for single objects: mostly the heir's."""
-        role, heir, state = change.role, change.new_owner, self._state
+        owned = {}
+        for dependency in self._dependencies[change.role.oid]:
+            if dependency.deptype == OWNER and dependency.database in (None, self._state.server.database):
+                owned[dependency.catalog] = [label for _address, label in dependency.describe()]
+        yield from self._check_ownership_change(change, owned)
+        yield from self._check_container_privileges(change, owned)
+        yield from self._check_superuser_objects(change, owned)
+
+    def _describe_denied_reassignment(self, change: ReassignOwned) -> str:
+        return (
+            f'role "{self._admin.name}" cannot reassign the objects of "{change.role.name}" '
+            f'to "{change.new_owner.name}"'
+        )
+
+    def _check_ownership_change(self, change: ReassignOwned, owned: _Owned) -> Iterator[Problem]:
+        """Check the requirements that REASSIGN OWNED shares with ALTER ... OWNER TO."""
+        admin = self._admin
+        new_owner = change.new_owner
+        checks_everything = self._state.server.checks_ownership
+        checked: list[str] = []
+        for catalog, labels in owned.items():
+            if checks_everything or catalog not in _UNCHECKED_CATALOGS:
+                checked += labels
+
+        denied = self._describe_denied_reassignment(change)
+        if (checked or checks_everything) and not self._authority.can_set_role(admin.oid, new_owner.oid):
+            message = f'{denied}: it cannot SET ROLE to "{new_owner.name}"'
+            if checked:
+                message += f", which is required for {join_names(checked)}"
+            yield _report(change, new_owner, message, self._suggest_membership(new_owner, "set"))
+
+        databases = owned.get("pg_database", [])
+        if checks_everything and databases and not self._authority.has_attribute(admin.oid, "createdb"):
+            message = f"{denied} without CREATEDB, which is required for {join_names(databases)}"
+            yield _report(change, admin, message, hints.suggest_attribute(admin, "createdb"))
+
+    def _check_superuser_objects(self, change: ReassignOwned, owned: _Owned) -> Iterator[Problem]:
+        labels = [*owned.get("pg_event_trigger", []), *owned.get("pg_foreign_data_wrapper", [])]
+        to_superuser = self._authority.is_superuser(change.new_owner.oid)
+        for label in self._state.role_dependencies.superuser_objects.get(change.role.oid, ()):
+            # A publication of all tables only requires that its new owner be a superuser.
+            if not (to_superuser and label.startswith("publication ")):
+                labels.append(label)
+        if labels:
+            message = f'only a superuser can reassign {join_names(labels)} of role "{change.role.name}"'
+            yield _report(change, change.role, message, hints.RUN_AS_SUPERUSER)
+
+    def _check_container_privileges(self, change: ReassignOwned, owned: _Owned) -> Iterator[Problem]:
+        """Check the privileges on the schemas, database and foreign-data wrappers that contain the role's objects."""
+        role = change.role
+        new_owner = change.new_owner
+        state = self._state
         for oid in sorted(state.role_dependencies.schemas.get(role.oid, ())):
             if oid in state.schemas:
-                yield from self._check_privilege(change, heir, "CREATE", "schema", state.schemas[oid], "objects")
-            else:  # Temporary schemas are not read, and cannot be granted.
-                message = f"{heir.name} cannot own temporary functions and the like of {role.name}"
-                yield self._problem(change, heir, message, f"End the sessions of {role.name} first.")
-        creators = {"pg_namespace": (self._admin, "schemas"), "pg_publication": (heir, "publications")}
+                yield from self._check_privilege(change, new_owner, "CREATE", "schema", state.schemas[oid], "objects")
+            else:
+                # Temporary schemas are not in the state, and CREATE cannot be granted on them.
+                message = f'role "{new_owner.name}" cannot own the temporary objects of "{role.name}"'
+                yield _report(change, new_owner, message, f'Terminate the sessions of "{role.name}" first.')
+
+        creators = {"pg_namespace": (self._admin, "schemas"), "pg_publication": (new_owner, "publications")}
         if state.server.version >= 16:
             creators["pg_subscription"] = (self._admin, "subscriptions")
         database = state.databases.get(state.server.database_oid)
-        for catalog, (creator, objects) in creators.items():
+        for catalog, (creator, contents) in creators.items():
             if catalog in owned and database is not None:
-                yield from self._check_privilege(change, creator, "CREATE", "database", database, objects)
+                yield from self._check_privilege(change, creator, "CREATE", "database", database, contents)
+
         for wrapper in state.role_dependencies.wrappers:
             if wrapper.role == role.oid:
                 kind = "foreign_data_wrapper"
-                yield from self._check_privilege(change, heir, "USAGE", kind, wrapper, "foreign servers")
+                yield from self._check_privilege(change, new_owner, "USAGE", kind, wrapper, "foreign servers")
 
     def _check_privilege(
-        self, change: ReassignOwned, role: RoleRef, privilege: str, kind: str, target: _Target, objects: str
+        self, change: ReassignOwned, role: RoleRef, privilege: str, kind: str, container: _Container, contents: str
     ) -> Iterator[Problem]:
-        """Yield a problem if a role will not have a privilege after the plan's grants and revokes."""
-        entries = {(entry.grantee, entry.grantor) for entry in target.acl.entries if entry.privilege == privilege}
-        grantees: set[int] = set()
-        for other in self._changes:
-            if not isinstance(other, (Grant, Revoke)) or other.target.kind != kind or privilege not in other.privileges:
-                continue
-            if any(item.name == target.name for item in other.target.objects):
-                if isinstance(other, Grant):
-                    grantees.add(other.grantee.oid)
-                elif not other.option_only:
-                    entries.discard((other.grantee.oid, other.grantor.oid))
-        grantees |= {grantee for grantee, _grantor in entries}
-        if self._authority.is_superuser(role.oid) or grantees & {*self._authority.find_inherited(role.oid), PUBLIC_OID}:
+        """Yield a problem if a role lacks a privilege after the plan. ``contents`` names the objects that need it."""
+        if self._authority.is_superuser(role.oid):
             return
-        label = f"{KINDS[kind].keyword.lower()} {target.name}"
-        message = f"{role.name} has no {privilege} on {label}, which is needed for {objects} of {change.role.name}"
-        hint = hints.compose(f"GRANT {privilege} ON {KINDS[kind].keyword} {{}} TO {{}}", target.name, role)
-        if privilege in target.acl.of(role.oid):
-            hint = f"Declare {privilege} on {label} for {role.name} in grants: the plan revokes it"
-        yield self._problem(change, role, message, hint, f"{kind} {target.name}")
+        grantees = self._find_planned_grantees(privilege, kind, container)
+        if PUBLIC_OID in grantees or not grantees.isdisjoint(self._authority.find_inherited(role.oid)):
+            return
+
+        keyword = KINDS[kind].keyword
+        label = f'{keyword.lower()} "{container.name}"'
+        message = (
+            f'role "{role.name}" lacks {privilege} on {label}, which is required to reassign the {contents} '
+            f'of "{change.role.name}"'
+        )
+        if privilege in container.acl.of(role.oid):
+            hint = f'Declare {privilege} on {label} for "{role.name}" in grants, because the plan revokes it.'
+        else:
+            hint = hints.compose(f"GRANT {privilege} ON {keyword} {{}} TO {{}}", container.name, role)
+        yield _report(change, role, message, hint, f"{kind} {container.name}")
+
+    def _find_planned_grantees(self, privilege: str, kind: str, container: _Container) -> set[int]:
+        """Return the roles that have a privilege on an object after the plan's grants and revokes."""
+        grantees = set()
+        revoked = set()
+        for change in self._changes:
+            if not isinstance(change, (Grant, Revoke)) or change.target.kind != kind:
+                continue
+            is_named = any(item.name == container.name for item in change.target.objects)
+            if not is_named or privilege not in change.privileges:
+                continue
+            if isinstance(change, Grant):
+                grantees.add(change.grantee.oid)
+            elif not change.option_only:
+                revoked.add((change.grantee.oid, change.grantor.oid))
+
+        for entry in container.acl.entries:
+            if entry.privilege == privilege and (entry.grantee, entry.grantor) not in revoked:
+                grantees.add(entry.grantee)
+        return grantees
 
     def check_drop_owned(self, change: DropOwned) -> Iterator[Problem]:
-        """Yield the rights that are missing for DROP OWNED."""
-        role, belongings = change.role, self._state.role_dependencies
+        """Yield a problem for each privilege that is missing for DROP OWNED."""
+        role = change.role
         if not self._authority.has_privileges_of(self._admin.oid, role.oid):
-            message = f"{self._admin.name} cannot drop what {role.name} owns: it does not have that role's privileges"
-            yield self._problem(change, role, message, self._advise_membership(role, "inherit"))
+            message = (
+                f'role "{self._admin.name}" cannot drop the objects of "{role.name}" '
+                "without the privileges of that role"
+            )
+            yield _report(change, role, message, self._suggest_membership(role, "inherit"))
         if change.database is not None:
             return
+
         if self._state.server.checks_ownership:
-            policies = [(owner, f"policy {label}") for owner, label in belongings.policy_owners.get(role.oid, ())]
+            policies = []
+            for owner, label in self._state.role_dependencies.policy_owners.get(role.oid, ()):
+                policies.append((owner, f"policy {label}"))
             yield from self._check_owners(change, policies, "change policies on tables", "change them")
-        granted = {
-            (remaining.owner, remaining.object)
-            for remaining in remaining_entries(self._changes, belongings, Leaving.of(self._changes))
-            if remaining.entry.grantee == role.oid and remaining.entry.grantor == remaining.owner != role.oid
-            # Default privileges need no rights.
-            if remaining.object[0] != "pg_default_acl"
-        }
-        labels = dict(item for dependency in self._dependencies[role.oid] for item in dependency.describe())
-        objects = [(owner, labels.get(address, "an object")) for owner, address in sorted(granted)]
-        yield from self._check_owners(change, objects, f"revoke privileges of {role.name} on objects", "revoke them")
+        action = f'revoke privileges of "{role.name}" on objects'
+        yield from self._check_owners(change, self._list_granted_objects(role), action, "revoke them")
+
+    def _list_granted_objects(self, role: RoleRef) -> list[tuple[int, str]]:
+        """Return the owner and description of each object on which DROP OWNED has to revoke the role's privileges."""
+        granted = set()
+        leaving = Leaving.of(self._changes)
+        for address, owner, entry in list_remaining_entries(self._changes, self._state.role_dependencies, leaving):
+            is_from_owner = entry.grantee == role.oid and entry.grantor == owner and owner != role.oid
+            # Removing a role from default privileges requires no permission.
+            if is_from_owner and address[0] != "pg_default_acl":
+                granted.add((owner, address))
+        labels = index_labels(self._dependencies[role.oid])
+        return [(owner, labels.get(address, "an object")) for owner, address in sorted(granted)]
 
     def _check_owners(
         self, change: DropOwned, objects: Iterable[tuple[int, str]], action: str, alternative: str
     ) -> Iterator[Problem]:
-        """Yield a problem for each owner whose privileges the login does not have. ``objects``: owners and labels."""
+        """Yield a problem for each owner whose privileges the admin login lacks.
+
+        Args:
+            change: The change that needs the privileges.
+            objects: The owner and description of each affected object.
+            action: What the admin login cannot do, for the message.
+            alternative: What the owner can do instead, for the hint.
+        """
         by_owner: dict[int, list[str]] = defaultdict(list)
         for oid, label in objects:
             if not self._authority.has_privileges_of(self._admin.oid, oid):
@@ -189,37 +256,45 @@ class _DropRights:
         for oid, labels in by_owner.items():
             owner = self._state.ref(oid)
             message = (
-                f"{self._admin.name} cannot {action} of {owner.name}, whose privileges it does not have: "
+                f'role "{self._admin.name}" cannot {action} of "{owner.name}" without the privileges of that role: '
                 f"{join_names(labels)}"
             )
-            hint = f"{self._advise_membership(owner, 'inherit').rstrip('.')}; or let {owner.name} {alternative}."
-            yield self._problem(change, change.role, message, hint, labels[0])
+            membership = self._suggest_membership(owner, "inherit").rstrip(".")
+            yield _report(
+                change, change.role, message, f'{membership}; or let "{owner.name}" {alternative}.', labels[0]
+            )
 
     def check_drop_role(self, change: DropRole) -> Iterator[Problem]:
-        """Yield the rights that are missing for DROP ROLE, and for ending the role's sessions."""
-        role, admin, version = change.role, self._admin, self._state.server.version
+        """Yield a problem for each privilege that is missing for DROP ROLE, or for terminating the role's sessions."""
+        role = change.role
+        admin = self._admin
         if change.terminate_sessions:
-            signal = RoleRef(self._state.role_oid(SIGNAL) or -1, SIGNAL)
-            if not self._authority.has_privileges_of(admin.oid, signal.oid):
-                message = f"{admin.name} cannot end sessions of {role.name}: that needs the privileges of {SIGNAL}"
-                yield self._problem(change, role, message, self._advise_membership(signal, "inherit"))
-        action = f"{admin.name} cannot drop role {role.name}"
+            signal_backend = RoleRef(self._state.role_oid(_SIGNAL_BACKEND) or -1, _SIGNAL_BACKEND)
+            if not self._authority.has_privileges_of(admin.oid, signal_backend.oid):
+                message = (
+                    f'role "{admin.name}" cannot terminate sessions of "{role.name}" '
+                    f'without the privileges of "{_SIGNAL_BACKEND}"'
+                )
+                yield _report(change, role, message, self._suggest_membership(signal_backend, "inherit"))
+
         if self._authority.is_superuser(role.oid):
-            yield self._problem(change, role, f"{action}, which is a superuser: only a superuser can", hints.SUPERUSER)
+            message = f'only a superuser can drop the superuser role "{role.name}"'
+            yield _report(change, role, message, hints.RUN_AS_SUPERUSER)
             return
-        if not self._authority.has(admin.oid, "createrole"):
-            hint = hints.attribute(admin, "createrole")
-            yield self._problem(change, role, f"{action}: it has no CREATEROLE", hint)
-        if version >= 16 and not self._authority.administers(admin.oid, role.oid):
-            hint = hints.admin_option(admin, role, version, self._authority)
-            yield self._problem(change, role, f"{action}: it has no ADMIN OPTION on it", hint)
+        denied = f'role "{admin.name}" cannot drop role "{role.name}"'
+        if not self._authority.has_attribute(admin.oid, "createrole"):
+            yield _report(change, role, f"{denied} without CREATEROLE", hints.suggest_attribute(admin, "createrole"))
+        version = self._state.server.version
+        if version >= 16 and not self._authority.has_admin_option(admin.oid, role.oid):
+            hint = hints.suggest_admin_option(admin, role, version, self._authority)
+            yield _report(change, role, f"{denied} without ADMIN OPTION on it", hint)
 
-    def _advise_membership(self, group: RoleRef, option: str) -> str:
-        return hints.membership(self._admin, group, option, self._state, self._authority)
+    def _suggest_membership(self, group: RoleRef, option: str) -> str:
+        return hints.suggest_membership(self._admin, group, option, self._state, self._authority)
 
-    @staticmethod
-    def _problem(
-        change: ReassignOwned | DropOwned | DropRole, role: RoleRef, message: str, hint: str, on: str = ""
-    ) -> Problem:
-        """``on``: an object of this database. Otherwise the problem is the same in every database."""
-        return hints.problem(role, on or f"role {role.name}", message, hint, change.source)
+
+def _report(
+    change: ReassignOwned | DropOwned | DropRole, role: RoleRef, message: str, hint: str, label: str = ""
+) -> Problem:
+    """Return a problem about the object ``label``. Without one, it is about the role and applies in every database."""
+    return hints.report_denied(role, label or f"role {role.name}", message, hint, change.source)

@@ -4,15 +4,16 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Check whether the admin login can create and change roles (user.c in PostgreSQL).
+"""Check that the admin login can create and alter roles (user.c in PostgreSQL).
 
-Before PostgreSQL 16 CREATEROLE is enough for every role that is neither a superuser nor for replication. Since then it
-takes ADMIN OPTION on the role as well, and some attributes are given only by roles that have them.
+Before PostgreSQL 16, CREATEROLE suffices for every role that has neither SUPERUSER nor REPLICATION. Later versions also
+require ADMIN OPTION on the role, and allow some attributes to be changed only by roles that have them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterator, Sequence
+from typing import Union
 
 from ....common.problems import Problem
 from ....model.changes import AlterRole, Change, CommentRole, CreateRole, SetConfig, SetPassword
@@ -20,83 +21,96 @@ from ....model.snapshot import Snapshot
 from . import hints
 from .authority import Authority
 
-#: Attributes that only superusers change before PostgreSQL 16.
-_SUPERUSERS_ONLY = ("superuser", "replication", "bypassrls")
+#: The attributes that only a superuser can change before PostgreSQL 16.
+_SUPERUSER_ONLY = ("superuser", "replication", "bypassrls")
 
-#: Attributes that from PostgreSQL 16 on only roles change that have them.
-_OWN_ONLY = ("createdb", "replication", "bypassrls")
+#: The attributes that, in PostgreSQL 16 and later, a role can change only if it has them itself.
+_HOLDER_ONLY = ("createdb", "replication", "bypassrls")
+
+_RoleChange = Union[CreateRole, AlterRole, CommentRole, SetConfig, SetPassword]
 
 
 def check_roles(changes: Sequence[Change], state: Snapshot, authority: Authority) -> list[Problem]:
-    """Return a problem for each right that the admin login lacks to create or change a role.
+    """Return a problem for each privilege that the admin login lacks to create or alter a role.
 
-    ``state`` is the one before the plan.
+    Args:
+        changes: The planned role changes.
+        state: The state before the plan.
+        authority: The authority with the plan's roles.
     """
     if authority.is_superuser(state.server.current_user):
         return []
-    problems: dict[tuple[str, str], Problem] = {}
+    found: list[Problem] = []
     for change in changes:
+        if isinstance(change, (CreateRole, AlterRole)):
+            found += _check_attributes(change, state, authority)
         if isinstance(change, (CreateRole, AlterRole, CommentRole, SetConfig, SetPassword)):
-            missing = [*_rights_to_role(change, state, authority)]
-            if isinstance(change, (CreateRole, AlterRole)):
-                missing = [*_rights_to_attributes(change, state, authority), *missing]
-            for message, hint in missing:
-                problem = hints.problem(change.role, f"role {change.role.name}", message, hint, change.source)
-                problems.setdefault((change.role.name, message), problem)
-    # A superuser needs none of the other rights.
-    for_superusers = {problem.role for problem in problems.values() if problem.hint == hints.SUPERUSER}
-    return [
-        problem
-        for problem in problems.values()
-        if problem.hint == hints.SUPERUSER or problem.role not in for_superusers
-    ]
+            found += _check_role(change, state, authority)
+
+    # If a role requires a superuser, its other problems are irrelevant.
+    superuser_required = {problem.role for problem in found if problem.hint == hints.RUN_AS_SUPERUSER}
+    problems: dict[tuple[str | None, str], Problem] = {}
+    for problem in found:
+        if problem.hint == hints.RUN_AS_SUPERUSER or problem.role not in superuser_required:
+            problems.setdefault((problem.role, problem.message), problem)
+    return list(problems.values())
 
 
-def _rights_to_attributes(
-    change: CreateRole | AlterRole, state: Snapshot, authority: Authority
-) -> Iterable[tuple[str, str]]:
-    """Yield a message and a hint for each attribute that the admin login cannot change."""
-    name, user, before_16 = change.role.name, state.ref(state.server.current_user), state.server.version < 16
+def _check_attributes(change: CreateRole | AlterRole, state: Snapshot, authority: Authority) -> Iterator[Problem]:
+    """Yield a problem for each attribute that the admin login cannot change."""
+    name = change.role.name
+    admin = state.ref(state.server.current_user)
+    before_16 = state.server.version < 16
     for attribute in change.attributes:
-        word = attribute.upper()
-        if attribute == "superuser" or (before_16 and attribute in _SUPERUSERS_ONLY):
-            yield f"only a superuser can change {word} of role {name}", hints.SUPERUSER
-        elif not before_16 and attribute in _OWN_ONLY and not authority.has(user.oid, attribute):
-            yield f"{user.name} cannot change {word} of role {name} without {word}", hints.attribute(user, attribute)
+        keyword = attribute.upper()
+        if attribute == "superuser" or (before_16 and attribute in _SUPERUSER_ONLY):
+            yield _report(change, f'only a superuser can change {keyword} of role "{name}"', hints.RUN_AS_SUPERUSER)
+        elif not before_16 and attribute in _HOLDER_ONLY and not authority.has_attribute(admin.oid, attribute):
+            message = f'role "{admin.name}" cannot change {keyword} of role "{name}" without {keyword}'
+            yield _report(change, message, hints.suggest_attribute(admin, attribute))
 
 
-def _rights_to_role(
-    change: CreateRole | AlterRole | CommentRole | SetConfig | SetPassword,
-    state: Snapshot,
-    authority: Authority,
-) -> Iterable[tuple[str, str]]:
-    """Yield a message and a hint for each right to the role itself that the admin login lacks."""
-    name, role = change.role.name, state.roles.get(change.role.oid)
-    user, before_16 = state.ref(state.server.current_user), state.server.version < 16
-    creates_roles = authority.has(user.oid, "createrole")
+def _check_role(change: _RoleChange, state: Snapshot, authority: Authority) -> Iterator[Problem]:
+    """Yield a problem for each missing privilege on the role itself."""
+    name = change.role.name
+    admin = state.ref(state.server.current_user)
+    has_createrole = authority.has_attribute(admin.oid, "createrole")
+    role = state.roles.get(change.role.oid)
     if role is None:
-        if isinstance(change, CreateRole) and not creates_roles:
-            yield f"{user.name} cannot create role {name} without CREATEROLE", _give_createrole(state, authority)
-        return  # The creator of a role can do the rest.
-    for_replication = before_16 and role.replication and isinstance(change, (AlterRole, SetPassword))
-    if role.oid == user.oid and isinstance(change, SetConfig):
+        # The creator of a role can make all other changes to it.
+        if isinstance(change, CreateRole) and not has_createrole:
+            message = f'role "{admin.name}" cannot create role "{name}" without CREATEROLE'
+            yield _report(change, message, _suggest_createrole(state, authority))
         return
-    if role.oid == user.oid and isinstance(change, SetPassword) and not for_replication:
+
+    before_16 = state.server.version < 16
+    protected_by_replication = before_16 and role.replication and isinstance(change, (AlterRole, SetPassword))
+    if role.oid == admin.oid and isinstance(change, (SetConfig, SetPassword)) and not protected_by_replication:
+        return  # A role can change its own settings and password.
+    if role.superuser or protected_by_replication:
+        kind = "superuser" if role.superuser else "replication"
+        yield _report(change, f'only a superuser can alter the {kind} role "{name}"', hints.RUN_AS_SUPERUSER)
         return
-    if role.superuser or for_replication:
-        kind = "a superuser" if role.superuser else "for replication"
-        yield f"only a superuser can change role {name}, which is {kind}", hints.SUPERUSER
-        return
-    if not creates_roles:
-        yield f"{user.name} cannot change role {name} without CREATEROLE", _give_createrole(state, authority)
-    if not before_16 and not authority.administers(user.oid, role.oid):
-        hint = hints.admin_option(user, role.ref, state.server.version, authority)
-        yield f"{user.name} cannot change role {name} without ADMIN OPTION on it", hint
+
+    denied = f'role "{admin.name}" cannot alter role "{name}"'
+    if not has_createrole:
+        yield _report(change, f"{denied} without CREATEROLE", _suggest_createrole(state, authority))
+    if not before_16 and not authority.has_admin_option(admin.oid, role.oid):
+        hint = hints.suggest_admin_option(admin, role.ref, state.server.version, authority)
+        yield _report(change, f"{denied} without ADMIN OPTION on it", hint)
 
 
-def _give_createrole(state: Snapshot, authority: Authority) -> str:
-    """Return how the admin login gets CREATEROLE: as an attribute, or by another session_role."""
-    hint = hints.attribute(state.ref(state.server.current_user), "createrole")
-    settable = authority.find_settable(state.server.session_user)
-    able = [state.ref(role).name for role in settable if authority.has(role, "createrole")]
-    return f"{hint}; or session_role: {min(able)}, which has it" if able else hint
+def _suggest_createrole(state: Snapshot, authority: Authority) -> str:
+    """Return a hint that gives the admin login CREATEROLE, either as an attribute or through ``session_role``."""
+    hint = hints.suggest_attribute(state.ref(state.server.current_user), "createrole")
+    candidates = []
+    for role in authority.find_settable(state.server.session_user):
+        if authority.has_attribute(role, "createrole"):
+            candidates.append(state.ref(role).name)
+    if candidates:
+        hint += f"; or set session_role: {min(candidates)}, which has it"
+    return hint
+
+
+def _report(change: _RoleChange, message: str, hint: str) -> Problem:
+    return hints.report_denied(change.role, f"role {change.role.name}", message, hint, change.source)

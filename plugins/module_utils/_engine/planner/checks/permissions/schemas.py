@@ -6,14 +6,15 @@
 
 """Choose the role that creates a schema or changes its owner (schemacmds.c in PostgreSQL).
 
-That takes CREATE on the database and the ability to SET ROLE to the new owner. If the admin login lacks something, the
-old or new owner may be able to do it.
+Both require CREATE on the database and the ability to SET ROLE to the new owner. If the admin login does not meet these
+requirements, the statement may still succeed as the old or the new owner.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from ....common.problems import Problem
 from ....model.changes import AlterSchemaOwner, Change, CreateSchema
@@ -22,61 +23,83 @@ from . import hints
 from .authority import Authority
 
 
+class _Denial(NamedTuple):
+    """A reason why a role cannot make a change, and the hint that removes it."""
+
+    reason: str
+    hint: str
+
+
 def authorize_schemas(
     changes: Sequence[Change], state: Snapshot, authority: Authority
 ) -> tuple[list[Change], list[Problem]]:
-    """Return the changes with the roles that run them, and a problem for each that no available role can run.
+    """Choose the role that runs each schema change. Other changes pass through unmodified.
 
-    ``authority`` are those with the plan's memberships, but without its grants.
+    Args:
+        changes: The planned changes.
+        state: The state with the plan's roles.
+        authority: The authority with the plan's memberships, but without its grants.
+
+    Returns:
+        The changes with ``run_as`` set, and a problem for each change that no available role can make.
     """
-    result: list[Change] = []
+    admin = state.ref(state.server.current_user)
+    authorized: list[Change] = []
     problems: list[Problem] = []
-    current_user = state.ref(state.server.current_user)
     for change in changes:
         if isinstance(change, (CreateSchema, AlterSchemaOwner)):
-            owners = [change.before, change.owner] if isinstance(change, AlterSchemaOwner) else [change.owner]
-            others = [owner for owner in owners if owner is not None and authority.can_become(owner.oid)]
-            able = [role for role in (current_user, *others) if not _missing_rights(change, role, state, authority)]
-            if not able:
-                problems.append(_problem(change, state, authority))
-            elif able[0] != current_user:
-                change = replace(change, run_as=able[0])
-        result.append(change)
-    return result, problems
+            role = _select_role(change, state, authority)
+            if role is None:
+                problems.append(_report_denied(change, state, authority))
+            elif role != admin:
+                change = replace(change, run_as=role)
+        authorized.append(change)
+    return authorized, problems
 
 
-def _missing_rights(
+def _select_role(change: CreateSchema | AlterSchemaOwner, state: Snapshot, authority: Authority) -> RoleRef | None:
+    """Return the first role that can make the change: the admin login, the old owner or the new owner."""
+    candidates = [state.ref(state.server.current_user)]
+    if isinstance(change, AlterSchemaOwner) and authority.can_become(change.before.oid):
+        candidates.append(change.before)
+    if change.owner is not None and authority.can_become(change.owner.oid):
+        candidates.append(change.owner)
+    for role in candidates:
+        if not _list_denials(change, role, state, authority):
+            return role
+    return None
+
+
+def _list_denials(
     change: CreateSchema | AlterSchemaOwner, role: RoleRef, state: Snapshot, authority: Authority
-) -> list[tuple[str, str]]:
-    """Return what keeps a role from making the change itself, each with a hint."""
-    missing: list[tuple[str, str]] = []
-    database, owner = state.server.database, change.owner
+) -> list[_Denial]:
+    denials = []
     if not authority.can_create_schemas(role.oid):
+        database = state.server.database
         hint = hints.compose("GRANT CREATE ON DATABASE {} TO {}", database, role)
-        missing.append((f"it lacks CREATE on database {database}", hint))
+        denials.append(_Denial(f'it lacks CREATE on database "{database}"', hint))
     if isinstance(change, AlterSchemaOwner) and not authority.has_privileges_of(role.oid, change.before.oid):
-        hint = hints.membership(role, change.before, "inherit", state, authority)
-        missing.append((f"it lacks the privileges of {change.before.name}, who owns it", hint))
-    if owner is None:
-        if role.oid != state.server.current_user:
-            missing.append(("it would own the schema", ""))
-    elif not authority.can_set_role(role.oid, owner.oid):
-        missing.append((f"it cannot SET ROLE to {owner.name}", hints.membership(role, owner, "set", state, authority)))
-    return missing
+        hint = hints.suggest_membership(role, change.before, "inherit", state, authority)
+        denials.append(_Denial(f'it lacks the privileges of the current owner "{change.before.name}"', hint))
+    if change.owner is not None and not authority.can_set_role(role.oid, change.owner.oid):
+        hint = hints.suggest_membership(role, change.owner, "set", state, authority)
+        denials.append(_Denial(f'it cannot SET ROLE to "{change.owner.name}"', hint))
+    return denials
 
 
-def _problem(change: CreateSchema | AlterSchemaOwner, state: Snapshot, authority: Authority) -> Problem:
-    current_user = state.ref(state.server.current_user)
-    reasons, remedies = zip(*_missing_rights(change, current_user, state, authority))
-    what = f"create schema {change.name}"
+def _report_denied(change: CreateSchema | AlterSchemaOwner, state: Snapshot, authority: Authority) -> Problem:
+    admin = state.ref(state.server.current_user)
+    action = f'create schema "{change.name}"'
     if isinstance(change, AlterSchemaOwner):
-        what = f"make {change.owner.name} the owner of schema {change.name}"
-    elif change.owner is not None and change.owner != current_user:
-        what += f" for {change.owner.name}"
-    return hints.problem(
-        change.owner,
-        f"schema {change.name}",
-        f"{current_user.name} cannot {what}: {' and '.join(reasons)}",
-        hints.SUPERUSER if hints.SUPERUSER in remedies else "; ".join(dict.fromkeys(remedies)),
-        change.source,
-    )
+        action = f'make "{change.owner.name}" the owner of schema "{change.name}"'
+    elif change.owner is not None and change.owner != admin:
+        action += f' for "{change.owner.name}"'
+
+    denials = _list_denials(change, admin, state, authority)
+    reasons = " and ".join(denial.reason for denial in denials)
+    remedies = dict.fromkeys(denial.hint for denial in denials)
+    hint = "; ".join(remedies)
+    if hints.RUN_AS_SUPERUSER in remedies:
+        hint = hints.RUN_AS_SUPERUSER
+    message = f'role "{admin.name}" cannot {action}: {reasons}'
+    return hints.report_denied(change.owner, f"schema {change.name}", message, hint, change.source)

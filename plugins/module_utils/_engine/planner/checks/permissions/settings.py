@@ -4,12 +4,13 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Check whether the admin login can set parameters for roles. ``roles.py`` checks the roles."""
+"""Check that the admin login can set configuration parameters for roles. ``roles.py`` checks the roles themselves."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
+from ....common.grouping import select
 from ....common.problems import Problem
 from ....model.changes import Change, SetConfig
 from ....model.settings import fold_name
@@ -19,31 +20,40 @@ from . import hints
 
 
 def check_settings(changes: Iterable[Change], state: Snapshot) -> list[Problem]:
-    """Return a problem for each parameter that the admin login cannot set or reset for any role.
+    """Return a problem for each parameter that the admin login cannot set or reset.
 
-    Parameters with the context ``user`` are free. Others take SET on the parameter, which superusers have and can grant
-    from PostgreSQL 15 on (validate_option_array_item in guc.c).
+    Any role can set parameters with the context ``user``. The others require a superuser or, in PostgreSQL 15 and
+    later, the SET privilege on the parameter (validate_option_array_item in guc.c).
     """
-    current_user = state.ref(state.server.current_user)
-    if state.roles[current_user.oid].superuser:
+    if state.roles[state.server.current_user].superuser:
         return []
-    problems: list[Problem] = []
-    for change in changes:
-        if not isinstance(change, SetConfig) or not can_be_set(fold_name(change.name), state):
+    problems = []
+    for change in select(changes, SetConfig):
+        name = fold_name(change.name)
+        if not can_be_set(name, state):
+            continue  # Not even a superuser can, which find_wrong_settings reports.
+        setting = state.settings.get(name)
+        if setting is not None and (setting.context == "user" or setting.granted):
             continue
-        setting = state.settings.get(fold_name(change.name))
-        if setting and (setting.context == "user" or setting.granted):
-            continue
-        hint = hints.SUPERUSER
-        if state.server.version >= 15:
-            parts = change.name.split(".")
-            places = ".".join("{}" for _part in parts)
-            hint = hints.compose(f"GRANT SET ON PARAMETER {places} TO {{}}", *parts, current_user)
-        verb = "set"
-        if change.value is None:
-            verb, hint = "reset", f"{hint.rstrip('.')}; or declare it to keep it"
-        message = f"{current_user.name} cannot {verb} {change.name} for role {change.role.name}: only superusers can"
-        if setting is None:
-            message += ", because the server does not know its class"
-        problems.append(hints.problem(change.role, change.name, message, hint, change.source))
+        problems.append(_report_denied(change, state, is_known=setting is not None))
     return problems
+
+
+def _report_denied(change: SetConfig, state: Snapshot, *, is_known: bool) -> Problem:
+    admin = state.ref(state.server.current_user)
+    hint = hints.RUN_AS_SUPERUSER
+    if state.server.version >= 15:
+        parts = change.name.split(".")
+        placeholders = ".".join(["{}"] * len(parts))
+        hint = hints.compose(f"GRANT SET ON PARAMETER {placeholders} TO {{}}", *parts, admin)
+
+    verb = "set"
+    if change.value is None:
+        verb = "reset"
+        hint = f"{hint.rstrip('.')}; or declare it to keep it"
+    message = f'role "{admin.name}" cannot {verb} parameter "{change.name}" for role "{change.role.name}"'
+    if is_known:
+        message += ": it is restricted to superusers"
+    else:
+        message += ": parameters that the server does not recognize are restricted to superusers"
+    return hints.report_denied(change.role, change.name, message, hint, change.source)

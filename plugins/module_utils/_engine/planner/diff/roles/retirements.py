@@ -25,11 +25,11 @@ from ....model.snapshot import ObjectGroup, RoleRef, Snapshot
 class Leaving:
     """The roles that a plan drops, by OID, and what happens to their possessions in one database.
 
-    ``heirs``: who gets what each role owns. ``swept``: the roles for which DROP OWNED runs.
+    ``new_owners``: the new owner of each role's objects. ``swept``: the roles for which DROP OWNED runs.
     """
 
     roles: Set[int] = frozenset()
-    heirs: Mapping[int, RoleRef] = field(default_factory=dict)
+    new_owners: Mapping[int, RoleRef] = field(default_factory=dict)
     swept: Set[int] = frozenset()
 
     @classmethod
@@ -45,11 +45,11 @@ class Leaving:
     @property
     def destroyed(self) -> Set[int]:
         """The roles whose possessions are destroyed, because they have no heir."""
-        return self.swept - self.heirs.keys()
+        return self.swept - self.new_owners.keys()
 
     def owner(self, oid: int) -> int:
         """Return who owns after the plan what this role owns now."""
-        return self.heirs[oid].oid if oid in self.heirs else oid
+        return self.new_owners[oid].oid if oid in self.new_owners else oid
 
 
 NONE_LEAVING = Leaving()

@@ -189,7 +189,7 @@ def test_a_kind_defines_what_others_need(example: Example) -> None:
     after = apply_schema_changes(apply_role_changes(state, [change]), [change])
     undo = compose_undo(Plan((change,)), state, after, None)
     undone = [statement.text for _title, block in undo.blocks for statement in block]
-    assert [*undone, *undo.left] == list(filter(None, [example.undo]))
+    assert [*undone, *undo.limitations] == list(filter(None, [example.undo]))
 
     shown = [
         f"{sign} {line.strip(' -')}"

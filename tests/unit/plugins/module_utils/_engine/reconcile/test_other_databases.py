@@ -154,7 +154,7 @@ def test_a_database_that_was_not_read_stops_the_plan() -> None:
     changes = add_other_databases(RETIRED, tied)
     (problem,) = check_other_databases(changes, tied, tied, ())
     assert problem.code == "drop_blocked"
-    assert problem.message == "database b has objects that depend on old, and cannot be read: permission denied"
+    assert problem.message == 'could not read database "b", which has objects that depend on "old": permission denied'
     assert there(changes) == []
 
 
@@ -178,7 +178,7 @@ def test_what_the_executor_lacks_everywhere_is_told_once() -> None:
     assert len(known) == 5
     assert check_other_databases(changes, world, world, known) == []
     assert [problem.message.split(",")[0] for problem in check_other_databases(changes, world, world, known[1:])] == [
-        "in database b"
+        'in database "b"'
     ]
 
 

@@ -36,11 +36,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object, RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import CreateStore
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.digest import compute_digest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import result as reports
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import to_yaml, write_diff
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.result import (
     count_suppressed,
-    digest,
     list_warnings,
     result_of,
     summary,
@@ -396,18 +396,18 @@ def test_facts_repeat_what_matters_under_their_own_name() -> None:
 def test_a_digest_tells_servers_options_and_statements_apart() -> None:
     server = World().state.server
     digests = {
-        digest(server, PolicyOptions(), ["a", "b"]),
-        digest(server, PolicyOptions(), ["b", "a"]),
-        digest(server, PolicyOptions(), ["ab"]),
-        digest(server, PolicyOptions(mode="adopt"), ["a", "b"]),
-        digest(server, PolicyOptions(adopt_schema_owners=True), ["a", "b"]),
-        digest(replace(server, database="other"), PolicyOptions(), ["a", "b"]),
-        digest(replace(server, system_identifier="1"), PolicyOptions(), ["a", "b"]),
+        compute_digest(server, PolicyOptions(), ["a", "b"]),
+        compute_digest(server, PolicyOptions(), ["b", "a"]),
+        compute_digest(server, PolicyOptions(), ["ab"]),
+        compute_digest(server, PolicyOptions(mode="adopt"), ["a", "b"]),
+        compute_digest(server, PolicyOptions(adopt_schema_owners=True), ["a", "b"]),
+        compute_digest(replace(server, database="other"), PolicyOptions(), ["a", "b"]),
+        compute_digest(replace(server, system_identifier="1"), PolicyOptions(), ["a", "b"]),
     }
     assert len(digests) == 7
-    assert digest(
+    assert compute_digest(
         replace(server, in_recovery=not server.in_recovery, full_version="x"), PolicyOptions(), ["a"]
-    ) == digest(server, PolicyOptions(), ["a"])
+    ) == compute_digest(server, PolicyOptions(), ["a"])
 
 
 def test_a_result_that_is_too_large_is_cut_but_its_counts_and_digest_stay_exact(

@@ -179,7 +179,7 @@ def test_drop_owned_keeps_privileges_from_other_grantors() -> None:
         acls=(acl_group(world, "pg_class", "own", 7, ("old", "SELECT", "lender")),),
     )
     (problem,) = find_drop_blockers(drops(world, "old", heir="heir", drop_owned=True), state)
-    assert "another role than the object's owner" in str(problem.hint)
+    assert "not granted by the object's owner" in str(problem.hint)
     assert "Retire" not in str(problem.hint)
 
 
@@ -316,7 +316,7 @@ def test_open_session_blocks_a_drop_unless_it_is_terminated() -> None:
     world = World()
     state = with_belongings(world.state, sessions={world.oid("old"): 1})
     (text,) = texts(find_drop_blockers(drops(world, "old"), state))
-    assert "role old has 1 open session" in text
+    assert 'role "old" has 1 open session' in text
     assert find_drop_blockers(drops(world, "old", terminate_sessions=True), state) == []
 
 
@@ -346,14 +346,14 @@ def test_objects_in_other_databases_are_counted() -> None:
     first, second = find_drop_blockers(drops(world, "old", heir="x", drop_owned=True), state)
     assert [first.object, second.object] == ["b", "c"]
     kinds = "owner of default privileges 1, owner of objects 2, privileges for objects 1"
-    assert first.message.endswith(f"4 objects in database b: {kinds}")
-    assert second.message.endswith("1 object in database c: target of objects 1")
+    assert first.message.endswith(f'4 objects in database "b": {kinds}')
+    assert second.message.endswith('1 object in database "c": target of objects 1')
     # The run reads these databases, so their own checks count.
     read = replace(state, other_databases={"b": world.state}, unreadable_databases={"c": "permission denied"})
     assert find_drop_blockers(drops(world, "old", in_all_databases=True), read) == []
     closed = replace(state, role_dependencies=replace(state.role_dependencies, closed_databases=frozenset({"b", "c"})))
     first, second = find_drop_blockers(drops(world, "old", in_all_databases=True), closed)
-    assert "database b, which allows no connections" in first.message
+    assert 'database "b", which does not allow connections' in first.message
     assert "Retire the role with reassign_owned_to. Without" in str(first.hint)
 
 
@@ -370,11 +370,11 @@ def test_hint_lists_twenty_objects_that_would_be_destroyed() -> None:
     here, there = find_drop_blockers([moves, *drops(world, "old")], state)
     for problem in (here, there):
         assert problem.hint is not None
-        assert problem.hint.endswith("thing 20, 5 more, 1 object in database b.")
+        assert problem.hint.endswith('thing 20, 5 more, 1 object in database "b".')
         assert "thing 30" not in problem.hint
 
 
-LOST = " Without reassign_owned_to, drop_owned: true would destroy what it owns: thing 1."
+LOST = " Without reassign_owned_to, drop_owned: true would drop its objects: thing 1."
 
 
 @pytest.mark.parametrize(
@@ -441,8 +441,12 @@ def test_minor_releases_of_november_2026_need_more_rights(release: str, asked: b
     said = " ".join(
         texts(check_retirement_permissions(drops(world, "old", heir="new", drop_owned=True), state, Authority(state)))
     )
-    assert "it cannot become new" in said  # for the database on any release
-    assert ("thing 1" in said, "has no CREATEDB" in said, "policies on tables of own" in said) == (asked, asked, asked)
+    assert 'it cannot SET ROLE to "new"' in said  # for the database on any release
+    assert ("thing 1" in said, "without CREATEDB" in said, 'policies on tables of "own"' in said) == (
+        asked,
+        asked,
+        asked,
+    )
 
 
 def test_rights_that_the_plan_revokes_do_not_count() -> None:
@@ -451,7 +455,7 @@ def test_rights_that_the_plan_revokes_do_not_count() -> None:
     assert missing_rights(world, changes) == []
     removal = RemoveMember(world.ref("heir"), world.ref("adm"), world.ref("postgres"))
     (text,) = missing_rights(world, [removal, *changes])
-    assert "does not have the privileges of heir" in text
+    assert 'without the privileges of "heir"' in text
 
 
 def test_new_heir_needs_createrole_self_grant() -> None:
@@ -461,7 +465,7 @@ def test_new_heir_needs_createrole_self_grant() -> None:
     changes: list[Change] = [ReassignOwned(world.ref("old"), heir, "retirements[0]"), *drops(world, "old")]
     after = state.with_roles([Role(-1, "fresh")])
     problems = check_retirement_permissions(changes, after, Authority(after, first=state))
-    assert "privileges of fresh" in problems[0].message
+    assert 'privileges of "fresh"' in problems[0].message
     assert "createrole_self_grant" in str(problems[0].hint)
 
 
@@ -476,7 +480,7 @@ def test_grants_of_the_plan_count_for_the_heir() -> None:
     )
     changes = drops(world, "old", heir="heir")
     missing = missing_rights(world, changes, state)
-    assert ["CREATE on schema s" in missing[0], "wrapper w" in missing[1], len(missing)] == [True, True, 2]
+    assert ['CREATE on schema "s"' in missing[0], 'wrapper "w"' in missing[1], len(missing)] == [True, True, 2]
     place = world.objects("schema", None, ["s"], "own")
     wrapper = world.objects("foreign_data_wrapper", None, ["w"], "own")
     grants: list[Change] = [
@@ -500,7 +504,7 @@ def test_drop_owned_needs_rights_only_for_remaining_privileges() -> None:
     )
     changes = drops(world, "old", drop_owned=True)
     (text,) = missing_rights(world, changes, state)
-    assert f"objects of own, whose privileges it does not have: thing {table.oid}" in text
+    assert f'objects of "own" without the privileges of that role: thing {table.oid}' in text
     revoke = world.revoke(world.target("table", "s", [table], "own"), "old", "SELECT")
     assert missing_rights(world, [revoke, *changes], state) == []
 
@@ -521,7 +525,7 @@ def test_only_superusers_drop_superusers(version: int) -> None:
 def test_from_16_on_a_drop_needs_admin_option(version: int, needed: bool) -> None:
     world = World(version, admin_login="adm")
     world.role("adm", createrole=True, login=True)
-    lacking = ["adm cannot drop role old: it has no ADMIN OPTION on it"]
+    lacking = ['role "adm" cannot drop role "old" without ADMIN OPTION on it']
     assert missing_rights(world, drops(world, "old")) == (lacking if needed else [])
 
 

@@ -67,7 +67,7 @@ def test_a_role_can_change_its_own_password_and_settings(version: int) -> None:
     assert messages(world, SetPassword(own, "roles[0]"), SetConfig(own, "work_mem", ("1MB",), None, "roles[0]")) == []
     other = world.ref("m")
     refused = messages(world, SetPassword(other, "roles[1]"), SetConfig(other, "work_mem", ("1MB",), None, "roles[1]"))
-    assert refused[0] == "adm cannot change role m without CREATEROLE"
+    assert refused[0] == 'role "adm" cannot alter role "m" without CREATEROLE'
 
 
 @pytest.mark.parametrize(("version", "refused"), [(14, True), (15, True), (16, False), (18, False)])
@@ -106,7 +106,7 @@ def test_several_changes_of_a_role_are_one_problem() -> None:
         AlterRole(ref, {"inherit": True}, {"inherit": False}, frozenset({"inherit"}), "roles[0]"),
         CommentRole(ref, "x", None, "roles[0]"),
     ]
-    assert messages(world, *changes) == ["adm cannot change role m without ADMIN OPTION on it"]
+    assert messages(world, *changes) == ['role "adm" cannot alter role "m" without ADMIN OPTION on it']
 
 
 def test_no_hint_grants_a_role_to_itself() -> None:
@@ -144,7 +144,7 @@ def test_a_membership_that_gives_a_right_comes_before_those_that_need_it() -> No
     assert problems == []
     assert [change.group.name for change in ordered] == ["a", "c", "b"]
     (refused, *_others) = members(world, *changes[:2])[1]
-    assert refused == "adm cannot grant membership in c: it does not inherit ADMIN OPTION"
+    assert refused == 'role "adm" cannot grant membership in "c": it does not inherit ADMIN OPTION'
 
 
 def test_a_removal_can_cost_the_right_to_the_next_one() -> None:
@@ -158,7 +158,7 @@ def test_a_removal_can_cost_the_right_to_the_next_one() -> None:
     assert members(world, second)[1] == []
     own = remove(world, "h", "adm", "adm", depth=2)
     assert members(world, own, second)[1] == [
-        "adm cannot revoke membership in h without ADMIN OPTION on it",
+        'role "adm" cannot revoke membership in "h" without ADMIN OPTION on it',
     ]
     assert members(world, first)[1]
 
@@ -174,12 +174,12 @@ def test_a_named_grantor_needs_admin_option() -> None:
     world.member("adm", "g", admin=True)
     world.member("adm", "h")
     assert members(world, add(world, "g", "m", grantor="h"))[1] == [
-        "h cannot grant membership in g: it does not inherit ADMIN OPTION"
+        'role "h" cannot grant membership in "g": it does not inherit ADMIN OPTION'
     ]
     world.member("h", "g", admin=True)
     assert members(world, add(world, "g", "m", grantor="h"))[1] == []
     assert members(world, add(world, "g", "m", grantor="stranger"))[1] == [
-        "only stranger can grant the membership of m in g, and adm does not have its privileges"
+        'role "adm" cannot grant the membership of "m" in "g" without the privileges of its grantor "stranger"'
     ]
 
 
@@ -245,13 +245,16 @@ def test_hints_quote_names() -> None:
     world = World(18, admin_login='a "b"')
     admin_login, group = world.ref('a "b"'), world.ref("g; h")
     authority = Authority(world.state)
-    assert hints.admin_option(admin_login, group, 14, authority) == 'GRANT "g; h" TO "a ""b""" WITH ADMIN OPTION'
-    granted = 'GRANT "g; h" TO "a ""b""" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'
-    assert hints.admin_option(admin_login, group, 16, authority) == granted
-    assert hints.admin_option(admin_login, admin_login, 16, authority) == hints.SUPERUSER
-    assert hints.attribute(admin_login, "createrole") == 'ALTER ROLE "a ""b""" CREATEROLE'
     assert (
-        hints.membership(admin_login, group, "set", world.state, authority) == 'GRANT "g; h" TO "a ""b""" WITH SET TRUE'
+        hints.suggest_admin_option(admin_login, group, 14, authority) == 'GRANT "g; h" TO "a ""b""" WITH ADMIN OPTION'
+    )
+    granted = 'GRANT "g; h" TO "a ""b""" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'
+    assert hints.suggest_admin_option(admin_login, group, 16, authority) == granted
+    assert hints.suggest_admin_option(admin_login, admin_login, 16, authority) == hints.RUN_AS_SUPERUSER
+    assert hints.suggest_attribute(admin_login, "createrole") == 'ALTER ROLE "a ""b""" CREATEROLE'
+    assert (
+        hints.suggest_membership(admin_login, group, "set", world.state, authority)
+        == 'GRANT "g; h" TO "a ""b""" WITH SET TRUE'
     )
 
 

@@ -89,7 +89,7 @@ def test_the_last_superuser_who_can_log_in_is_not_dropped() -> None:
     assert check_protected_roles([], [], both, both, drops) == []
     alone = both.with_roles([replace(both.roles[BOOTSTRAP_OID], login=False)])
     (problem,) = check_protected_roles([], [], alone, alone, drops)
-    assert "no superuser could log in any more" in problem.message
+    assert "no superuser could log in" in problem.message
 
 
 def test_what_is_only_left_out_is_no_refusal() -> None:
@@ -168,7 +168,7 @@ def test_login_keeps_one_way_to_connect(version: int) -> None:
     world.role("lo", login=True)
     world.member("lo", "team")
     world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"), ("team", "CONNECT", "postgres"))
-    lost = "after the plan lo, which this run logs in as, could not connect to this database any more"
+    lost = 'role "lo", which this run logs in as, could no longer connect to database "app"'
     public, team = connect(world, "PUBLIC"), connect(world, "team")
     assert messages(world, public) == []
     assert messages(world, team) == []
@@ -192,8 +192,6 @@ def test_login_keeps_its_way_to_the_session_role() -> None:
     world.member("team", "root")
     world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
     change = RemoveMember(world.ref("root"), world.ref("team"), world.ref("postgres"))
-    assert messages(world, change) == [
-        "after the plan lo, which this run logs in as, could not set session_role root any more"
-    ]
+    assert messages(world, change) == ['role "lo", which this run logs in as, could no longer set session_role "root"']
     world.member("lo", "root")
     assert messages(world, change) == []

@@ -136,7 +136,7 @@ def test_a_dependent_that_the_manifest_does_not_mention_is_a_problem() -> None:
     outcome = world.outcome(manifest(select("a", state="absent"), schemas=[]))
     (problem,) = outcome.problems
     assert (problem.code, problem.role) == ("dependent_privileges", "b")
-    assert "cannot be revoked from a, who granted it to b" in problem.message
+    assert 'from "a", because it has granted that privilege to "b"' in problem.message
 
 
 def test_the_owner_grants_what_the_override_keeps() -> None:
@@ -211,7 +211,8 @@ def test_grants_of_superusers_and_members_of_the_owner_are_a_problem() -> None:
         raw["memberships"] = [{"role": "o", "members": [{"name": "a"}]}] if member else []
         stuck = [p for p in world.outcome(raw).problems if p.code == "dependent_privileges"]
         assert stuck, member
-        assert f"{'a' if member else 'boss'} can still grant it, as a superuser or through" in stuck[0].message
+        blocker = "a" if member else "boss"
+    assert f'role "{blocker}" can still grant it, as a superuser or through' in stuck[0].message
 
 
 # ---- columns ---------------------------------------------------------------------------------------------------------
@@ -396,9 +397,9 @@ def test_an_owner_that_cannot_use_the_schema_is_lent_it_by_the_schemas_owner() -
     world.member("deploy", "o", inherit=False)
     (change,), (problem,) = authorized(world)
     assert change.run_as == world.ref("o")
-    assert (problem.code, problem.message.partition(",")[0]) == (
+    assert (problem.code, problem.message) == (
         "insufficient_privilege",
-        "o may not use schema s",
+        'role "o" cannot refer to table s.t without USAGE on schema "s"',
     )
     world.member("deploy", "so", inherit=False)
     (lend, change), problems = authorized(world)
@@ -436,7 +437,7 @@ def test_a_member_of_the_owner_with_a_grant_option_sets_the_owners_role() -> Non
 
 def test_a_problem_names_the_object_its_owner_and_a_solution() -> None:
     _changes, (problem,) = authorized(server(admin_login="deploy"))
-    assert problem.message == "deploy may not grant SELECT on table s.t, which belongs to o"
+    assert problem.message == 'role "deploy" cannot grant SELECT on table s.t, which belongs to "o"'
     assert problem.hint == 'GRANT "o" TO "deploy" WITH SET TRUE'
 
 
@@ -446,7 +447,7 @@ def test_an_admin_login_without_usage_on_the_schema_is_a_problem() -> None:
     world.table("s", "t", "o")
     world.member("deploy", "o", set=False)
     _changes, (problem,) = authorized(world)
-    assert problem.message == "deploy may not use schema s, so it cannot name table s.t"
+    assert problem.message == 'role "deploy" cannot refer to table s.t without USAGE on schema "s"'
 
 
 @pytest.mark.parametrize(

@@ -396,7 +396,7 @@ def test_the_problem_of_a_missing_key_counts_the_roles() -> None:
     policy = read_policy({"roles": [{**APP, "name": name} for name in "abc"]}, Secrets())
     found = check_fingerprint_key(policy, PasswordOptions(), readable=False)
     assert found is not None
-    assert found.message.endswith("the passwords of role a and 2 more have changed")
+    assert found.message.endswith('the passwords of role "a" and 2 more have changed')
     alone = check_fingerprint_key(Case().policy, PasswordOptions(), readable=False)
     assert alone is not None
     assert alone.message.endswith("the password of role app has changed")
@@ -454,7 +454,14 @@ def decide(
     )
     planned = plan_fingerprints(decision.plan.changes, Records(fingerprints=case.facts.fingerprints), passwords)
     decision = replace(decision, plan=replace(decision.plan, state_changes=tuple(planned)))
-    return check_store_use(decision, status, run, needed=ApplyManifest(case.policy, 0).needs_store(run))
+    return check_store_use(
+        decision,
+        status,
+        needed=ApplyManifest(case.policy, 0).needs_store(run),
+        mode=run.policy_options.mode,
+        keyed=run.passwords.keyed,
+        fails_on_problems=run.needs_rights,
+    )
 
 
 @pytest.mark.parametrize(

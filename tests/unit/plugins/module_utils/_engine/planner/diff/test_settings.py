@@ -318,9 +318,9 @@ def test_what_the_executor_may_not_set(version: int) -> None:
     raw = role({"log_statement": "all", "work_mem": "1MB", "app.new": 1, "app.granted": 1})
     found = texts(made, raw, "insufficient_privilege")
     assert [text.split(" for ")[0] for text in found] == [
-        "roles[0]: adm cannot set log_statement",
-        "roles[0]: adm cannot set app.new",
-        "roles[0]: adm cannot reset app.old",
+        'roles[0]: role "adm" cannot set parameter "log_statement"',
+        'roles[0]: role "adm" cannot set parameter "app.new"',
+        'roles[0]: role "adm" cannot reset parameter "app.old"',
     ]
     hint = made.outcome(raw).problems[1].hint or ""
     assert ('GRANT SET ON PARAMETER "app"."new" TO "adm"' in hint) is (version >= 15)

@@ -40,7 +40,7 @@ def written(undo: Undo) -> list[str]:
 
 def back(world: World, manifest: dict[str, Any], **options: Any) -> list[str]:
     undo = way_back(world, manifest, **options)
-    assert not undo.left
+    assert not undo.limitations
     return written(undo)
 
 
@@ -90,7 +90,7 @@ def test_an_expiry_that_cannot_be_spelt_is_left() -> None:
     world.role("a", valid_until=AFTER_RANGE)
     undo = way_back(world, {"roles": declared("a")})
     assert written(undo) == []
-    assert undo.left == ("the previous VALID UNTIL of role a was outside the years 1 to 9999",)
+    assert undo.limitations == ("the previous VALID UNTIL of role a was outside the years 1 to 9999",)
 
 
 def test_what_another_grantor_gave_comes_back_in_its_name_grantors_first() -> None:
@@ -134,7 +134,7 @@ def test_what_came_from_a_grantor_out_of_reach_comes_back_from_the_owner_and_say
         'GRANT SELECT ON TABLE "s"."t" TO "g" WITH GRANT OPTION',
         'GRANT SELECT ON TABLE "s"."t" TO "x"',
     ]
-    assert undo.left == ("SELECT on table s.t was granted to x by g; it comes back as granted by o",)
+    assert undo.limitations == ("SELECT on table s.t is restored to x with grantor o instead of g",)
 
 
 def test_only_a_grant_option_goes_or_comes() -> None:
@@ -233,7 +233,7 @@ def test_a_membership_whose_grantor_is_out_of_reach_comes_back_from_the_executor
     plan = Plan(changes=(RemoveMember(g, m, world.ref("x")),))
     undo = compose_undo(plan, world.state, outcome.after, outcome.authority)
     assert written(undo) == ['GRANT "g" TO "m" WITH ADMIN OPTION']
-    assert undo.left == ("the membership of m in g was granted by x; it comes back as granted by cr",)
+    assert undo.limitations == ("the membership of m in g is restored with grantor cr instead of x",)
 
 
 def test_a_row_that_got_another_grantor_before_16_is_made_anew() -> None:
@@ -273,7 +273,7 @@ def test_passwords_are_not_restored() -> None:
     more = (SetPassword(a, ""), SetPassword(b, "", clear=True), SetPassword(c, "", created=True))
     undo = way_back(world, {"roles": declared("a", "b", "c")}, *more)
     assert undo.blocks == ()
-    assert undo.left == ("role a keeps its new password", "role b has no password")
+    assert undo.limitations == ("role a keeps its new password", "role b has no password")
 
 
 def test_nothing_to_do_leaves_nothing_to_undo() -> None:

@@ -33,7 +33,7 @@ IMPORTS = "import psycopg, ansible.module_utils.basic"
 
 #: The module's catalog queries: their number, and a pattern to recognize them. Its other queries return a single row.
 _GROUPED = {
-    "relations, columns, routines, types and uninspected objects": (5, re.compile(r"\balike AS \(")),
+    "relations, columns, routines, types and uninspected objects": (5, re.compile(r"\bgrouped AS \(")),
     "default privileges": (1, re.compile(r"FROM pg_default_acl")),
     "roles": (1, re.compile(r"FROM pg_roles AS r\s+LEFT JOIN pg_shdescription")),
     "memberships": (1, re.compile(r"FROM pg_auth_members\s*$")),

@@ -603,21 +603,23 @@ result/report/build.py:
     with: return value
     tests: tests/server/output/test_report_data.py::test_report_contains_no_password
 
-usage/report.py:
-  - fault: A privilege that code takes with its owner's rights is called unused
-    in: UsageReport._add
-    replace: user if owner is None else owner
+usage/traces.py:
+  - fault: A privilege that code uses as its owner is called unused
+    in: _Tracer._find_reached
+    replace: user if context.owner is None else context.owner
     with: user
     tests: tests/server/usage/test_usage.py
+
+usage/report.py:
   - fault: A privilege that a dropped login used is called unused
-    in: UsageReport._merge
-    replace: oid == _ANY_ROLE or
+    in: UsageReport._combine_traces
+    replace: oid == ANY_ROLE or
     with: ""
     tests: tests/server/usage/test_usage.py
 
 usage/statement_text.py:
   - fault: A privilege that a merged statement used is called unused
-    in: find_hidden
+    in: find_merged_privileges
     replace: 'return dict.fromkeys(privileges, level)'
     with: 'return {}'
     tests: tests/unit/plugins/module_utils/_engine/usage/test_statement_texts.py

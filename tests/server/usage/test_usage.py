@@ -185,13 +185,13 @@ def test_reasons_why_nothing_is_known(observed: Database) -> None:
         return {line["usage"] for line in judge(observed).suppressed_revokes}
 
     observed.sql("GRANT CREATE ON SCHEMA shop TO app")
-    assert "unknown: PostgreSQL keeps no trace of it" in get_reasons()
+    assert "unknown: PostgreSQL does not track its use" in get_reasons()
     observed.sql("ALTER ROLE app SET pg_stat_statements.track = none")
-    assert get_reasons() == {"unknown: pg_stat_statements does not track everything"}
+    assert get_reasons() == {"unknown: pg_stat_statements does not track all statements"}
     observed.sql("ALTER ROLE app RESET ALL", "SELECT pg_create_physical_replication_slot('standby')")
-    assert "unknown: it can be used on a standby" in get_reasons()
+    assert "unknown: it may be used on a standby" in get_reasons()
     observed.sql("SELECT pg_drop_replication_slot('standby')", "DROP EXTENSION pg_stat_statements")
-    assert get_reasons() == {"unknown: the database has no extension pg_stat_statements"}
+    assert get_reasons() == {'unknown: extension "pg_stat_statements" is not installed in the database'}
 
 
 def test_a_login_that_cannot_read_statements_knows_only_who_ran_none(observed: Database) -> None:

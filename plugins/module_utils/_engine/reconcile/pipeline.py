@@ -48,8 +48,8 @@ from ..planner.projection.access import PlannedAccess
 from ..planner.projection.state import assume_privilege_changes, assume_role_changes
 from ..result.run_result import Progress, RunResult
 from ..store.store import Store
-from ..usage.evidence import UsageEvidence
 from ..usage.lookup import look_up_usage, plan_snapshot
+from ..usage.model import UsageEvidence
 from ..usage.report import UsageReport
 from .all_objects import with_everything
 from .assess_access import assess_scheduled_revokes, judge_access, summarize_access

@@ -4,90 +4,36 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read what the server knows about statements that have run, what earlier runs noted of them, and what code uses."""
+"""Gather the evidence of privilege usage: server statistics, earlier snapshots and the dependencies of stored code."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple
-from zlib import crc32
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import starmap
 
 from ..common.driver import Connection
 from ..common.timestamps import to_microseconds
-from ..db.queries import SYSTEM_IDENTIFIER, Query, fetch
-from ..model.quoting import compose
+from ..db.queries import fetch
 from ..model.records import UsageSnapshot
 from ..model.snapshot import Snapshot
+from .model import (
+    CodeDependency,
+    Counters,
+    ServerStatistics,
+    SourceCode,
+    Statement,
+    TableActivity,
+    TableLink,
+    UsageEvidence,
+    UsageRecord,
+)
+from .statement_text import contains_constant, make_statement_key
+from .statistics import read_statistics
 
-#: From this version on, statements that only differ in a renamed table are one (seen in 18.6 and 19 beta).
-MERGES_RENAMED = 18
-
-#: The beginning of a constant. ``$1`` stands for one that the server left out.
-_CONSTANT = re.compile(r"'|\$(?:[^\W\d]\w*)?\$")
-
-_CONDITIONS = """
-SELECT pg_is_in_recovery(), has_function_privilege('pg_control_system()', 'EXECUTE'),
-    has_function_privilege('pg_stat_file(text, boolean)', 'EXECUTE'),
-    n.nspname, v.info IS NOT NULL,
-    has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(v.view, 'SELECT')
-        AND has_table_privilege(v.info, 'SELECT') AND (SELECT bool_and(has_function_privilege(p.oid, 'EXECUTE'))
-             FROM pg_proc AS p
-             WHERE p.pronamespace = n.oid AND p.proname IN ('pg_stat_statements', 'pg_stat_statements_info')),
-    current_setting('pg_stat_statements.track', true), current_setting('pg_stat_statements.track_utility', true),
-    current_setting('compute_query_id', true),
-    EXISTS (SELECT FROM pg_db_role_setting, unnest(setconfig) AS setting
-            WHERE setdatabase IN (0, %s) AND setting ~ '^(pg_stat_statements\\.track|compute_query_id|track_counts)'),
-    EXISTS (SELECT FROM pg_replication_slots WHERE slot_type = 'physical')
-        OR EXISTS (SELECT FROM pg_stat_replication AS r
-                   WHERE NOT EXISTS (SELECT FROM pg_replication_slots AS l WHERE l.active_pid = r.pid)),
-    ARRAY(SELECT subowner::int8 FROM pg_subscription WHERE subdbid = %s)
-FROM (SELECT) AS one
-LEFT JOIN pg_extension AS e ON e.extname = 'pg_stat_statements'
-LEFT JOIN pg_namespace AS n ON n.oid = e.extnamespace
--- Another role can have created something of that name, whose code would run with the admin's rights.
-LEFT JOIN LATERAL (
-    SELECT max(c.oid) FILTER (WHERE c.relname = 'pg_stat_statements') AS view,
-        max(c.oid) FILTER (WHERE c.relname = 'pg_stat_statements_info') AS info
-    FROM pg_depend AS d JOIN pg_class AS c ON c.oid = d.objid
-    WHERE d.classid = 'pg_class'::regclass AND d.deptype = 'e' AND d.refclassid = 'pg_extension'::regclass
-        AND d.refobjid = e.oid AND c.relnamespace = n.oid
-) AS v ON true
-"""
-
-_CREATED = """
-SELECT modification FROM pg_stat_file(regexp_replace(pg_relation_filepath('pg_class'), '[^/]+$', 'PG_VERSION'), true)
-"""
-
-# For logins that may not ask for the age of a file.
-_FIRST_SEEN = "SELECT min(stats_since) FROM {}.pg_stat_statements WHERE dbid = %s"
-
-_STATEMENTS = """
-SELECT query, userid::int8, sum(calls)::int8 FROM {}.pg_stat_statements WHERE dbid = %s GROUP BY query, userid
-"""
-
-# A statement is only counted at its end. The server keeps the beginning of a long text.
-_RUNNING = """
-SELECT CASE WHEN octet_length(query) < pg_size_bytes(current_setting('track_activity_query_size')) - 1 THEN query END,
-    usesysid::int8, 0
-FROM pg_stat_activity
-WHERE datid = %s AND usesysid IS NOT NULL AND state IS DISTINCT FROM 'idle' AND pid <> pg_backend_pid()
-"""
-
-# Settings may have been others before they were last read, so nothing is certain about the time before. A database that
-# was restored or copied has no statements from before.
-_TIMES = """
-SELECT dealloc, (extract(epoch FROM stats_reset) * 1000000)::int8,
-    (extract(epoch FROM greatest(stats_reset, pg_conf_load_time(), %s)) * 1000000)::int8,
-    (SELECT (extract(epoch FROM stats_reset) * 1000000)::int8 FROM pg_stat_database WHERE datname = current_database()),
-    current_setting('track_counts')::bool
-FROM {}.pg_stat_statements_info
-"""
-
-# What views read, what rules do, and what indexes and aggregates call is checked for their owners, all else for the
-# user of the table. What has no name of its own, such as an operator or a domain, can be used by any statement: then
-# the name is empty.
-_USES = """
+# Returns CodeDependency rows. PostgreSQL checks the owner's privileges for the relations in views and rules and for the
+# functions in indexes and aggregates, and otherwise the current user's. Operators, domains and similar objects can be
+# used without being named, so their dependencies have an empty name.
+_DEPENDENCIES = """
 WITH holder (classid, objid, name, owner, tables, functions, writes, written) AS MATERIALIZED (
     SELECT 'pg_rewrite'::regclass::oid, r.oid, c.relname, c.relowner,
         r.ev_type <> '1' OR coalesce(c.reloptions::text, '') !~ 'security_invoker=(true|on|1|yes)', c.relkind = 'm',
@@ -103,7 +49,7 @@ WITH holder (classid, objid, name, owner, tables, functions, writes, written) AS
     SELECT 'pg_trigger'::regclass, t.oid, c.relname, 0, false, false, false, true
     FROM pg_trigger AS t JOIN pg_class AS c ON c.oid = t.tgrelid WHERE NOT t.tgisinternal
     UNION ALL
-    -- ON DELETE CASCADE and its like fire triggers as the owner of the other table.
+    -- Referential actions such as ON DELETE CASCADE fire triggers as the owner of the other table.
     SELECT 'pg_trigger'::regclass, t.oid, r.relname, c.relowner, false, true, false, true
     FROM pg_trigger AS t JOIN pg_class AS c ON c.oid = t.tgrelid JOIN pg_constraint AS o ON o.conrelid = c.oid
     JOIN pg_class AS r ON r.oid = o.confrelid
@@ -148,8 +94,8 @@ FROM (
 HAVING count(*) > 0
 """
 
-# A function can change the role, and a parallel worker runs statements that are not counted. The arguments of a trigger
-# can name a sequence, and so can a default that is only a text. A column can turn a text into an object.
+# Returns SourceCode rows. A function can change the role, and the statements of parallel workers are not tracked. A
+# trigger's arguments can name a sequence, as can a string in a column default. A reg* column resolves names on input.
 _SOURCES = r"""
 SELECT p.proname, CASE WHEN l.lanname IN ('c', 'internal') THEN ''
                        WHEN p.prosqlbody IS NOT NULL THEN pg_get_function_sqlbody(p.oid)
@@ -177,8 +123,8 @@ FROM (
 ) AS a JOIN pg_class AS c ON c.oid = a.attrelid
 """
 
-# These find an object by a constant, and constants are not in the texts.
-_FINDERS = """
+# Functions that find an object by a constant, which statement texts omit.
+_LOOKUP_FUNCTIONS = """
 SELECT p.proname, p.oid >= 16384 AND l.lanname = 'c'
 FROM pg_proc AS p JOIN pg_language AS l ON l.oid = p.prolang
 WHERE p.proargtypes::oid[]
@@ -192,7 +138,7 @@ FROM (
     SELECT relnamespace AS nsp, relname AS name FROM pg_class WHERE relkind IN ('r', 'p', 'f', 'v', 'm', 'S', 'c')
     UNION ALL SELECT pronamespace, proname FROM pg_proc
     UNION ALL SELECT typnamespace, typname FROM pg_type WHERE typrelid = 0 AND typelem = 0
-    -- These are used without a name.
+    -- These can be used without being named.
     UNION ALL SELECT oprnamespace, '' FROM pg_operator
     UNION ALL SELECT cfgnamespace, '' FROM pg_ts_config
     UNION ALL SELECT dictnamespace, '' FROM pg_ts_dict
@@ -202,8 +148,9 @@ WHERE n.oid >= 16384 OR n.nspname = 'public'
 GROUP BY n.nspname
 """
 
-# A table uses what its partitions and children use: triggers, defaults and checks. Foreign keys read both tables.
-_RELATED = """
+# Returns TableLink rows. A statement on a parent runs its children's triggers, defaults and checks, and a foreign key
+# check reads both tables.
+_TABLE_LINKS = """
 SELECT p.relname, c.relname, true
 FROM pg_inherits AS i JOIN pg_class AS p ON p.oid = i.inhparent JOIN pg_class AS c ON c.oid = i.inhrelid
 WHERE p.relkind IN ('r', 'p', 'f')
@@ -212,271 +159,115 @@ SELECT c.relname, r.relname, false
 FROM pg_constraint AS o JOIN pg_class AS c ON c.oid = o.conrelid JOIN pg_class AS r ON r.oid = o.confrelid
 """
 
-# The planner reads the first page of each valid B-tree index of a table that a statement reads. So if no page was read,
-# the table was in no plan. The counters are only written at the end of a transaction, which keeps its locks till then.
-_ACTIVITY = """
-SELECT n.nspname, c.relname,
-    CASE WHEN c.relkind IN ('v', 'm') THEN 0
-         WHEN c.relkind <> 'r' OR pg_stat_get_numscans(c.oid) > 0 OR i.touched OR l.relation IS NOT NULL THEN 1
-         WHEN i.ordered THEN 3 ELSE 2 END, {last}, i.last
-FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
-LEFT JOIN (SELECT DISTINCT relation FROM pg_locks WHERE locktype = 'relation') AS l ON l.relation = c.oid, LATERAL (
-    SELECT coalesce(max(pg_stat_get_numscans(x.oid) + pg_stat_get_blocks_fetched(x.oid)) > 0, false) AS touched,
-        coalesce(bool_or(i.indisvalid AND a.amname = 'btree'), false) AS ordered, {indexes} AS last
-    FROM pg_index AS i JOIN pg_class AS x ON x.oid = i.indexrelid JOIN pg_am AS a ON a.oid = x.relam
-    WHERE i.indrelid = c.oid
-) AS i
-WHERE c.oid >= 16384 AND c.relkind IN ('r', 'p', 'f', 'v', 'm')
-"""
-
-
-class Statement(NamedTuple):
-    """A statement that a role ran. ``text``: None if it is lost. ``new``: it has run since the last note of it.
-
-    ``server``: the name of a standby, empty for the primary.
-    """
-
-    text: str | None
-    role: int
-    calls: int
-    new: bool = True
-    server: str = ""
-
-
-class Counters(NamedTuple):
-    """As long as these stay the same, ``pg_stat_statements`` has every statement.
-
-    ``reset``: in microseconds since 1970 UTC. ``lost``: how often there was no room. ``all_levels``: whether statements
-    inside functions are there.
-    """
-
-    reset: int
-    lost: int
-    all_levels: bool
-
-
-class Seen(NamedTuple):
-    """A note of an earlier run: what a role used, or can have used. Names are in lower case.
-
-    ``statements``: their kinds, empty if they may not have used it. ``last``: in microseconds since 1970 UTC.
-    """
-
-    role: str
-    privilege: str
-    schema: str
-    object: str
-    statements: str
-    last: int = 0
-
-
-class Table(NamedTuple):
-    """What the statistics say about a table or view.
-
-    ``sign``: 1 if it was read, or may have been; 2 if it was not read; 3 if it was not even in a plan; 0 for a view.
-    ``last``: when it was last read, in microseconds since 1970 UTC; 0 before PostgreSQL 16.
-    """
-
-    schema: str
-    name: str
-    sign: int
-    last: int
-
-
-class Statements(NamedTuple):
-    """What one server knows about statements.
-
-    ``name``: of a standby, empty for the primary. ``problem``: why it knows nothing. ``since``: from when on it has all
-    statements, in microseconds since 1970 UTC. ``rows``: text, role and calls. ``running``: the same for those that
-    have not ended. ``standby``: whether it has standbys. ``subscribers``: owners of subscriptions.
-    """
-
-    name: str = ""
-    problem: str | None = None
-    since: int = 0
-    rows: Sequence[tuple[str | None, int, int]] = ()
-    running: Sequence[tuple[str | None, int, int]] = ()
-    tables: Sequence[Table] = ()
-    counters: Counters | None = None
-    standby: bool = False
-    subscribers: Sequence[int] = ()
-
-
-class UsageEvidence(NamedTuple):
-    """What a database knows about the use of privileges.
-
-    ``problem``: why nothing is known. ``since``: from when on all statements are known, in microseconds since 1970 UTC.
-    ``began`` and ``noted``: when the first and the last note was, 0 without notes. ``all_levels``: whether statements
-    inside functions are there. ``standby``: whether there are standbys that were not asked. ``subscribers``: owners of
-    subscriptions.
-
-    ``uses``: what code uses, by the name of the table or function that it belongs to: with its owner if that needs the
-    privileges, whether it can do more than read, and whether only statements that write run it. ``sources``: texts of
-    code, by such names, with the owner if they run with its rights, whether their statements may be missing, and
-    whether it is a function. ``finders``: functions that find objects by constants, and whether they may read them.
-
-    ``names``: of the objects in each schema. ``related``: tables with their partitions (true) and referenced tables.
-    ``counters``: what tells later whether statements got lost, by server. ``stored``: whether there is a snapshot.
-    """
-
-    problem: str | None = None
-    since: int = 0
-    began: int = 0
-    noted: int = 0
-    statements: tuple[Statement, ...] = ()
-    seen: tuple[Seen, ...] = ()
-    all_levels: bool = False
-    standby: bool = False
-    subscribers: frozenset[int] = frozenset()
-    uses: tuple[tuple[str, int | None, bool, bool, list[str]], ...] = ()
-    sources: tuple[tuple[str, str, int | None, bool, bool], ...] = ()
-    finders: Mapping[str, bool] = {}
-    names: Mapping[str, list[str]] = {}
-    related: tuple[tuple[str, str, bool], ...] = ()
-    tables: tuple[Table, ...] = ()
-    counters: Mapping[str, Counters] | None = None
-    stored: bool = False
-
-
-def read_statements(connection: Connection, state: Snapshot, name: str = "") -> Statements:
-    """Return what a server knows about statements in the database. This takes two round trips.
-
-    ``name``: that of a standby. ``state``: that of the primary.
-    """
-    database, identifier = state.server.database_oid, state.server.system_identifier
-    (row,) = fetch(connection, [(_CONDITIONS, (database, database))])[0]
-    recovers, may_identify, finds_age, schema, has_info, readable, track, track_utility, query_id, *more = row
-    overridden, standby, subscribers = more
-    problem = None
-    if recovers != bool(name):
-        problem = f"{name} is no standby" if name else "this server is a standby"
-    elif name and may_identify and fetch(connection, [(SYSTEM_IDENTIFIER, ())])[0][0][0] != identifier:
-        problem = f"{name} belongs to another cluster"
-    elif track is None:
-        problem = "pg_stat_statements is not in shared_preload_libraries"
-    elif schema is None:
-        problem = "the database has no extension pg_stat_statements"
-    elif not has_info:
-        problem = "the extension pg_stat_statements needs an update"
-    elif not readable:
-        problem = "the admin login may not read pg_stat_statements"
-    elif track == "none" or track_utility != "on" or query_id == "off" or overridden:
-        problem = "pg_stat_statements does not track everything"
-    if problem:
-        return Statements(name, problem if not name or name in problem else f"{problem} on {name}")
-    last = "(extract(epoch FROM pg_stat_get_lastscan({}.oid)) * 1000000)::int8" if state.server.version >= 16 else "0"
-    created = _read_creation_time(connection, state, schema, finds_age=finds_age)
-    (times,), rows, running, activity = fetch(
-        connection,
-        [
-            (compose(_TIMES, schema), created),
-            (compose(_STATEMENTS, schema), (database,)),
-            (_RUNNING, (database,)),
-            (_ACTIVITY.format(last=last.format("c"), indexes=f"max({last.format('x')})"), ()),
-        ],
-    )
-    lost, reset, since, counted_since, counts = times
-    # Statistics of another time prove nothing.
-    proves = counts and (counted_since or 0) <= since
-    tables = [
-        Table(schema, table, sign if proves else min(sign, 1), max(last or 0, index or 0))
-        for schema, table, sign, last, index in activity
-    ]
-    counters = Counters(reset, lost, track == "all")
-    return Statements(name, None, since, rows, running, tables, counters, standby, subscribers)
-
-
-def _read_creation_time(connection: Connection, state: Snapshot, schema: str, *, finds_age: bool) -> Sequence[Any]:
-    """Return a row with the earliest time at which the database is known to have existed, or with None."""
-    if finds_age:
-        return fetch(connection, [(_CREATED, ())])[0][0]
-    if state.server.version >= 17:
-        return fetch(connection, [(compose(_FIRST_SEEN, schema), (state.server.database_oid,))])[0][0]
-    return (None,)
+_NO_SNAPSHOT = UsageSnapshot(seen=(), began=0, recorded_at=0, since=0, counters={}, calls={})
 
 
 def read_usage(
     connection: Connection,
     state: Snapshot,
     snapshot: UsageSnapshot | None,
-    standbys: Sequence[Statements] | None = None,
+    standbys: Sequence[ServerStatistics] | None = None,
 ) -> UsageEvidence:
-    """Return what is known about statements. ``standbys``: what they know, None if they were not asked.
+    """Return the evidence of privilege usage in the connected database. This takes 0.5 s for 10,000 tables.
 
-    ``snapshot`` is the recorded usage, if any. This takes three round trips, and 0.5 s at 10,000 tables.
+    Args:
+        connection: A connection to the primary.
+        state: The catalog.
+        snapshot: The recorded usage, if any.
+        standbys: The statistics of the standbys, or None if the user has not said which standbys to query.
     """
-    primary = read_statements(connection, state)
+    primary = read_statistics(connection, state)
     servers = [primary, *(standbys or ())]
-    problem = next((server.problem for server in servers if server.problem), None)
-    if problem:
-        return UsageEvidence(problem)
-    queries: dict[str, Query] = {
-        "uses": (_USES, ()),
-        "sources": (_SOURCES, ()),
-        "finders": (_FINDERS, ()),
-        "names": (_NAMES, ()),
-        "related": (_RELATED, ()),
-    }
-    found = dict(zip(queries, fetch(connection, list(queries.values()))))
+    for server in servers:
+        if server.problem:
+            return UsageEvidence(server.problem)
+    queries = (_DEPENDENCIES, _SOURCES, _LOOKUP_FUNCTIONS, _NAMES, _TABLE_LINKS)
+    dependencies, sources, lookup_functions, names, links = fetch(connection, [(query, ()) for query in queries])
+
+    history = _History(snapshot or _NO_SNAPSHOT, state)
     counters = {server.name: server.counters for server in servers if server.counters is not None}
-    since, lost = max(server.since for server in servers), any(one.lost for one in counters.values())
-    recorded = snapshot or UsageSnapshot(seen=(), began=0, recorded_at=0, since=0, counters={}, calls={})
-    began, noted_since, noted, calls = recorded.began, recorded.since, recorded.counters, recorded.calls
-    clock = to_microseconds(state.server.clock)
-    if not began or noted_since > clock:
-        # They came with a copy of the database, or from a clock that was wrong.
-        began, noted = 0, {}
-    then = {name: Counters(*values) for name, values in noted.items()}
-    if then and then == counters:
-        # Statements can also be removed one by one, which no counter tells.
-        keys = {key_of(server.name, text, role) for server in servers for text, role, _calls in server.rows}
-        since, lost = (noted_since if calls.keys() <= keys else clock), False
-    # After a reset, the calls count anew. A renamed role has no notes.
-    counted = {name for name, now in counters.items() if name in then and then[name].reset == now.reset}
-    noted_roles = {state.role_oid(row[0]) for row in recorded.seen}
+    since = max(server.since for server in servers)
+    problem = None
+    if history.counters and history.counters == counters:
+        since = history.find_tracking_start(servers)
+    elif any(server.evictions for server in counters.values()):
+        problem = "statements were evicted because pg_stat_statements.max is too low"
 
-    def is_new(server: str, text: str | None, role: int, number: int) -> bool:
-        known = server in counted and (role in noted_roles or role not in state.roles)
-        return not known or bool(_CONSTANT.search(text or "")) or calls.get(key_of(server, text, role)) != number
-
+    statements = []
+    for server in servers:
+        for statement in (*server.completed, *server.running):
+            statements.append(statement._replace(new=history.is_new(statement, counters)))
     return UsageEvidence(
-        "statements got lost, because pg_stat_statements.max is too low" if lost else None,
+        problem=problem,
         since=since,
-        began=began,
-        noted=recorded.recorded_at,
-        statements=tuple(
-            Statement(text, role, number, is_new(server.name, text, role, number), server.name)
-            for server in servers
-            for text, role, number in (*server.rows, *server.running)
-        ),
-        seen=tuple(Seen(*row) for row in recorded.seen),
-        all_levels=all(one.all_levels for one in counters.values()),
-        standby=standbys is None and primary.standby,
-        subscribers=frozenset(primary.subscribers),
-        uses=tuple(found["uses"]),
-        sources=tuple(found["sources"]),
-        finders=dict(found["finders"]),
-        names=dict(found["names"]),
-        related=tuple(found["related"]),
-        tables=_join_tables(servers),
+        first_snapshot_at=history.first_snapshot_at,
+        last_snapshot_at=history.snapshot.recorded_at,
+        has_snapshot=snapshot is not None,
+        records=history.records,
+        statements=statements,
         counters=counters,
-        stored=snapshot is not None,
+        tracks_nested=all(server.tracks_nested for server in counters.values()),
+        has_unqueried_standbys=standbys is None and primary.has_standbys,
+        subscribers=frozenset(primary.subscribers),
+        dependencies=list(starmap(CodeDependency, dependencies)),
+        sources=list(starmap(SourceCode, sources)),
+        lookup_functions=dict(lookup_functions),
+        names_by_schema=dict(names),
+        table_links=list(starmap(TableLink, links)),
+        tables=_merge_activity(servers),
     )
 
 
-def _join_tables(servers: Sequence[Statements]) -> tuple[Table, ...]:
-    """Return what the statistics of all servers together say."""
-    tables: dict[tuple[str, str], Table] = {}
+class _History:
+    """The last snapshot, to the extent that it can be compared with the current statistics."""
+
+    def __init__(self, snapshot: UsageSnapshot, state: Snapshot) -> None:
+        self._state = state
+        self._now = to_microseconds(state.server.clock)
+        self.snapshot = snapshot
+        self.records = list(starmap(UsageRecord, snapshot.seen))
+        self._recorded_roles = {state.role_oid(record.role) for record in self.records}
+        self.first_snapshot_at = 0
+        self.counters: dict[str, Counters] = {}
+        # Otherwise, the snapshot came with a copy of the database, or was taken while the clock was wrong.
+        if snapshot.began and snapshot.since <= self._now:
+            self.first_snapshot_at = snapshot.began
+            self.counters = {server: Counters(*values) for server, values in snapshot.counters.items()}
+
+    def find_tracking_start(self, servers: Iterable[ServerStatistics]) -> int:
+        """Return the start of the tracking period, given that the counters have not changed since the snapshot."""
+        # Statements can also be removed individually, which no counter reveals.
+        present = set()
+        for server in servers:
+            for statement in server.completed:
+                present.add(make_statement_key(statement.server, statement.text, statement.role))
+        if self.snapshot.calls.keys() <= present:
+            return self.snapshot.since
+        return self._now
+
+    def is_new(self, statement: Statement, counters: Mapping[str, Counters]) -> bool:
+        """Return whether a statement may have run since the snapshot."""
+        recorded = self.counters.get(statement.server)
+        if recorded is None or recorded.reset_at != counters[statement.server].reset_at:
+            # A reset restarts the call counts.
+            return True
+        if statement.role in self._state.roles and statement.role not in self._recorded_roles:
+            # A renamed role has no records.
+            return True
+        if contains_constant(statement.text):
+            # All such statements of a role share one key.
+            return True
+        key = make_statement_key(statement.server, statement.text, statement.role)
+        return self.snapshot.calls.get(key) != statement.calls
+
+
+def _merge_activity(servers: Iterable[ServerStatistics]) -> list[TableActivity]:
+    """Return, for each table, what the statistics of all servers prove together."""
+    tables: dict[tuple[str, str], TableActivity] = {}
     for server in servers:
         for table in server.tables:
-            other = tables.get(table[:2], table)
-            tables[table[:2]] = Table(*table[:2], min(table.sign, other.sign), max(table.last, other.last))
-    return tuple(tables.values())
-
-
-def key_of(server: str, text: str | None, role: int) -> str:
-    """Return what stands for a statement of a role in the notes, which have no texts.
-
-    A constant can be a password, and a checksum would tell who guesses right.
-    """
-    content = b"" if _CONSTANT.search(text or "") else (text or "").encode("utf-8", "surrogateescape")
-    return f"{server} {role} {crc32(content):x} {len(content)}".lstrip()
+            known = tables.get((table.schema, table.name), table)
+            level = min(table.level, known.level)
+            last_scan = max(table.last_scan, known.last_scan)
+            tables[table.schema, table.name] = TableActivity(table.schema, table.name, level, last_scan)
+    return list(tables.values())

@@ -7,15 +7,15 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.evidence import key_of
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.statement_text import (
-    find_added,
-    find_hidden,
+    find_insert_only,
+    find_merged_privileges,
     find_references,
-    find_renamed,
+    find_renames,
     find_words,
-    get_part,
+    get_keyword,
     hides_names,
+    make_statement_key,
 )
 
 
@@ -35,11 +35,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.
     ],
 )
 def test_a_name_is_found_in_every_text_that_has_it(name: str, text: str) -> None:
-    assert get_part(name) in find_words(text)
+    assert get_keyword(name) in find_words(text)
 
 
 def test_a_name_is_not_found_in_others() -> None:
-    assert get_part("orders") not in find_words("SELECT orders_archive.id FROM orders_archive")
+    assert get_keyword("orders") not in find_words("SELECT orders_archive.id FROM orders_archive")
 
 
 def test_an_escaped_name_can_be_any() -> None:
@@ -88,12 +88,12 @@ def test_tables_that_a_statement_names(text: str, expected: set[object]) -> None
     ],
 )
 def test_what_a_merged_text_can_stand_for(text: str, expected: dict[str, int]) -> None:
-    assert find_hidden(text) == expected
+    assert find_merged_privileges(text) == expected
 
 
 def test_renamed_tables() -> None:
-    assert list(find_renamed('ALTER TABLE IF EXISTS s."Live" RENAME TO old')) == [("live", "old")]
-    assert not list(find_renamed("ALTER TABLE t RENAME COLUMN a TO b"))
+    assert list(find_renames('ALTER TABLE IF EXISTS s."Live" RENAME TO old')) == [("live", "old")]
+    assert not list(find_renames("ALTER TABLE t RENAME COLUMN a TO b"))
 
 
 @pytest.mark.parametrize(
@@ -108,11 +108,16 @@ def test_renamed_tables() -> None:
     ],
 )
 def test_who_only_adds_rows_does_not_read(text: str, *, reads: bool) -> None:
-    assert (find_added(text) == set()) == reads
+    assert (find_insert_only(text) == set()) == reads
 
 
 @pytest.mark.parametrize("constant", ["'{}'", "E'{}'", "$${}$$", "$a1${}$a1$"])
 def test_notes_tell_nothing_about_a_password(constant: str) -> None:
-    guesses = {key_of("", f"ALTER ROLE app PASSWORD {constant.format(word)}", 1) for word in ("right", "wrong guess")}
+    guesses = {
+        make_statement_key("", f"ALTER ROLE app PASSWORD {constant.format(word)}", 1)
+        for word in ("right", "wrong guess")
+    }
     assert len(guesses) == 1
-    assert key_of("", "SELECT a FROM t WHERE b = $1 AND c = $2", 1) != key_of("", "SELECT a FROM u", 1)
+    assert make_statement_key("", "SELECT a FROM t WHERE b = $1 AND c = $2", 1) != make_statement_key(
+        "", "SELECT a FROM u", 1
+    )

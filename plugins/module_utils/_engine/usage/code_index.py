@@ -1,0 +1,222 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Find the objects that a statement can reach through views, functions, triggers and other stored code.
+
+Objects are identified by the keyword of their name (see ``get_keyword``), because statement texts have no OIDs.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Collection, Mapping
+from typing import NamedTuple
+
+from .model import NOT_PLANNED, POSSIBLY_SCANNED, VIEW, UsageEvidence
+from .statement_text import EMPTY_WORD, find_renames, find_words, get_keyword
+
+#: By table privilege, the words of which a statement must contain one to require it. SELECT requires none.
+_PRIVILEGE_KEYWORDS: Mapping[str, frozenset[str]] = {
+    "INSERT": frozenset(("copy", "insert", "lock", "merge")),
+    "UPDATE": frozenset(("lock", "merge", "share", "update")),
+    "DELETE": frozenset(("delete", "lock", "merge")),
+    "TRUNCATE": frozenset(("lock", "truncate")),
+    # Changing the type of a column validates its foreign keys again.
+    "REFERENCES": frozenset(("alter", "references")),
+    "TRIGGER": frozenset(("trigger",)),
+    "MAINTAIN": frozenset(
+        [
+            "analyse",
+            "analyze",
+            "cluster",
+            "lock",
+            "pg_clear_attribute_stats",
+            "pg_clear_relation_stats",
+            "pg_restore_attribute_stats",
+            "pg_restore_relation_stats",
+            "refresh",
+            "reindex",
+            "repack",
+            "vacuum",
+        ]
+    ),
+}
+
+TABLE_PRIVILEGES = frozenset(["SELECT", *_PRIVILEGE_KEYWORDS])
+
+#: Functions that find a sequence by a constant, which statement texts omit. ``lastval`` finds the most recent one.
+SEQUENCE_FUNCTIONS = frozenset(
+    [
+        "currval",
+        "lastval",
+        "nextval",
+        "pg_get_sequence_data",
+        "pg_sequence_last_value",
+        "pg_sequence_parameters",
+        "setval",
+    ]
+)
+
+#: Casts that find an object by a constant.
+_CASTS = frozenset(["regclass", "regcollation", "regoper", "regoperator", "regproc", "regprocedure", "regtype"])
+
+#: Functions that find a table by a constant and read it.
+_READERS = frozenset(["currtid2", "dblink_get_pkey", "pg_prewarm", "pgrowlocks"])
+
+#: Among the words that code reaches, this marks code whose statements ``pg_stat_statements`` may miss.
+UNTRACKED = "!"
+
+#: A word with this prefix leads to the code of a table, but does not count as naming the table.
+_CODE_ONLY = "!"
+
+
+class Context(NamedTuple):
+    """The circumstances in which code runs.
+
+    Attributes:
+        owner: The OID of the role whose privileges are checked, or None for the caller.
+        privileges: The table privileges that the code can require, or None for those of the calling statement.
+        only_on_write: Whether only statements that write run the code, as with defaults, checks and triggers.
+    """
+
+    owner: int | None = None
+    privileges: frozenset[str] | None = None
+    only_on_write: bool = False
+
+    def enter(self, inner: Context) -> Context:
+        """Return the context of code that is called from this context."""
+        owner = self.owner if inner.owner is None else inner.owner
+        privileges = self.privileges if inner.privileges is None else inner.privileges
+        return Context(owner, privileges, self.only_on_write or inner.only_on_write)
+
+
+class _Code(NamedTuple):
+    context: Context
+    words: frozenset[str]
+
+
+def find_table_privileges(words: Collection[str]) -> frozenset[str]:
+    """Return the table privileges that a text with these words can require."""
+    privileges = {"SELECT"}
+    for privilege, keywords in _PRIVILEGE_KEYWORDS.items():
+        if not keywords.isdisjoint(words):
+            privileges.add(privilege)
+    return frozenset(privileges)
+
+
+class CodeIndex:
+    """The objects and the stored code of a database.
+
+    Attributes:
+        functions: The keywords of all user-defined functions.
+        functions_with_source: Those that have source code. The others can run only statements that they are passed.
+        lookup_functions: The keywords of the functions and casts that find an object by a constant.
+        reading_functions: The keywords of the functions that find a table by a constant and may read it.
+        schemas_by_name: The schemas that contain an object with each case-folded name.
+        activity: The ``TableActivity.level`` of each table and view, by schema and name.
+    """
+
+    def __init__(self, usage: UsageEvidence) -> None:
+        self._code: dict[str, list[_Code]] = defaultdict(list)
+        self._reach_cache: dict[str, Mapping[Context, set[str]]] = {}
+        self.functions: set[str] = set()
+        self.functions_with_source: set[str] = set()
+        self._add_dependencies(usage)
+        self._add_sources(usage)
+        self._add_aliases(usage)
+
+        self.lookup_functions = set(_CASTS)
+        self.reading_functions = set(_READERS)
+        for name, reads in usage.lookup_functions.items():
+            self.lookup_functions.add(get_keyword(name))
+            if reads:
+                self.reading_functions.add(get_keyword(name))
+
+        self.schemas_by_name: dict[str, set[str]] = {}
+        for schema, names in usage.names_by_schema.items():
+            for name in names:
+                self.schemas_by_name.setdefault(name.casefold(), set()).add(schema)
+        self.activity = self._find_activity(usage)
+
+    def list_owners(self) -> set[int]:
+        """Return the OIDs of the roles whose privileges some code uses in place of the caller's."""
+        owners = set()
+        for pieces in self._code.values():
+            for code in pieces:
+                if code.context.owner is not None:
+                    owners.add(code.context.owner)
+        return owners
+
+    def find_reached(self, keyword: str) -> Mapping[Context, set[str]]:
+        """Return the words in all code that using an object can run, directly or indirectly, by context."""
+        if keyword not in self._code:
+            return {}
+        if keyword not in self._reach_cache:
+            self._reach_cache[keyword] = self._traverse(keyword)
+        return self._reach_cache[keyword]
+
+    def _traverse(self, keyword: str) -> Mapping[Context, set[str]]:
+        reached: dict[Context, set[str]] = defaultdict(set)
+        pending = deque([(Context(), keyword)])
+        while pending:
+            outer, word = pending.popleft()
+            if word == UNTRACKED:
+                continue
+            for code in self._code.get(word.lstrip(_CODE_ONLY), ()):
+                context = outer.enter(code.context)
+                for new_word in code.words - reached[context]:
+                    reached[context].add(new_word)
+                    pending.append((context, new_word))
+        return reached
+
+    def _add(self, name: str, context: Context, words: Collection[str]) -> None:
+        self._code[get_keyword(name)].append(_Code(context, frozenset(words)))
+
+    def _add_dependencies(self, usage: UsageEvidence) -> None:
+        for dependency in usage.dependencies:
+            privileges = TABLE_PRIVILEGES if dependency.writes else None
+            words = set(map(get_keyword, dependency.used)) - {EMPTY_WORD}
+            self._add(dependency.name, Context(dependency.owner, privileges, dependency.only_on_write), words)
+
+    def _add_sources(self, usage: UsageEvidence) -> None:
+        for source in usage.sources:
+            words = find_words(source.text) - {EMPTY_WORD}
+            if source.untracked:
+                words |= {UNTRACKED}
+            self._add(source.name, Context(source.definer, find_table_privileges(words)), words)
+            if source.is_function:
+                self.functions.add(get_keyword(source.name))
+                if source.text:
+                    self.functions_with_source.add(get_keyword(source.name))
+
+    def _add_aliases(self, usage: UsageEvidence) -> None:
+        """Link parent tables to the code of their children, and old names to new ones."""
+        for link in usage.table_links:
+            if link.is_inheritance:
+                # A statement on the parent runs the child's code, but requires no privilege on the child.
+                self._add(link.table, Context(), [_CODE_ONLY + get_keyword(link.other)])
+        for statement in usage.statements:
+            for old, new in find_renames(statement.text or ""):
+                self._add(old, Context(), [get_keyword(new)])
+
+    def _find_activity(self, usage: UsageEvidence) -> dict[tuple[str, str], int]:
+        levels: dict[str, int] = {}
+        for table in usage.tables:
+            if table.level != VIEW:
+                keyword = get_keyword(table.name)
+                levels[keyword] = min(table.level, levels.get(keyword, table.level))
+        unplanned = {keyword for keyword, level in levels.items() if level == NOT_PLANNED}
+
+        activity = {}
+        for table in usage.tables:
+            level = table.level
+            if level == VIEW:
+                # The plan of a query on a view includes all of its tables.
+                reached = self.find_reached(get_keyword(table.name)).values()
+                has_unplanned_table = any(not unplanned.isdisjoint(words) for words in reached)
+                level = NOT_PLANNED if has_unplanned_table else POSSIBLY_SCANNED
+            activity[table.schema, table.name] = level
+        return activity

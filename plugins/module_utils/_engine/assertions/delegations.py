@@ -164,7 +164,7 @@ class Delegations:
         # ANALYZE and REFRESH evaluate expressions as the owner.
         yield from self._holders.find_dependency_owners(table)
         if table.key.kind == "table":
-            # A foreign key check runs as the owner, and can call a cast that the key's creator defines.
+            # Foreign keys are checked as the owner, which can call a cast that the key's creator defines.
             for path in self._holders.find_holders(table, ["REFERENCES"]):
                 yield replace(path, roles=path.roles & self._key_creators)
         # An index on a partitioned table is built as the owner of each partition.

@@ -24,8 +24,6 @@ from .explainer import Explainer, compare_roles
 from .matrix import MatrixCell, build_matrix
 from .model import PREDEFINED, ComparedRole, Explanation, MembershipOption, RoleChain
 
-__all__ = ["MAX_CHAINS", "AccessOverview", "ComparedRole", "MembershipOption", "RoleChain", "build_overview"]
-
 #: The maximum number of indirect memberships, and of chains, in an overview. Nested groups produce as many as their
 #: members times their depth.
 MAX_CHAINS = 60_000

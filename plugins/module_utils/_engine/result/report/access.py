@@ -15,8 +15,8 @@ from ...common.grouping import group_by
 from ...common.names import describe_object
 from ...common.problems import join_names, truncate_text
 from ...explain.matrix import EXTENTS, NO_SCHEMA, MatrixCell
-from ...explain.model import EVERYTHING, GAINED, LOST, ROLE, UNCHANGED, Explanation
-from ...explain.overview import MAX_CHAINS, AccessOverview, ComparedRole
+from ...explain.model import EVERYTHING, GAINED, LOST, ROLE, UNCHANGED, ComparedRole, Explanation
+from ...explain.overview import MAX_CHAINS, AccessOverview
 from ...model.policy import Policy
 from ...model.snapshot import Role, Snapshot
 from ...model.statement import SHOWN

@@ -29,8 +29,9 @@ from ...explain.model import (
     UNDECLARED,
     Explanation,
     HeldPrivilege,
+    MembershipOption,
 )
-from ...explain.overview import AccessOverview, MembershipOption
+from ...explain.overview import AccessOverview
 from ...model.acl import Acl
 from ...model.changes import Change, RevokeDefault
 from ...model.snapshot import Snapshot

@@ -214,7 +214,7 @@ def test_hint_for_an_heir_that_may_not_create_in_the_schema_works(db: Database, 
 def test_hint_is_left_out_if_the_grantor_is_the_problem(db: Database) -> None:
     """ADMIN OPTION alone would not help."""
     db.sql("CREATE ROLE adm LOGIN CREATEROLE", "CREATE ROLE e", "CREATE ROLE b", "GRANT e TO b")
-    result = db.fails("roles: [{name: e}]", "insufficient_privilege", "only postgres can revoke", login_user="adm")
+    result = db.fails("roles: [{name: e}]", "insufficient_privilege", 'its grantor "postgres"', login_user="adm")
     assert "GRANT" not in str(result.problems[0]["hint"])
 
 

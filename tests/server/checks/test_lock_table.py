@@ -413,7 +413,7 @@ def test_server_error_about_locks_gets_the_counts(server: Cluster, runner: Runne
         assert result.sqlstate == "53200"
         assert result.statement.startswith("REASSIGN OWNED BY")
         assert "out of shared memory" in result.msg
-        assert "The plan takes about 242 locks in one transaction" in result.hint
+        assert "the plan takes about 242 locks in one transaction" in result.hint
         assert "Other sessions hold too many locks" in result.hint
         assert get_proposed_setting(result) == 32
         assert result.problems[0]["hint"] == result.hint

@@ -70,7 +70,7 @@ def get_reassign_statement(result: Any) -> str:
 def test_code_that_others_can_run_is_not_transferred_to_a_superuser(db: Database, code: str, named: str) -> None:
     db.sql(ROLES)
     run_as_old(db, HARMLESS, code)
-    result = db.fails(retire("postgres"), "drop_blocked", "postgres, which is a superuser", named, "another heir")
+    result = db.fails(retire("postgres"), "drop_blocked", '"postgres", which is a superuser', named, "another heir")
     assert named in get_reassign_statement(result)
 
 
@@ -87,7 +87,7 @@ def test_code_that_others_can_run_is_not_transferred_to_a_superuser(db: Database
 def test_other_powerful_heirs_are_refused_as_well(db: Database, strength: str, words: str) -> None:
     db.sql(ROLES, strength)
     run_as_old(db, DEFINER)
-    db.fails(retire("heir"), "drop_blocked", f"heir, which {words}" if " " in words else words)
+    db.fails(retire("heir"), "drop_blocked", f'"heir", which {words}' if " " in words else words)
 
 
 @pytest.mark.each_version
@@ -95,7 +95,7 @@ def test_before_16_createrole_counts_as_powerful(db: Database) -> None:
     db.sql(ROLES, "ALTER ROLE heir CREATEROLE")
     run_as_old(db, DEFINER)
     if db.version < 16:
-        db.fails(retire("heir"), "drop_blocked", "heir, which has CREATEROLE")
+        db.fails(retire("heir"), "drop_blocked", '"heir", which has CREATEROLE')
     else:
         db.converge(retire("heir"))
 
@@ -291,7 +291,7 @@ def test_superuser_does_not_inherit_tables_that_run_code_automatically(
 ) -> None:
     db.sql(ROLES, BOB)
     run_as_old(db, code)
-    db.fails(retire("postgres"), "drop_blocked", "postgres, which is a superuser", named, remedy)
+    db.fails(retire("postgres"), "drop_blocked", '"postgres", which is a superuser', named, remedy)
     if remedy:
         db.sql(remedy)
         db.converge(retire("postgres"))

@@ -41,10 +41,10 @@ def world(db: Database) -> Database:
         ("lo", "login: false", ROOT, ["LOGIN", "logs in as"]),
         ("lo", "connection_limit: 0", ROOT, ["connection limit of 0"]),
         ("postgres", "superuser: false", {}, ["SUPERUSER"]),
-        ("postgres", "superuser: false", ROOT, ["SUPERUSER", "initdb"]),
-        ("postgres", "login: false", ROOT, ["LOGIN", "initdb"]),
-        ("postgres", "createrole: false", ROOT, ["CREATEROLE", "initdb"]),
-        ("postgres", "createrole: false", CREATOR, ["CREATEROLE", "initdb"]),
+        ("postgres", "superuser: false", ROOT, ["SUPERUSER", "bootstrap superuser"]),
+        ("postgres", "login: false", ROOT, ["LOGIN", "bootstrap superuser"]),
+        ("postgres", "createrole: false", ROOT, ["CREATEROLE", "bootstrap superuser"]),
+        ("postgres", "createrole: false", CREATOR, ["CREATEROLE", "bootstrap superuser"]),
     ],
 )
 def test_change_that_locks_the_login_out_is_refused(
@@ -329,7 +329,7 @@ def test_lockout_by_a_trigger_rolls_the_run_back(world: Database) -> None:
     world.add_event_trigger(f"REVOKE CONNECT ON DATABASE {world.name} FROM PUBLIC", "CREATE SCHEMA", definer=True)
     manifest = "schemas: [{name: s}]"
     assert not world.reconcile(manifest, check=True, **ROOT).failed
-    result = world.fails(manifest, "self_protection", "could no longer connect to database", check_too=False, **ROOT)
+    result = world.fails(manifest, "self_protection", "connect to this database", check_too=False, **ROOT)
     assert result.planned_sql
     with pytest.raises(psycopg.errors.InvalidSchemaName):
         world.sql("SET search_path = ''; SELECT 's'::regnamespace")

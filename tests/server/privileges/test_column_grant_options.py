@@ -89,7 +89,7 @@ def test_table_grant_option_is_not_enough_for_a_column_grant_option(db: Database
         db.converge(manifest, **options)
         assert db.column_acl("s.t", "a") == {"app=r*/o"}
     else:
-        db.fails(manifest, "insufficient_privilege", "belongs to o", **options)
+        db.fails(manifest, "insufficient_privilege", 'belongs to "o"', **options)
 
 
 def test_column_grants_through_a_group_are_revoked(db: Database) -> None:

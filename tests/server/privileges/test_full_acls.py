@@ -58,8 +58,13 @@ def test_tables_with_too_many_grantees_are_reported(db: Database) -> None:
     predicted = db.reconcile(add_readers(30), check=True, **keep)
     assert [text for text in predicted.warnings if "table s.t has 2462 grantees" in text]
     result = db.fails(
-        add_readers(30), "server_error", "table s.t has no room for 2462 grantees", "one role", check_too=False, **keep
+        add_readers(30),
+        "server_error",
+        "table s.t has no room for 2462 grantees",
+        "one group role",
+        check_too=False,
+        **keep,
     )
     assert [problem["object"] for problem in result.problems] == ["table s.t"]
     # A plan that can never fit is refused before the first statement.
-    db.fails(add_readers(100), "not_supported", "table s.t", "one role", **keep)
+    db.fails(add_readers(100), "not_supported", "table s.t", "one group role", **keep)

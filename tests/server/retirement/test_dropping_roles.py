@@ -213,7 +213,7 @@ def test_losing_admin_option_on_a_dropped_role_needs_no_approval(old: Database) 
 def test_only_a_superuser_drops_a_superuser(old: Database) -> None:
     options = old.create_admin("old", "new")
     old.sql("ALTER ROLE old SUPERUSER")
-    old.fails(retire(), "insufficient_privilege", "which is a superuser", "Run as a superuser", **options)
+    old.fails(retire(), "insufficient_privilege", "the superuser role", "Run as a superuser", **options)
     old.converge(retire())
 
 
@@ -322,7 +322,7 @@ def test_event_triggers_need_a_superuser_as_heir(old: Database) -> None:
         "CREATE FUNCTION public.f() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'", "ALTER ROLE old SUPERUSER"
     )
     old.sql("CREATE EVENT TRIGGER e ON sql_drop EXECUTE FUNCTION public.f()", "ALTER EVENT TRIGGER e OWNER TO old")
-    old.fails(retire(reassign_owned_to="new"), "drop_blocked", "new cannot own event trigger e")
+    old.fails(retire(reassign_owned_to="new"), "drop_blocked", 'role "new" cannot own event trigger e')
     want = {**retire(reassign_owned_to="new"), "roles": [{"name": "new", "superuser": True}]}
     old.converge(want)
 

@@ -825,8 +825,8 @@ def test_partitions_of_other_owners_are_never_destroyed(
         db.sql("GRANT old TO adm WITH ADMIN OPTION")
     result = db.fails(manifest, "drop_blocked", **admin_login)
     (problem,) = result.problems
-    assert "table s.theirs of friend is a partition of" in problem["message"]
-    assert "table s.theirs_too of friend is a partition of" in problem["message"]
+    assert 'table s.theirs of role "friend" is a partition of' in problem["message"]
+    assert 'table s.theirs_too of role "friend" is a partition of' in problem["message"]
     assert "s.mine" not in problem["message"]
     session.execute("ALTER TABLE s.log DETACH PARTITION s.theirs")
     db.converge(manifest, **admin_login)

@@ -95,7 +95,7 @@ def test_existing_role_becomes_a_person_only_with_an_approval(db: Database) -> N
     db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE owner; CREATE TABLE t (); ALTER TABLE t OWNER TO owner")
     db.reconcile(people("alice"))
     refused = db.fails(
-        people("alice", "webshop", "owner"), "unsafe_plan", "owner, webshop exist already", check_too=False
+        people("alice", "webshop", "owner"), "unsafe_plan", 'roles "owner", "webshop" already exist', check_too=False
     )
     assert "approve the plan" in refused.text
     assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'owner'")
@@ -218,7 +218,7 @@ def test_members_whom_no_list_ever_had_are_not_locked(db: Database) -> None:
 
 def test_locked_role_with_attributes_is_no_person(db: Database) -> None:
     db.sql("CREATE ROLE old SUPERUSER NOLOGIN")
-    assert "old exists already" in db.reconcile(people("alice", "old")).text
+    assert 'role "old" already exists' in db.reconcile(people("alice", "old")).text
 
 
 def test_people_can_change_lists(db: Database) -> None:
@@ -238,7 +238,7 @@ def test_who_leaves_is_locked_while_the_rest_waits_for_an_approval(db: Database)
     assert db.reconcile(people("alice", "carol", "dave", "webshop"), plan={}).error_code == "not_approved"
     result = db.reconcile(people("alice", "carol", "dave", "webshop"))
     assert (result.error_code, result.sql) == ("partially_applied", ['ALTER ROLE "bob" NOLOGIN'])
-    assert "webshop exists already" in result.text
+    assert 'role "webshop" already exists' in result.text
     assert not db.reconcile(people("alice", "carol", "dave"), approve=True).failed
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
 
@@ -260,7 +260,7 @@ def test_plan_for_an_approval_says_what_may_be_wrong(db: Database) -> None:
     db.reconcile(people("alice", "bob", "carol"))
     plan = db.reconcile(people("dba"), check=True, plan={})
     findings = "\n".join(line["text"] for line in plan.access_changes if line["action"] == "guard")
-    assert "dba exists already" in findings
+    assert 'role "dba" already exists' in findings
     assert 'role "staff" would lose all of its 3 members' in findings
 
 

@@ -399,7 +399,7 @@ def test_the_problem_of_a_missing_key_counts_the_roles() -> None:
     assert found.message.endswith('the passwords of role "a" and 2 more have changed')
     alone = check_fingerprint_key(Case().policy, PasswordOptions(), readable=False)
     assert alone is not None
-    assert alone.message.endswith("the password of role app has changed")
+    assert alone.message.endswith('the password of role "app" has changed')
 
 
 def test_without_passwords_no_key_is_missed() -> None:

@@ -129,11 +129,11 @@ class DirectoryUser:
 
 @dataclass(frozen=True)
 class UsageSnapshot:
-    """The recorded privilege usage of one database. Times are microseconds since the epoch.
+    """The recorded privilege usage of one database.
 
     Attributes:
         seen: Tuples of role, privilege, schema, object, statement types and the time of last use.
-        began: When tracking began; 0 if the snapshot came with a copy of the database.
+        began: When tracking began, or the epoch if the snapshot came with a copy of the database.
         recorded_at: When the snapshot was taken.
         since: The start of the period for which no statement was lost.
         counters: The reset and eviction counters of ``pg_stat_statements``, by server.
@@ -141,9 +141,9 @@ class UsageSnapshot:
     """
 
     seen: Sequence[tuple[Any, ...]]
-    began: int
-    recorded_at: int
-    since: int
+    began: datetime
+    recorded_at: datetime
+    since: datetime
     counters: Mapping[str, Sequence[Any]]
     calls: Mapping[str, int]
 

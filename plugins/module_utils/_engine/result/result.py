@@ -16,7 +16,7 @@ from typing import Any, Callable
 
 from ..common.failure import MAX_RESULT_SIZE
 from ..common.grouping import group_by, select
-from ..common.timestamps import format_timestamp, from_microseconds
+from ..common.timestamps import format_timestamp
 from ..explain.items import build_items
 from ..model import changes as model
 from ..model.changes import Grant, Plan, Revoke, RevokeDefault, count_privileges
@@ -158,7 +158,7 @@ def _find_next_expiry(run: RunResult) -> str | None:
 
 def _find_usage_since(run: RunResult) -> str | None:
     for change in select(run.plan.state_changes, RecordUsage):
-        return format_timestamp(from_microseconds(change.snapshot.since))
+        return format_timestamp(change.snapshot.since)
     return run.usage.since if run.usage else None
 
 

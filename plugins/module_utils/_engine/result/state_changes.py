@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ..common.grouping import group_by, select
 from ..common.privileges import PUBLIC, STORE_SCHEMA, sort_privileges
-from ..common.timestamps import EPOCH, format_timestamp, from_microseconds
+from ..common.timestamps import EPOCH, format_timestamp
 from ..model.records import MEMBERSHIP, ROLE, Subject
 from ..model.state_changes import (
     AddDirectoryUser,
@@ -126,7 +126,7 @@ def _describe_fingerprints(verb: str, changes: Sequence[SetFingerprint | DeleteF
 
 
 def _describe_usage_snapshot(change: RecordUsage) -> _Description:
-    minute = format_timestamp(from_microseconds(change.snapshot.since))[:16]
+    minute = format_timestamp(change.snapshot.since)[:16]
     return _Description("privilege_usage", [], "record", f"a usage snapshot (tracked since {minute} UTC)")
 
 

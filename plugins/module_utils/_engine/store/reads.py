@@ -317,10 +317,21 @@ def read_records(
 def read_usage(connection: Connection, identity: Identity) -> UsageSnapshot | None:
     """Return the recorded usage of the database in ``identity``, or None if there is no snapshot."""
     run_parameters = (identity.system_identifier, identity.database_oid, identity.database)
-    seen, runs = fetch(connection, [(_USAGE, (identity.database,)), (_USAGE_RUN, run_parameters)])
+    usage_rows, runs = fetch(connection, [(_USAGE, (identity.database,)), (_USAGE_RUN, run_parameters)])
     if not runs:
         return None
-    return UsageSnapshot(seen, *runs[0])
+    seen = []
+    for *columns, last_seen in usage_rows:
+        seen.append((*columns, from_microseconds(last_seen)))
+    began, recorded_at, since, counters, calls = runs[0]
+    return UsageSnapshot(
+        seen=seen,
+        began=from_microseconds(began),
+        recorded_at=from_microseconds(recorded_at),
+        since=from_microseconds(since),
+        counters=counters,
+        calls=calls,
+    )
 
 
 def read_history(connection: Connection) -> list[tuple[Any, ...]]:

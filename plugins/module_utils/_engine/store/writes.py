@@ -23,7 +23,7 @@ from typing import Any
 from ..common.driver import sql
 from ..common.grouping import select
 from ..common.privileges import PUBLIC, PUBLIC_OID, STORE_SCHEMA
-from ..common.timestamps import format_timestamp, from_microseconds
+from ..common.timestamps import format_timestamp
 from ..model.quoting import compose, to_text
 from ..model.records import MEMBERSHIP, ROLE, UsageSnapshot
 from ..model.snapshot import Identity
@@ -233,7 +233,7 @@ def _invalidate_fingerprints(write: PendingWrite, identity: Identity) -> list[st
 
 def _record_usage(snapshot: UsageSnapshot, identity: Identity) -> list[str]:
     """Return the statements that merge a usage snapshot into the records of its database."""
-    now = format_timestamp(from_microseconds(snapshot.recorded_at))
+    now = format_timestamp(snapshot.recorded_at)
     rows = []
     for seen in snapshot.seen:
         row = dict(zip(("role", "privilege", "schema", "object", "statements"), seen))
@@ -242,8 +242,8 @@ def _record_usage(snapshot: UsageSnapshot, identity: Identity) -> list[str]:
         "database_oid": identity.database_oid,
         "system_identifier": identity.system_identifier,
         "recorded_at": now,
-        "began": format_timestamp(from_microseconds(snapshot.began)),
-        "since": format_timestamp(from_microseconds(snapshot.since)),
+        "began": format_timestamp(snapshot.began),
+        "since": format_timestamp(snapshot.since),
         "counters": snapshot.counters,
         "calls": snapshot.calls,
     }

@@ -9,10 +9,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime
 from itertools import starmap
 
 from ..common.driver import Connection
-from ..common.timestamps import to_microseconds
+from ..common.timestamps import EPOCH
 from ..db.queries import fetch
 from ..model.records import UsageSnapshot
 from ..model.snapshot import Snapshot
@@ -159,7 +160,7 @@ SELECT c.relname, r.relname, false
 FROM pg_constraint AS o JOIN pg_class AS c ON c.oid = o.conrelid JOIN pg_class AS r ON r.oid = o.confrelid
 """
 
-_NO_SNAPSHOT = UsageSnapshot(seen=(), began=0, recorded_at=0, since=0, counters={}, calls={})
+_NO_SNAPSHOT = UsageSnapshot(seen=(), began=EPOCH, recorded_at=EPOCH, since=EPOCH, counters={}, calls={})
 
 
 def read_usage(
@@ -223,18 +224,18 @@ class _History:
 
     def __init__(self, snapshot: UsageSnapshot, state: Snapshot) -> None:
         self._state = state
-        self._now = to_microseconds(state.server.clock)
+        self._now = state.server.clock
         self.snapshot = snapshot
         self.records = list(starmap(UsageRecord, snapshot.seen))
         self._recorded_roles = {state.role_oid(record.role) for record in self.records}
-        self.first_snapshot_at = 0
+        self.first_snapshot_at = EPOCH
         self.counters: dict[str, Counters] = {}
         # Otherwise, the snapshot came with a copy of the database, or was taken while the clock was wrong.
-        if snapshot.began and snapshot.since <= self._now:
+        if snapshot.began != EPOCH and snapshot.since <= self._now:
             self.first_snapshot_at = snapshot.began
             self.counters = {server: Counters(*values) for server, values in snapshot.counters.items()}
 
-    def find_tracking_start(self, servers: Iterable[ServerStatistics]) -> int:
+    def find_tracking_start(self, servers: Iterable[ServerStatistics]) -> datetime:
         """Return the start of the tracking period, given that the counters have not changed since the snapshot."""
         # Statements can also be removed individually, which no counter reveals.
         present = set()

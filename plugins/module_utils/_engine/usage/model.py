@@ -6,14 +6,17 @@
 
 """The evidence from which privilege usage is determined.
 
-Times are microseconds since the epoch, as in ``UsageSnapshot``.
+A time that is unknown is ``EPOCH``, which sorts before all others.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import NamedTuple
+
+from ..common.timestamps import EPOCH
 
 #: What the statistics prove about a table, from the least to the most. Views have no statistics of their own.
 VIEW = 0
@@ -44,7 +47,7 @@ class Counters(NamedTuple):
     """The state of ``pg_stat_statements``. As long as it stays the same, no statement has been evicted.
 
     Attributes:
-        reset_at: When the statistics were last reset.
+        reset_at: When the statistics were last reset, in microseconds since the epoch. Snapshots store it as JSON.
         evictions: How often statements were evicted for lack of space.
         tracks_nested: Whether statements inside functions are tracked.
     """
@@ -74,7 +77,7 @@ class UsageRecord(NamedTuple):
     schema: str
     object: str
     statements: str
-    last_seen: int = 0
+    last_seen: datetime = EPOCH
 
 
 class TableActivity(NamedTuple):
@@ -84,13 +87,13 @@ class TableActivity(NamedTuple):
         schema: Its schema.
         name: Its name.
         level: VIEW, POSSIBLY_SCANNED, NOT_SCANNED or NOT_PLANNED.
-        last_scan: When it was last scanned. This is 0 before PostgreSQL 16.
+        last_scan: When it was last scanned. This is unknown before PostgreSQL 16.
     """
 
     schema: str
     name: str
     level: int
-    last_scan: int
+    last_scan: datetime
 
 
 class CodeDependency(NamedTuple):
@@ -155,7 +158,7 @@ class ServerStatistics:
 
     name: str = ""
     problem: str | None = None
-    since: int = 0
+    since: datetime = EPOCH
     completed: Sequence[Statement] = ()
     running: Sequence[Statement] = ()
     tables: Sequence[TableActivity] = ()
@@ -171,8 +174,8 @@ class UsageEvidence:
     Attributes:
         problem: Why usage cannot be determined, or None.
         since: The start of the tracking period, in which all statements are known.
-        first_snapshot_at: The start of the period that snapshots cover, or 0.
-        last_snapshot_at: When the last snapshot was taken, or 0.
+        first_snapshot_at: The start of the period that snapshots cover, if there are any.
+        last_snapshot_at: When the last snapshot was taken, if there is one.
         has_snapshot: Whether the state store has a snapshot.
         records: The rows of that snapshot.
         statements: The statements on all queried servers.
@@ -189,9 +192,9 @@ class UsageEvidence:
     """
 
     problem: str | None = None
-    since: int = 0
-    first_snapshot_at: int = 0
-    last_snapshot_at: int = 0
+    since: datetime = EPOCH
+    first_snapshot_at: datetime = EPOCH
+    last_snapshot_at: datetime = EPOCH
     has_snapshot: bool = False
     records: Sequence[UsageRecord] = ()
     statements: Sequence[Statement] = ()

@@ -13,10 +13,11 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Iterable, Mapping
+from datetime import datetime
 
 from ..access.grants import TABLE_KINDS
 from ..access.role_sets import IMMEDIATE, RoleGraph
-from ..common.timestamps import format_timestamp, from_microseconds
+from ..common.timestamps import EPOCH, format_timestamp
 from ..model.snapshot import Snapshot
 from .code_index import SEQUENCE_FUNCTIONS, TABLE_PRIVILEGES, CodeIndex
 from .model import UsageEvidence
@@ -36,8 +37,6 @@ _USABLE_ON_STANDBY = ("SELECT", "USAGE", "EXECUTE")
 
 #: The privileges that a statement that scans a table can have used.
 _SCAN_PRIVILEGES = ("SELECT", "UPDATE", "DELETE", "USAGE")
-
-_MICROSECONDS_PER_MINUTE = 60_000_000
 
 
 class UsageReport:
@@ -61,7 +60,7 @@ class UsageReport:
         """The start of the tracking period, or None if usage cannot be determined."""
         if self._usage.problem:
             return None
-        return format_timestamp(from_microseconds(self._usage.since))
+        return format_timestamp(self._usage.since)
 
     def describe(
         self, grantee: int, kind: str, schema: str | None, names: Iterable[str], privilege: str
@@ -113,8 +112,8 @@ class UsageReport:
     def _describe_not_seen(self, trace: Trace) -> str:
         usage = self._usage
         description = f"not_seen since {_format_minute(usage.since)}"
-        first_minute = usage.first_snapshot_at // _MICROSECONDS_PER_MINUTE
-        has_earlier_snapshots = 0 < first_minute < usage.since // _MICROSECONDS_PER_MINUTE
+        tracking_minute = usage.since.replace(second=0, microsecond=0)
+        has_earlier_snapshots = EPOCH < usage.first_snapshot_at < tracking_minute
         if has_earlier_snapshots and not trace.has_old_caveats:
             first = _format_minute(usage.first_snapshot_at)
             last = _format_minute(usage.last_snapshot_at)
@@ -123,7 +122,7 @@ class UsageReport:
 
     def _find_certain_uses(
         self, trace: Trace, kind: str, schema: str | None, name: str, privilege: str
-    ) -> Mapping[str, int]:
+    ) -> Mapping[str, datetime]:
         """Return the commands that certainly used a privilege, each with the time when it was last seen."""
         if kind == "schema":
             return self._find_schema_uses(trace, name)
@@ -136,8 +135,8 @@ class UsageReport:
             commands.update(trace.used.get(Reference(privilege, None, folded), {}))
         return commands
 
-    def _find_schema_uses(self, trace: Trace, schema: str) -> Mapping[str, int]:
-        commands: dict[str, int] = {}
+    def _find_schema_uses(self, trace: Trace, schema: str) -> Mapping[str, datetime]:
+        commands: dict[str, datetime] = {}
         for reference, used_by in trace.used.items():
             if reference.schema is None:
                 is_in_schema = self._code.schemas_by_name.get(reference.name) == {schema}
@@ -255,10 +254,10 @@ def _add_linked_tables(keywords: set[str], usage: UsageEvidence) -> None:
                 pending.append(child)
 
 
-def _describe_use(commands: Mapping[str, int]) -> str:
+def _describe_use(commands: Mapping[str, datetime]) -> str:
     description = f"used: {', '.join(sorted(commands))}"
     last_seen = max(commands.values())
-    if last_seen:
+    if last_seen != EPOCH:
         description += f", last seen {_format_minute(last_seen)}"
     return description
 
@@ -267,5 +266,5 @@ def _strip_arguments(name: str) -> str:
     return name.partition("(")[0]
 
 
-def _format_minute(microseconds: int) -> str:
-    return f"{from_microseconds(microseconds):%Y-%m-%d %H:%M} UTC"
+def _format_minute(time: datetime) -> str:
+    return f"{time:%Y-%m-%d %H:%M} UTC"

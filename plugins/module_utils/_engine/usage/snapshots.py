@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Set
 
 from ..common.privileges import BOOTSTRAP_OID
-from ..common.timestamps import to_microseconds
+from ..common.timestamps import EPOCH
 from ..model.records import UsageSnapshot
 from ..model.snapshot import Snapshot
 from .code_index import SEQUENCE_FUNCTIONS, CodeIndex
@@ -39,10 +39,13 @@ def build_snapshot(usage: UsageEvidence, counters: Mapping[str, Counters], state
         if statement.calls:
             calls[make_statement_key(statement.server, statement.text, statement.role)] = statement.calls
 
-    now = to_microseconds(state.server.clock)
+    now = state.server.clock
     # After an eviction, the tracking period starts again.
     since = now if usage.problem else usage.since
-    return UsageSnapshot(list(records.values()), usage.first_snapshot_at or since, now, since, counters, calls)
+    began = usage.first_snapshot_at
+    if began == EPOCH:
+        began = since
+    return UsageSnapshot(list(records.values()), began, now, since, counters, calls)
 
 
 def add_recorded_usage(traces: dict[int, Trace], usage: UsageEvidence, state: Snapshot) -> None:

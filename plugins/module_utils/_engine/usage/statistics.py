@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from ..common.driver import Connection
+from ..common.timestamps import from_microseconds
 from ..db.queries import SYSTEM_IDENTIFIER, fetch
 from ..model.quoting import compose
 from ..model.snapshot import Snapshot
@@ -144,10 +145,11 @@ def read_statistics(connection: Connection, state: Snapshot, standby: str = "") 
     for table_schema, name, level, last_table_scan, last_index_scan in activity:
         if not conclusive:
             level = min(level, POSSIBLY_SCANNED)
-        tables.append(TableActivity(table_schema, name, level, max(last_table_scan or 0, last_index_scan or 0)))
+        last_scan = from_microseconds(max(last_table_scan or 0, last_index_scan or 0))
+        tables.append(TableActivity(table_schema, name, level, last_scan))
     return ServerStatistics(
         name=standby,
-        since=since,
+        since=from_microseconds(since),
         completed=[Statement(text, role, calls, server=standby) for text, role, calls in completed],
         running=[Statement(text, role, calls, server=standby) for text, role, calls in running],
         tables=tables,

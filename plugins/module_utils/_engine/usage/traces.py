@@ -10,8 +10,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Set
+from datetime import datetime
+from typing import TypeVar
 
-from ..common.timestamps import to_microseconds
+from ..common.timestamps import EPOCH
 from ..model.snapshot import Snapshot
 from .code_index import UNTRACKED, CodeIndex, Context, find_table_privileges
 from .model import Statement, UsageEvidence
@@ -73,7 +75,7 @@ class Trace:
     Attributes:
         words: By privilege, the words in the statements and in the code that they can run.
         merged: The privileges that may have been used on unnamed tables. See ``find_merged_privileges``.
-        used: The certain uses, each with its commands and the time when they were last seen, or 0 if that is unknown.
+        used: The certain uses, each with its commands and the time when they were last seen.
         problem: Why the statements do not reveal everything that they used, or None.
         has_old_caveats: Whether snapshots from before the tracking period were inconclusive.
     """
@@ -81,7 +83,7 @@ class Trace:
     def __init__(self) -> None:
         self.words: dict[str, set[str]] = defaultdict(set)
         self.merged: dict[str, int] = {}
-        self.used: dict[Reference, dict[str, int]] = defaultdict(dict)
+        self.used: dict[Reference, dict[str, datetime]] = defaultdict(dict)
         self.problem: str | None = None
         self.has_old_caveats = False
 
@@ -104,12 +106,15 @@ class Trace:
         """Add privileges that may have been used on unnamed tables."""
         keep_highest(self.merged, levels)
 
-    def add_use(self, reference: Reference, commands: Mapping[str, int]) -> None:
+    def add_use(self, reference: Reference, commands: Mapping[str, datetime]) -> None:
         """Add commands that certainly used an object, each with the time when it was last seen."""
         keep_highest(self.used[reference], commands)
 
 
-def keep_highest(target: dict[str, int], values: Mapping[str, int]) -> None:
+_Ordered = TypeVar("_Ordered", int, datetime)
+
+
+def keep_highest(target: dict[str, _Ordered], values: Mapping[str, _Ordered]) -> None:
     """Update ``target`` with ``values``, keeping the higher value for each key."""
     for key, value in values.items():
         target[key] = max(value, target.get(key, value))
@@ -201,9 +206,9 @@ class _Tracer:
 
     def _add_certain_uses(self, trace: Trace, text: str, words: Set[str], *, is_new: bool) -> None:
         """Record the tables that a statement names, and the functions that it calls."""
-        last_seen = 0
+        last_seen = EPOCH
         if self._usage.has_snapshot and is_new:
-            last_seen = to_microseconds(self._state.server.clock)
+            last_seen = self._state.server.clock
         commands = {find_command(text): last_seen}
         for reference in find_references(text):
             trace.add_use(reference, commands)

@@ -11,7 +11,3 @@ action_groups:
         extend_group:
           - community.postgresql.all
           - pg_access.reconcile.all
-plugin_routing:
-  modules:
-    pg_role_export:
-      action_plugin: pg_access.reconcile.pg_role_reconcile

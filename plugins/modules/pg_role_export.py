@@ -350,12 +350,12 @@ hint:
   sample: Give login_db, connect_params.dbname or PGDATABASE.
 """
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.export import OPTIONS, export_manifest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.export import ExportTask
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.module import run_module
 
 
 def main() -> None:
-    run_module(OPTIONS, export_manifest)
+    run_module(ExportTask)
 
 
 if __name__ == "__main__":

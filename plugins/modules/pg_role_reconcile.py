@@ -988,14 +988,11 @@ hint:
 """
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.module import run_module
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import (
-    OPTIONS,
-    reconcile_access,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import ReconcileTask
 
 
 def main() -> None:
-    run_module(OPTIONS, reconcile_access)
+    run_module(ReconcileTask)
 
 
 if __name__ == "__main__":

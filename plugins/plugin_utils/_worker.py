@@ -20,7 +20,7 @@ import types
 
 def main() -> None:
     """Run the engine of the collection whose directory is the first argument."""
-    # Collecting garbage during imports frees nothing and takes 6% of the CPU time. The engine enables it again.
+    # Collecting garbage during imports frees nothing and takes 6% of the CPU time. _local_task enables it again.
     gc.disable()
 
     # The collections path can be inside the playbook directory, so expose only this collection, not that path.
@@ -34,8 +34,8 @@ def main() -> None:
     script_directory = os.path.dirname(os.path.realpath(__file__))
     if script_directory in sys.path:
         sys.path.remove(script_directory)
-    engine = importlib.import_module(f"{name}.plugins.module_utils._engine.process")
-    engine.main()
+    local_task = importlib.import_module(f"{name}.plugins.plugin_utils._local_task")
+    local_task.main()
 
 
 if __name__ == "__main__":

@@ -2,15 +2,16 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run a module as a program, with its arguments on standard input.
+"""Run a task as a program, with its arguments on standard input.
 
 Usage: ``python module_program.py MODULE ENCODED_PATCH [BLOCKED_LIBRARY...]``
 """
 
 from __future__ import annotations
 
+import importlib
+import json
 import pickle
-import runpy
 import sys
 import zlib
 from collections.abc import Callable
@@ -36,11 +37,11 @@ def apply_patch(encoded: str) -> None:
 
 def main() -> None:
     module, encoded_patch, *blocked_libraries = sys.argv[1:]
-    for name in blocked_libraries:
-        sys.modules[name] = None  # type: ignore[assignment]
     apply_patch(encoded_patch)
-    sys.argv = [module]
-    runpy.run_module(f"{COLLECTION}.plugins.modules.{module}", run_name="__main__")
+    # A prelude must take effect before the engine is imported.
+    task_program = importlib.import_module("tests.support.task_program")
+    arguments = json.load(sys.stdin)["ANSIBLE_MODULE_ARGS"]
+    print(json.dumps(task_program.run_task(module, arguments, blocked_libraries)))
 
 
 if __name__ == "__main__":

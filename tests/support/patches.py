@@ -16,28 +16,32 @@ from unittest import mock
 
 import psycopg
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import cluster
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import commit, sessions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import commit, database, sessions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile import (
-    commit_plan,
-    execute,
     other_databases,
     pipeline,
+    planning,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile import sessions as termination
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import grant_entries, result
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.apply import commit as commit_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.apply import sessions as termination
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.apply import statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import (
+    database as inspection,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import grant_entries, return_values
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, trust
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import reconcile as task
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import results
 
 #: The steps of a run that a test can interrupt, as the calling module and the function's name in it.
 STEPS = {
-    "connect": (task, "connect"),
-    "inspect": (pipeline, "inspect_objects"),
-    "plan": (pipeline, "make_plan"),
+    "connect": (database, "connect"),
+    "inspect": (inspection, "inspect_objects"),
+    "plan": (planning, "make_plan"),
     "commit other database": (other_databases, "commit"),
-    "apply": (execute, "run_plan"),
-    "verify": (execute, "verify"),
-    "commit": (execute, "commit_plan"),
-    "build result": (task, "result_of"),
+    "apply": (statements, "run_plan"),
+    "verify": (pipeline, "verify_plan"),
+    "commit": (pipeline, "commit_plan"),
+    "build result": (results, "build_return_values"),
 }
 
 
@@ -54,15 +58,15 @@ def _signal_self(signal_number: int) -> None:
 
 
 def limit_summary_length(characters: int) -> None:
-    _replace(task, "LONGEST_SUMMARY", characters)
+    _replace(results, "MAX_SUMMARY_LENGTH", characters)
 
 
 def limit_result_size(size: int) -> None:
-    _replace(result, "MAX_RESULT_SIZE", size)
+    _replace(return_values, "MAX_RESULT_SIZE", size)
 
 
 def limit_termination_wait(seconds: int) -> None:
-    _replace(termination, "SECONDS", seconds)
+    _replace(termination, "EXIT_TIMEOUT", seconds)
 
 
 # Bugs
@@ -149,17 +153,17 @@ def lose_connection_and_outcome() -> None:
         return execute_query(connection, query, *args, **kwargs)
 
     _replace(psycopg.Connection, "execute", close_at_commit)
-    _replace(commit, "_read_outcome", lambda *_args: None)
+    _replace(commit, "_recover_status", lambda *_args: None)
 
 
 def ask_for_future_transaction() -> None:
     """Make commit recovery ask about a transaction ID that the server has not assigned yet."""
-    read_outcome = commit._read_outcome
+    read_outcome = commit._recover_status
 
-    def read_future_outcome(transaction_id: str, *args: Any) -> Any:
-        return read_outcome(str(int(transaction_id) + 1_000_000), *args)
+    def read_future_outcome(db: Any, transaction: Any) -> Any:
+        return read_outcome(db, transaction._replace(id=str(int(transaction.id) + 1_000_000)))
 
-    _replace(commit, "_read_outcome", read_future_outcome)
+    _replace(commit, "_recover_status", read_future_outcome)
 
 
 def randomize_server_identity() -> None:

@@ -27,4 +27,4 @@ def reconcile_with_report(
     """Run the module with ``output_dir``, and return its result and the data for the HTML report."""
     result = db.reconcile(manifest, output_dir=str(directory), patch=_write_data_instead_of_html, **options)
     assert not result.failed, result
-    return result, json.loads((directory / f"{db.name}.html").read_text(encoding="utf-8"))
+    return result, json.loads((directory / "localhost" / f"{db.name}.html").read_text(encoding="utf-8"))

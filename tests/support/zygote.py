@@ -29,6 +29,7 @@ import traceback
 from dataclasses import dataclass, field
 
 from tests.support.module_program import COLLECTION, apply_patch
+from tests.support.task_program import run_task
 
 #: Signals that a run handles.
 SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
@@ -64,16 +65,9 @@ def run(request: dict[str, object]) -> int:
     try:
         os.environ.clear()
         os.environ.update(request["environment"])  # type: ignore[arg-type]
-        basic = importlib.import_module("ansible.module_utils.basic")
-        basic._ANSIBLE_ARGS = json.dumps(request["arguments"]).encode()  # type: ignore[attr-defined]
-        # ansible-core needs this from 2.19 on. Earlier releases ignore it.
-        basic._ANSIBLE_PROFILE = "legacy"  # type: ignore[attr-defined]
-        sys.argv = [str(request["module"])]
-        module = importlib.import_module(f"{COLLECTION}.plugins.modules.{request['module']}")
         apply_patch(str(request["patch"]))
-        module.main()
-    except SystemExit as leaving:
-        return leaving.code if isinstance(leaving.code, int) else int(bool(leaving.code))
+        arguments = request["arguments"]["ANSIBLE_MODULE_ARGS"]  # type: ignore[index]
+        print(json.dumps(run_task(str(request["module"]), arguments)))
     except BaseException:
         traceback.print_exc()
         return 1

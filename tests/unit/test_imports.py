@@ -29,7 +29,6 @@ FOLDERS = (
     "usage",
     "expiry",
     "result",
-    "rendering",
     "reconcile",
     "manifest",
     "export",

@@ -25,22 +25,6 @@ _SUFFIXES = (".yml", ".yaml")
 _ESCAPING_LINK = "is reached through a symbolic link that points outside its own directory: use the real path"
 
 
-def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) -> list[Any]:
-    """Return the result of ``read_manifest_files``, using Ansible's DataLoader to find and decrypt the files."""
-
-    def find(path: str) -> str:
-        return str(loader.path_dwim_relative_stack(search_path, "files", path))
-
-    def read(path: str) -> bytes:
-        # The loader's own reader expands $VARIABLES, so it could open a file other than the one that was checked.
-        content, _was_plaintext = loader._decrypt_if_vault_data(Path(path).read_bytes())
-        return bytes(content)
-
-    # The collection's playbooks resolve paths against PWD.
-    roots = [*search_path, loader.get_basedir(), os.environ.get("PWD", "")]
-    return read_manifest_files(manifest, find, read, roots)
-
-
 def read_manifest_files(
     manifest: Any, find: Callable[[str], str], read: Callable[[str], bytes], roots: Sequence[str] = ()
 ) -> list[Any]:

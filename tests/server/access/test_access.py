@@ -31,8 +31,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.state import apply_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.all_objects import with_everything
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.all_objects import (
+    add_unmanaged_objects,
+)
 from hypothesis import note
 from hypothesis import strategies as st
 
@@ -245,7 +247,7 @@ def check_prediction(manifest: dict[str, Any], connection: psycopg.Connection[An
 
     def read(changes: Any) -> Any:
         state, scope, _policy, _lookups = inspect(connection, policy, run)
-        return with_everything(connection, state, scope, changes)
+        return add_unmanaged_objects(connection, state, scope, changes)
 
     state, scope, policy, lookups = inspect(connection, policy, run)
     options = PolicyOptions()

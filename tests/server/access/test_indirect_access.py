@@ -15,8 +15,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.effective import EffectiveAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.all_objects import with_everything
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.all_objects import (
+    add_unmanaged_objects,
+)
 
 from tests.support.harness import Database
 
@@ -221,7 +223,7 @@ def connection(db: Database) -> Iterator[Connection]:
 def read_access(connection: Connection, earlier: Any = None) -> Any:
     policy, options = Policy(), RunOptions()
     state, scope, *_rest = inspect(connection, policy, options)
-    state = with_everything(connection, state, scope, ())
+    state = add_unmanaged_objects(connection, state, scope, ())
     return EffectiveAccess(state, earlier and earlier.roles.names)
 
 

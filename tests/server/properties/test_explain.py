@@ -20,8 +20,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explai
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions, RunOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.all_objects import with_everything
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.all_objects import (
+    add_unmanaged_objects,
+)
 from hypothesis import event, given, note
 from hypothesis import strategies as st
 
@@ -297,7 +299,7 @@ def explain_here(connection: psycopg.Connection[Any], questions: list[str]) -> l
     inspected = inspect(connection, Policy(), RunOptions())
     state, scope, policy, lookups = inspected
     decision = make_plan(policy, state, scope, lookups, PolicyOptions())
-    everything = with_everything(connection, state, scope, ())
+    everything = add_unmanaged_objects(connection, state, scope, ())
     explained, problems = explain_access(questions, everything, decision, lookups, None)
     assert not problems
     return list(build_items(explained, brief=False))

@@ -28,17 +28,13 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.formatting import join_path
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import MASK
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.module import run_module
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import (
-    OPTIONS,
-    reconcile_access,
-)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.reconcile import (
     MANIFEST_OPTIONS,
     RUN_OPTIONS,
 )
 
 from tests.support.fuzz.generators import MARKER, Call
+from tests.support.task_program import run_task
 from tests.support.unit.arguments import as_arguments
 
 #: Limits for one input: processor time, and memory in addition to the highest use so far.
@@ -127,11 +123,8 @@ def call_module(call: Call) -> Answer:
     ansible_warnings._global_warnings.clear()
     ansible_warnings._global_deprecations.clear()
     out, err = io.StringIO(), io.StringIO()
-    code: Any = None
     with contextlib.ExitStack() as stack:
         for target, name, value in (
-            (basic, "_ANSIBLE_ARGS", json.dumps({"ANSIBLE_MODULE_ARGS": whole}).encode()),
-            (basic, "_ANSIBLE_PROFILE", "legacy"),
             (basic, "has_journal", False),
             (basic.AnsibleModule, "_log_to_syslog", lambda _self, text: log.append(text)),
             # Since ansible-core 2.22, this function writes the log.
@@ -145,17 +138,13 @@ def call_module(call: Call) -> Answer:
         stack.enter_context(limit_time(HUNG))
         peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
         start = time.process_time()
-        try:
-            run_module(OPTIONS, reconcile_access)
-        except SystemExit as leaving:
-            code = leaving.code
+        print(json.dumps(run_task("pg_role_reconcile", json.loads(json.dumps(whole)))))
         seconds = time.process_time() - start
         megabytes = (resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - peak) / 1024
-    assert code is not None, "the module did not end"
     assert not err.getvalue(), err.getvalue()[-3000:]
     result = json.loads(out.getvalue())
     assert isinstance(result, dict)
-    return Answer(result, out.getvalue(), "\n".join(log), int(code or 0), connects.calls, seconds, megabytes)
+    return Answer(result, out.getvalue(), "\n".join(log), 0, connects.calls, seconds, megabytes)
 
 
 class WrongAnswer(AssertionError):

@@ -142,7 +142,7 @@ class TaskDatabase(Catalog):
             options["output_dir"] = folder
             yield
             for pattern, path in copies.items():
-                for file in Path(folder).glob(pattern):
+                for file in Path(folder, "localhost").glob(pattern):
                     shutil.copy2(file, path)
 
     def _run_module(

@@ -20,8 +20,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report.build import build_report
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.summary import collect_lines
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import assess_impact
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.output import render
@@ -49,17 +49,16 @@ def report_of(
     composed = compose_statements(outcome.plan.changes, count_inventory(state), state.server.version, session_role=None)
     access = PlannedAccess(state, outcome)
     losses = AccessLossGuard(access, outcome.plan, policy, {}, {})
-    run = RunResult(
+    run = Outcome(
+        state,
         outcome.plan,
         tuple(statement.text for statement in composed),
-        state.server,
-        state,
         warnings=outcome.plan.warnings,
         impact=assess_impact(
             outcome.plan.changes, (access.before, access.after), access.changes, losses.get_marks(), {}
         ),
-        survey=build_overview(policy, access, outcome, Lookups()),
-        behind=tuple(composed),
+        overview=build_overview(policy, access, outcome, Lookups()),
+        statements=tuple(composed),
     )
     name = database or state.server.database
     rows = render(collect_lines([run]), (), applied=False).changes

@@ -16,14 +16,11 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
-from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.privileges import STORE_SCHEMA
-from ..model.options import RunOptions
-from .lock_waits import SESSION
+from .database import Database
 from .queries import fetch
-from .sessions import Session, terminate_sessions
-from .transaction import read_only
+from .sessions import SESSION_DESCRIPTION, Session, terminate_sessions
 
 _BLOCKED_BY = "Blocked by:"
 
@@ -33,7 +30,7 @@ _IN_THIS_DATABASE = "l.database = (SELECT oid FROM pg_database WHERE datname = c
 # A lock that is only requested counts, because later requests queue behind it. Process 0 is a prepared transaction.
 _DESCRIBE = f"""
 SELECT b.pid, coalesce(a.usesysid::int8, 0), a.usename,
-       coalesce({SESSION}, p.names, 'session ' || b.pid),
+       coalesce({SESSION_DESCRIPTION}, p.names, 'session ' || b.pid),
        coalesce('SELECT pg_terminate_backend(' || a.pid || ')', p.remedy),
        coalesce(r.rolsuper OR r.rolname IN (session_user, current_user), false),
        EXISTS (SELECT FROM pg_locks AS l
@@ -90,18 +87,15 @@ class Blocker(NamedTuple):
 
 
 @contextmanager
-def watch_blockers(
-    database: str, process: int, options: RunOptions, find_reason: Callable[[Blocker], str | None]
-) -> Iterator[None]:
+def watch_blockers(db: Database, process: int, find_reason: Callable[[Blocker], str | None]) -> Iterator[None]:
     """Watch a session's lock waits while the block runs, and name the blockers if it fails with ``lock_timeout``.
 
     Args:
-        database: The database of the watched session, as the client names it.
-        process: The server process of that session.
-        options: The run's options.
+        db: The watched connection.
+        process: The server process of that connection. Behind a pooler, this differs from its backend_pid.
         find_reason: Returns why a blocker may be terminated, or None if it must not be.
     """
-    watcher = _Watcher(database, process, options, find_reason)
+    watcher = _Watcher(db, process, find_reason)
     watcher.start()
     try:
         yield
@@ -111,25 +105,24 @@ def watch_blockers(
         watcher.stop()
 
 
-def name_read_blockers(failure: Failure, connection: Connection, options: RunOptions) -> Failure:
+def name_read_blockers(failure: Failure, db: Database) -> Failure:
     """Add the likely blockers to the lock timeout of a query, which only ACCESS EXCLUSIVE locks can block."""
     if failure.code != "lock_timeout" or failure.statement is not None or _BLOCKED_BY in failure.message:
         return failure
-    with suppress(Failure), read_only(connection, options):
-        (rows,) = fetch(connection, [(_READ_BLOCKERS, ())])
+    with suppress(Failure), db.read_only():
+        (rows,) = fetch(db.connection, [(_READ_BLOCKERS, ())])
         return _with_blockers(failure, [Blocker(*row) for row in rows])
     return failure
 
 
 class _Watcher(threading.Thread):
-    def __init__(
-        self, database: str, process: int, options: RunOptions, find_reason: Callable[[Blocker], str | None]
-    ) -> None:
+    def __init__(self, db: Database, process: int, find_reason: Callable[[Blocker], str | None]) -> None:
         super().__init__(daemon=True)
         self.blockers: list[Blocker] = []
-        self._database = database
+        self._db = db
+        # The thread must not touch the watched connection, which is busy.
+        self._database_name = db.connection.info.dbname
         self._process = process
-        self._options = options
         self._find_reason = find_reason
         self._finished = threading.Event()
         self._terminating = threading.Lock()
@@ -140,20 +133,20 @@ class _Watcher(threading.Thread):
             self._finished.set()
 
     def run(self) -> None:
-        interval = self._options.blocker_poll
+        interval = self._db.settings.blocker_poll
         # Most statements finish before a second connection is worth opening.
         if self._finished.wait(2 * interval):
             return
         # Without a second connection, the statement simply times out.
-        with suppress(Failure), self._options.connect_to(self._database) as connection:
+        with suppress(Failure), self._db.connect_to(self._database_name) as observer:
             previous: set[int] = set()
             while not self._finished.wait(interval):
-                with read_only(connection, self._options):
-                    previous = self._poll(connection, previous)
+                with observer.read_only():
+                    previous = self._poll(observer, previous)
 
-    def _poll(self, connection: Connection, previous: set[int]) -> set[int]:
+    def _poll(self, observer: Database, previous: set[int]) -> set[int]:
         """Return the blocking processes. Only those that also blocked in the ``previous`` poll can be terminated."""
-        (rows,) = fetch(connection, [(_BLOCKERS, (self._process,))])
+        (rows,) = fetch(observer.connection, [(_BLOCKERS, (self._process,))])
         current = [Blocker(*row) for row in rows]
         self.blockers = current or self.blockers
         reasons = {}
@@ -163,7 +156,7 @@ class _Watcher(threading.Thread):
                 reasons[Session(blocker.process, blocker.role_oid, blocker.description)] = reason
         with self._terminating:
             if not self._finished.is_set():
-                terminate_sessions(connection, reasons, self._options)
+                terminate_sessions(observer, reasons)
         return {blocker.process for blocker in current}
 
 

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Commit, and find out what became of the transaction if the connection breaks meanwhile."""
+"""Commit a transaction, and recover its outcome if the connection drops."""
 
 from __future__ import annotations
 
@@ -15,58 +15,75 @@ from contextlib import contextmanager, suppress
 
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
-from ..model.options import RunOptions
-from .commit_status import read_transaction, read_transaction_status
+from .commit_status import TransactionIdentity, read_transaction, read_transaction_status
+from .database import Database
 from .send import failure_from_error
-from .transaction import read_only
 
-#: The error for the number of a transaction that a server has not reached. It crashed, or another server took over, so
-#: the transaction is not committed there.
-_IN_THE_FUTURE = "22023"
+#: How pg_xact_status() rejects an ID that the server has not reached (TransactionIdInRecentPast in xid8funcs.c).
+#: The server has crashed or been replaced, so the transaction is not committed there.
+_ID_IN_THE_FUTURE = "22023"
 
-#: Seconds to ask for the outcome of a transaction.
-_OUTCOME_SECONDS = 10
+#: Seconds to keep asking for the outcome of a transaction.
+_RECOVERY_SECONDS = 10
 
 
-def commit(connection: Connection, options: RunOptions, *, changed: bool) -> list[str]:
-    """Commit, and return warnings. Raises Failure if the transaction is not committed, or if its outcome is unknown.
+def commit(db: Database, *, changed: bool, interruptible: bool = True) -> list[str]:
+    """Commit the transaction, recovering the outcome if the connection drops.
 
-    If the connection breaks meanwhile, another one asks the server for the outcome, unless nothing was ``changed``.
+    Recovery asks ``pg_xact_status()`` on a new connection. It trusts only the same cluster and timeline, because a
+    promoted standby can reuse the transaction ID. Signals are deferred from here on, until the caller resumes them.
+
+    Args:
+        db: A connection in an open transaction.
+        changed: Whether the transaction has written anything. If not, a lost connection does not matter.
+        interruptible: Whether a signal that has already arrived prevents the commit.
+
+    Returns:
+        Warnings for the result.
+
+    Raises:
+        Failure: The transaction was rolled back or, with the code ``outcome_unknown``, may have been committed.
+        Interrupted: A signal arrived before the COMMIT was sent.
     """
-    transaction, identity = read_transaction(connection) if changed else (None, None)
+    if db.settings.check_mode:
+        raise RuntimeError("check mode must not commit")
+    connection = db.connection
+    transaction = None
+    if changed:
+        transaction = read_transaction(connection)
     notices: list[str] = []
     connection.add_notice_handler(lambda diagnostic: notices.append(diagnostic.message_primary or ""))
-    options.committing()
+    if interruptible:
+        db.journal.signals.defer()
+
     try:
-        with _time_limit(connection, options.statement_timeout):
+        with _canceled_after(connection, db.settings.statement_timeout):
             connection.execute("COMMIT")
     except psycopg.Error as exc:
         if not connection.closed:
             raise failure_from_error(exc, connection, "COMMIT") from None
     else:
-        return [f"the transaction is committed, but the server says: {text}" for text in notices]
-    if not changed:
+        return [f"the transaction was committed with a warning: {text}" for text in notices]
+
+    if transaction is None:
         return []
-    outcome = _read_outcome(transaction, identity, options)
-    if outcome == "committed":
-        return ["the connection broke during COMMIT; asked again, the server says that the transaction was committed"]
-    if outcome == "aborted":
-        # Parts of the plan can be committed in other databases.
-        message = "The connection broke during COMMIT, and its transaction was not applied: run again."
-        raise Failure("connection_failed", message)
-    raise Failure(
-        "outcome_unknown",
-        "The connection broke during COMMIT, and the server does not say what became of the transaction. Run again: if "
-        "it was committed, the next run has nothing to do.",
-    )
+    status = _recover_status(db, transaction)
+    if status == "committed":
+        return ["the connection was lost during COMMIT, but the server confirmed that the transaction was committed"]
+    if status == "aborted":
+        message = "the connection was lost during COMMIT, and the transaction was rolled back"
+        raise Failure("connection_failed", message, hint="Run the task again.")
+    message = "the connection was lost during COMMIT, and the outcome of the transaction is unknown"
+    hint = "Run the task again. If the transaction was committed, the next run has nothing to do."
+    raise Failure("outcome_unknown", message, hint=hint)
 
 
 @contextmanager
-def _time_limit(connection: Connection, seconds: int) -> Iterator[None]:
-    """Cancel the COMMIT after so many seconds, 0 for never.
+def _canceled_after(connection: Connection, seconds: int) -> Iterator[None]:
+    """Cancel the running statement after a number of seconds. 0 means never.
 
-    The server's own statement_timeout does not count while a COMMIT waits for a standby. If it is cancelled then, the
-    transaction is committed all the same, with a warning.
+    ``statement_timeout`` does not apply while COMMIT waits for a synchronous standby. Canceling that wait leaves the
+    transaction committed locally, with a warning (SyncRepWaitForLSN in syncrep.c).
     """
     if not seconds:
         yield
@@ -86,29 +103,28 @@ def _time_limit(connection: Connection, seconds: int) -> Iterator[None]:
         timer.join()
 
 
-def _read_outcome(transaction: str | None, identity: tuple[str, ...] | None, options: RunOptions) -> str | None:
-    """Return ``committed`` or ``aborted``, None if no server can tell.
-
-    The new connection can lead to another server, on which the number belongs to another transaction.
-    """
-    if transaction is None or options.reconnect is None:
+def _recover_status(db: Database, transaction: TransactionIdentity) -> str | None:
+    """Return ``committed`` or ``aborted``, or None if no server can tell."""
+    if transaction.id is None:
         return None
-    deadline = time.monotonic() + _OUTCOME_SECONDS
+    deadline = time.monotonic() + _RECOVERY_SECONDS
     while True:
         try:
-            with options.reconnect() as connection, read_only(connection, options):
-                _number, current = read_transaction(connection)
-                if current not in (None, identity):
+            with db.reconnect() as other, other.read_only():
+                server = read_transaction(other.connection).server
+                if server not in (None, transaction.server):
                     return None
-                status = None if current is None else read_transaction_status(connection, transaction)
+                status = None
+                if server is not None:
+                    status = read_transaction_status(other.connection, transaction.id)
             if status in ("committed", "aborted"):
                 return status
         except Failure as failure:
-            if failure.sqlstate == _IN_THE_FUTURE:
+            if failure.sqlstate == _ID_IN_THE_FUTURE:
                 return "aborted"
             if failure.code != "connection_failed":
                 return None
         if time.monotonic() >= deadline:
             return None
-        # The server restarts, is still a standby, or has not noticed yet that the first connection is gone.
+        # The server is restarting, is still a standby, or has not yet noticed that the first connection is gone.
         time.sleep(1)

@@ -4,15 +4,19 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Ask what became of a commit, whether one would wait for a standby, and whether the login can come back."""
+"""The queries that surround a commit: the login's access, the transaction's identity and status, and replication."""
 
 from __future__ import annotations
+
+from typing import NamedTuple
 
 from ..common.driver import Connection
 from .queries import SYSTEM_IDENTIFIER, Query, fetch
 
-# A query that calls a function without the right to it fails as a whole, so the rights are asked for first.
-_IDENTITY = """
+_TRANSACTION_ID = "SELECT pg_catalog.pg_current_xact_id_if_assigned()::text"
+
+# A query fails as a whole if it lacks EXECUTE on any of its functions, so the privileges are checked first.
+_IDENTITY_PRIVILEGES = """
 SELECT pg_catalog.pg_is_in_recovery(),
        pg_catalog.has_function_privilege('pg_catalog.pg_control_system()', 'EXECUTE'),
        pg_catalog.has_function_privilege('pg_catalog.pg_walfile_name(pg_catalog.pg_lsn)', 'EXECUTE')
@@ -20,44 +24,66 @@ SELECT pg_catalog.pg_is_in_recovery(),
 """
 _TIMELINE = "SELECT pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8)"
 
-# Without pg_read_all_stats a login sees that there are standbys, but not which ones count.
-_SYNCHRONOUS = """
+# Without pg_read_all_stats, a login sees the WAL senders but not their sync_state.
+_HAS_SYNCHRONOUS_STANDBY = """
 SELECT EXISTS (SELECT FROM pg_stat_get_wal_senders() WHERE sync_state IS NULL OR sync_state IN ('sync', 'quorum'))
 """
 
 
-def read_access(connection: Connection, session_role: str | None) -> tuple[bool, bool]:
-    """Return whether the login can connect to this database, and whether it can set its session role."""
-    right = "SET" if connection.info.server_version >= 160000 else "MEMBER"
+class TransactionIdentity(NamedTuple):
+    """Identifies a transaction across connections.
+
+    Attributes:
+        id: The transaction ID, or None if the transaction has written nothing. IDs are comparable only on one server.
+        server: The system identifier and the timeline, as far as the login may read them. None on a standby.
+    """
+
+    id: str | None
+    server: tuple[str, ...] | None
+
+
+def read_login_access(connection: Connection, session_role: str | None) -> tuple[bool, bool]:
+    """Return whether the login can connect to this database, and whether it can switch to ``session_role``."""
+    privilege = "MEMBER"
+    if connection.info.server_version >= 160000:
+        privilege = "SET"
     query = f"""
         SELECT has_database_privilege(session_user, current_database(), 'CONNECT'),
-               %s::text IS NULL OR pg_has_role(session_user, %s::text, '{right}')
+               %s::text IS NULL OR pg_has_role(session_user, %s::text, '{privilege}')
     """
-    (((connects, sets),),) = fetch(connection, [(query, (session_role, session_role))])
-    return connects, sets
+    (rows,) = fetch(connection, [(query, (session_role, session_role))])
+    can_connect, can_set_role = rows[0]
+    return can_connect, can_set_role
 
 
-def read_transaction_status(connection: Connection, transaction: str) -> str | None:
-    """Return what became of a transaction of this server, in the words of ``pg_xact_status``."""
+def read_transaction_status(connection: Connection, transaction_id: str) -> str | None:
+    """Return the result of ``pg_xact_status()``: ``in progress``, ``committed``, ``aborted``, or None if too old."""
     query = "SELECT pg_catalog.pg_xact_status(%s::pg_catalog.xid8)"
-    (((status,),),) = fetch(connection, [(query, (transaction,))])
-    return None if status is None else str(status)
+    (rows,) = fetch(connection, [(query, (transaction_id,))])
+    status: str | None = rows[0][0]
+    return status
 
 
-def read_transaction(connection: Connection) -> tuple[str | None, tuple[str, ...] | None]:
-    """Return the number of the running transaction, None if it has written nothing, and the server's identity.
+def read_transaction(connection: Connection) -> TransactionIdentity:
+    """Return the identity of the open transaction, in two round trips."""
+    id_rows, privilege_rows = fetch(connection, [(_TRANSACTION_ID, ()), (_IDENTITY_PRIVILEGES, ())])
+    transaction_id = id_rows[0][0]
+    in_recovery, can_read_identifier, can_read_timeline = privilege_rows[0]
+    if in_recovery:
+        return TransactionIdentity(transaction_id, None)
 
-    Numbers are only comparable on one server. Its identity is the cluster's identifier and the timeline, which changes
-    with each promotion, as far as the login may ask for them; None on a standby. This takes two round trips.
-    """
-    assigned = "SELECT pg_catalog.pg_current_xact_id_if_assigned()::text"
-    ((number,),), ((standby, *permitted),) = fetch(connection, [(assigned, ()), (_IDENTITY, ())])
-    if standby:
-        return number, None
-    queries: list[Query] = [(query, ()) for query, may in zip((SYSTEM_IDENTIFIER, _TIMELINE), permitted) if may]
-    return number, tuple(str(rows[0][0]) for rows in fetch(connection, queries)) if queries else ()
+    queries: list[Query] = []
+    if can_read_identifier:
+        queries.append((SYSTEM_IDENTIFIER, ()))
+    if can_read_timeline:
+        queries.append((_TIMELINE, ()))
+    if not queries:
+        return TransactionIdentity(transaction_id, ())
+    server = tuple(str(rows[0][0]) for rows in fetch(connection, queries))
+    return TransactionIdentity(transaction_id, server)
 
 
-def read_synchronous(connection: Connection) -> bool:
-    """Return whether a standby that COMMIT waits for is attached, or may be as far as the login can see."""
-    return bool(fetch(connection, [(_SYNCHRONOUS, ())])[0][0][0])
+def has_synchronous_standby(connection: Connection) -> bool:
+    """Return whether a synchronous standby is connected. If the login cannot tell, any standby counts."""
+    (rows,) = fetch(connection, [(_HAS_SYNCHRONOUS_STANDBY, ())])
+    return bool(rows[0][0])

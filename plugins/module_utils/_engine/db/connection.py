@@ -25,7 +25,7 @@ from ..common.secrets import SECRET_PARAMETERS
 from ..common.suggestions import Suggester
 from ..common.text_checks import InvalidValue, check_name, check_text
 from ..common.versions import OLDEST_SERVER
-from .connection_hints import find_hint, sentences
+from .connection_hints import find_hint, join_lines
 
 #: Earlier versions of psycopg cannot compose SQL without a connection.
 OLDEST_PSYCOPG = (3, 2, 1)
@@ -71,7 +71,7 @@ def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterat
             yield Problem(path=f"connect_params.{name}", message=message, hint="Use login_password.")
     values = {**given, **{join_path("connect_params", name): value for name, value in extra.items()}}
     for path, value in values.items():
-        refusal = _refuse(path, value)
+        refusal = _check_value(path, value)
         if refusal is not None:
             yield Problem(path=path, message=refusal)
     # psycopg would take other names for its own arguments.
@@ -83,11 +83,11 @@ def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterat
             yield Problem(path=join_path("connect_params", name), message=message)
     for path in ("login_db", "connect_params.dbname"):
         if re.search(r"^\w+://|\bpassword\s*=", str(values.get(path))):
-            message = "must be a database's name, not a connection string"
-            yield Problem(path=path, message=message, hint="Give host, user and password in the login_* options.")
+            message = "must be a database name, not a connection string"
+            yield Problem(path=path, message=message, hint="Use login_host, login_user and login_password.")
 
 
-def _refuse(path: str, value: Any) -> str | None:
+def _check_value(path: str, value: Any) -> str | None:
     """Return why libpq cannot take a value. It would read a text only up to a NUL."""
     if isinstance(value, bool) or not isinstance(value, (str, int, float)):
         return describe_non_string(value, secret=True)
@@ -125,22 +125,30 @@ def require_psycopg() -> None:
     if PSYCOPG_PROBLEM is not None:
         raise Failure(
             "missing_library",
-            f"psycopg (version 3) is needed where the module runs and cannot be imported: {PSYCOPG_PROBLEM}. "
-            "Install it there, for example with: pip install 'psycopg[binary]'",
+            f"could not import psycopg (version 3): {PSYCOPG_PROBLEM}",
+            hint="Install it on the host where the module runs, for example with: pip install 'psycopg[binary]'",
         )
     installed = tuple(int(part) for part in psycopg.__version__.split(".")[:3] if part.isdigit())
     if installed < OLDEST_PSYCOPG:
         oldest = ".".join(map(str, OLDEST_PSYCOPG))
-        raise Failure("library_too_old", f"psycopg {psycopg.__version__} is too old: {oldest} or later is needed")
+        hint = f"Install psycopg {oldest} or later."
+        raise Failure("library_too_old", f"psycopg {psycopg.__version__} is too old", hint=hint)
 
 
 def connect(
     options: Mapping[str, Any], mask: Callable[[str], str] = str, target: Mapping[str, Any] = MappingProxyType({})
 ) -> Connection:
-    """Connect as the module's options say. ``mask`` removes secrets from libpq's messages.
+    """Open a connection in autocommit mode, without prepared statements.
 
-    ``target`` has parameters of libpq that win over every other source. The message of a failure is then only libpq's.
-    Raises Failure with ``connection_failed``, ``authentication_failed`` or ``unsupported_version``.
+    Args:
+        options: The task's connection options.
+        mask: Removes secrets from libpq's messages.
+        target: libpq parameters that override all other sources. If there are any, a failure has only libpq's message,
+            for the caller to put in context.
+
+    Raises:
+        Failure: With ``connection_failed``, ``authentication_failed`` or ``unsupported_version``, or because the
+            options are invalid or psycopg is missing.
     """
     require_psycopg()
     clean_environment(os.environ)
@@ -148,35 +156,35 @@ def connect(
     logging.getLogger("psycopg").setLevel(logging.CRITICAL)
     parameters = {**connection_parameters(options, os.environ), **target}
     try:
-        # The run begins its transactions itself, and a pooler can lose what is prepared.
+        # The run begins its transactions itself, and a pooler can lose prepared statements.
         connection = psycopg.connect(**parameters, autocommit=True, prepare_threshold=None)
     except (psycopg.Error, ValueError, OverflowError) as exc:
-        # ValueError: psycopg resolves host names itself, and Python refuses some. The words in front are psycopg's own.
-        said = re.sub(r"^connection (failed|is bad): ", "", str(exc))
-        message = mask(sentences(mask(said)))
+        # ValueError: psycopg resolves host names itself, and Python refuses some. The prefix is psycopg's own.
+        libpq_message = re.sub(r"^connection (failed|is bad): ", "", str(exc))
+        message = mask(join_lines(mask(libpq_message)))
         login = getattr(getattr(exc, "pgconn", None), "user", None) or b""
         code, hint = find_hint(message, login.decode("utf-8", "replace"))
         if target:
             raise Failure(code, message.rstrip(".")) from None
-        message = f"Cannot connect: {message}"
+        message = f"could not connect: {message}"
         problem = Problem(message=message, hint=hint, code=code)
-        raise Failure(code, f"{message} {hint}", problems=[problem]) from None
+        raise Failure(code, message, problems=[problem], hint=hint) from None
     version = connection.info.server_version // 10000
     if version < OLDEST_SERVER:
         connection.close()
-        message = f"This server is PostgreSQL {version}; {OLDEST_SERVER} or later is needed."
-        raise Failure("unsupported_version", message)
+        hint = f"Use PostgreSQL {OLDEST_SERVER} or later."
+        raise Failure("unsupported_version", f"PostgreSQL {version} is not supported", hint=hint)
     accept_any_bytes(connection)
     return connection
 
 
-def split_address(address: str) -> dict[str, Any]:
+def parse_address(address: str) -> dict[str, Any]:
     """Return libpq's parameters for an address such as ``host`` or ``host:port``."""
     host, _colon, port = address.rpartition(":")
     return {"host": host, "port": port} if host and port.isdigit() else {"host": address}
 
 
-def same_server(connection: Connection) -> dict[str, Any]:
+def get_server_address(connection: Connection) -> dict[str, Any]:
     """Return libpq's parameters for the very server of a connection, even if its host name stands for several."""
     info = connection.info
     parameters = {"host": info.host, "hostaddr": info.hostaddr, "port": info.port}

@@ -4,25 +4,14 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Turn libpq's words about a failed connection into an error code and a hint."""
+"""Translate libpq's message about a failed connection into an error code and a hint."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
-#: What the credential of the role ``awx_job_template`` calls the options.
-FIELDS: Mapping[str, str] = {
-    "login_host": "Host",
-    "login_port": "Port",
-    "login_db": "Database",
-    "login_user": "User",
-    "login_password": "Password",
-    "ssl_mode": "TLS mode",
-    "ca_cert": "CA certificates",
-}
-
-#: Patterns of what libpq or the server says, each with its hint. The first match counts. In a hint ``{name}`` and
+#: Patterns for the messages of libpq and the server, with their hints. The first match wins. In a hint ``{name}`` and
 #: ``{kind}`` stand for groups of the pattern, and ``{user}`` for the login.
 _HINTS: Sequence[tuple[str, str]] = (
     (
@@ -48,7 +37,7 @@ _HINTS: Sequence[tuple[str, str]] = (
     ),
     (
         r"pg_hba\.conf.*no encryption|pg_hba\.conf.*SSL off",
-        "Set ssl_mode: require or stricter. Else check login_user and login_db, or add a line to pg_hba.conf",
+        "Set ssl_mode: require or stricter. Otherwise, check login_user and login_db, or add a line to pg_hba.conf",
     ),
     (
         r"pg_hba\.conf",
@@ -70,11 +59,11 @@ _HINTS: Sequence[tuple[str, str]] = (
     ),
     (
         r"does not support SSL",
-        "Switch TLS on at the server (ssl = on). Use ssl_mode: disable only in a network that you trust",
+        "Enable TLS on the server (ssl = on). Use ssl_mode: disable only on a network that you trust",
     ),
     (
         r"root certificate file",
-        "Give ca_cert, a file where the module runs, or system for the authorities that are trusted there",
+        "Set ca_cert to a file on the host where the module runs, or to system for that host's trusted authorities",
     ),
     (r"sslmode", "Check ssl_mode"),
     (
@@ -87,7 +76,7 @@ _HINTS: Sequence[tuple[str, str]] = (
     ),
     (
         r"timeout|timed out|No route to host|unreachable",
-        "Check login_host, login_port and the firewalls on the way",
+        "Check login_host, login_port and any firewalls in between",
     ),
     (
         r"starting up|shutting down|recovery mode|not yet accepting|too many clients|connection slots",
@@ -105,44 +94,52 @@ _HINTS: Sequence[tuple[str, str]] = (
     (
         # The server speaks another language (lc_messages).
         r" failed: \w+: ",
-        "The server runs and refused this login. Check login_user and login_db, and read the server's log",
+        "The server rejected this login. Check login_user and login_db, and read the server's log",
     ),
     (
         r"on socket",
-        "Set login_host. Without it the module looks for a server on its own machine: then check login_unix_socket, "
-        "login_port and that the server is running",
+        "Set login_host for a remote server. For a local one, check login_unix_socket, login_port and that the server "
+        "is running",
     ),
     (r"Connection refused", "Check login_host, login_port and that the server is running"),
     (
         r"translate host name|resolve host|Name or service not known|nodename nor servname|encoding with 'idna'",
-        "Check login_host: the machine that runs the module cannot resolve it",
+        "Check login_host: the host where the module runs cannot resolve it",
     ),
-    (r"", "Check login_host, login_port, login_db and that the server is running"),
 )
 
 #: The patterns with one of these words mean that the server refuses the login. libpq passes on no SQLSTATE for that.
 _REFUSED = ("permission denied", "password", "pg_hba", "not permitted", "authentication failed")
 
 
-def sentences(text: str) -> str:
-    """Return libpq's lines as sentences. Few of them end with a full stop."""
-    lines = [" ".join(line.split()) for line in text.splitlines() if line.strip()]
-    return " ".join(line if line[-1] in ".?!:;," else f"{line}." for line in lines)
+def join_lines(text: str) -> str:
+    """Return libpq's multiline message as one line of sentences."""
+    sentences = []
+    for line in text.splitlines():
+        sentence = " ".join(line.split())
+        if not sentence:
+            continue
+        if sentence[-1] not in ".?!:;,":
+            sentence += "."
+        sentences.append(sentence)
+    return " ".join(sentences)
 
 
 def find_hint(message: str, user: str = "") -> tuple[str, str]:
-    """Return the error code and the hint for a message of libpq. ``user`` is the login."""
-    matches = ((re.search(pattern, message), pattern, hint) for pattern, hint in _HINTS)
-    match, pattern, hint = next((match, pattern, hint) for match, pattern, hint in matches if match)
-    code = "authentication_failed" if any(word in pattern for word in _REFUSED) else "connection_failed"
-    names = {"name": "", "kind": "", **match.groupdict()}
-    text = hint.format(name=_quoted(names["name"]), kind=names["kind"].upper(), user=_quoted(user))
-    fields = [label for option, label in FIELDS.items() if option in hint]
-    if not fields:
-        return code, f"{text}."
-    listed = fields[0] if len(fields) == 1 else f"{', '.join(fields[:-1])} and {fields[-1]}"
-    return code, f"{text} (AWX's credential: {listed})."
+    """Return the error code and the hint for a message from libpq. ``user`` is the name of the login."""
+    for pattern, template in _HINTS:
+        match = re.search(pattern, message)
+        if match is None:
+            continue
+        code = "connection_failed"
+        if any(word in pattern for word in _REFUSED):
+            code = "authentication_failed"
+        groups = match.groupdict()
+        name = _quote(groups.get("name", ""))
+        hint = template.format(name=name, kind=groups.get("kind", "").upper(), user=_quote(user))
+        return code, f"{hint}."
+    return "connection_failed", "Check login_host, login_port, login_db and that the server is running."
 
 
-def _quoted(name: str) -> str:
+def _quote(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'

@@ -7,9 +7,9 @@
 """Encrypt statements with secrets, so that neither the server's log nor ``pg_stat_statements`` shows the secrets.
 
 ``log_statement``, ``log_min_duration_statement`` and ``log_min_error_statement`` write whole statements with their
-parameters, and only a superuser can switch them off. So the server makes a key for this transaction and keeps it in a
-setting. Only the result of a query shows the key, and results are not logged. The run then sends a DO block with the
-encrypted statement. The block catches errors and raises them again, because their context would quote the statement.
+parameters, and only a superuser can turn them off. The server therefore generates a key for the transaction and keeps
+it in a setting. The key appears only in a query result, and results are not logged. The client then sends a DO block
+that decrypts and executes the statement. The block re-raises errors without their context, which would quote it.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ import hashlib
 
 from .queries import NESTED_LOGS
 
-#: The setting that has the key until the transaction ends.
+#: The setting that holds the key until the transaction ends.
 KEY_SETTING = "role_reconcile.key"
 
-#: Makes the key. If the login is a superuser, this also switches off what would log or keep statements inside the
-#: block, until the transaction ends. From 18 on, a warning about an MD5 verifier would quote the statement.
+#: Generates the key. For a superuser, it also turns off the logging and tracking of nested statements until the
+#: transaction ends. In PostgreSQL 18 and later, the warning about MD5 verifiers would quote the statement too.
 PRELUDE = f"""
 WITH quiet AS (
     SELECT name, value FROM (VALUES {NESTED_LOGS}, ('md5_password_warnings', 'off')) AS v(name, value)
@@ -60,16 +60,20 @@ END {quote}"""
 
 
 def seal(key: str, number: int, statement: str, first: str) -> str:
-    """Return a block that runs a statement without showing it.
+    """Return a DO block that executes a statement without revealing it.
 
-    ``number``: another one for each block of a transaction. ``first``: a statement that runs before it and can be
-    shown. It takes the same locks, because the server would log a wait for them together with the secret statement.
+    Args:
+        key: The hexadecimal key that ``PRELUDE`` returned in this transaction.
+        number: The block's nonce, which must be unique within the transaction.
+        statement: The statement that contains a secret.
+        first: A harmless statement that runs first and takes the same locks. Otherwise, ``log_lock_waits`` would log
+            the secret statement.
     """
     secret = statement.encode("utf-8")
-    pad = b"".join(
-        hashlib.sha256(bytes.fromhex(key) + number.to_bytes(4, "big") + part.to_bytes(4, "big")).digest()
-        for part in range(len(secret) // 32 + 1)
-    )
+    prefix = bytes.fromhex(key) + number.to_bytes(4, "big")
+    pad = b""
+    for counter in range(len(secret) // 32 + 1):
+        pad += hashlib.sha256(prefix + counter.to_bytes(4, "big")).digest()
     text = bytes(left ^ right for left, right in zip(secret, pad)).hex()
     quote = "$sealed$"
     while quote in first:

@@ -16,12 +16,12 @@ from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
 from ..common.problems import Problem, truncate_text
 
-#: SQLSTATEs that always mean that another session was in the way: serialization failures, which include queries that a
-#: standby cancels for its replay, and deadlocks.
-_ALWAYS_COLLISIONS = frozenset({"40001", "40P01"})
+#: serialization_failure, which includes recovery conflicts on a standby, and deadlock_detected.
+_CONFLICTS = frozenset({"40001", "40P01"})
 
-#: From a statement of the plan, which was checked before, these mean that another session changed the same things.
-_COLLISIONS = _ALWAYS_COLLISIONS | frozenset(
+#: A plan is validated before it runs, so errors such as "already exists", "does not exist" and "tuple concurrently
+#: updated" mean that another session has interfered.
+_PLAN_CONFLICTS = _CONFLICTS | frozenset(
     {"XX000", "23505", "42710", "42704", "42P01", "42725", "42883", "3F000", "0LP01"}
 )
 
@@ -33,18 +33,18 @@ _CODES = {
     "53200": "too_many_locks",
 }
 
-#: The server answers a GRANT or REVOKE without the right to it with one of these warnings and does nothing.
-_FUTILE = {"01006", "01007"}
+#: privilege_not_revoked and privilege_not_granted. They are only warnings (restrict_and_check_grant in aclchk.c).
+_NO_EFFECT = {"01006", "01007"}
 
 _REVOKES_MEMBERSHIP = re.compile(r'REVOKE (?:(?:ADMIN|INHERIT|SET) OPTION FOR )?"')
 
-COLLISION = "Another session changed the same things at the same time, run again: {}"
+#: The hint for a login that cannot even read the catalogs.
+CATALOG_ACCESS_HINT = "Grant the login the privileges on the system catalogs that have been revoked from PUBLIC."
 
-#: The hint if the login may not even read the catalogs.
-READS = "The login has to read PostgreSQL's catalogs, as PUBLIC may at first: grant to the login what PUBLIC has lost."
+_RETRY_HINT = "Run the task again."
 
-#: The most characters of a statement in a message. The result has all of it.
-LONGEST_STATEMENT = 200
+#: The maximum length of a statement in a message. The ``statement`` return value has the full text.
+MAX_STATEMENT_LENGTH = 200
 
 
 class _Warning(NamedTuple):
@@ -57,20 +57,36 @@ class _Warning(NamedTuple):
     hint: str
 
 
-def run_plan(connection: Connection, sql: Sequence[str], replaced: Mapping[str, str]) -> None:
-    """Run the statements of a plan. ``replaced`` is that of ``send``.
+def concurrent_update(detail: str, *, problems: Sequence[Problem] = (), plan: Sequence[str] | None = None) -> Failure:
+    """Return the failure for a conflict with another session, after which the transaction is retried."""
+    return Failure("concurrent_update", _describe_conflict(detail), problems=problems, hint=_RETRY_HINT, plan=plan)
 
-    Raises Failure if the server refuses one or answers with an unexpected warning.
+
+def _describe_conflict(detail: str) -> str:
+    return f"another session made a conflicting change: {detail}"
+
+
+def run_plan(connection: Connection, sql: Sequence[str], replaced: Mapping[str, str]) -> None:
+    """Run a plan's statements in one round trip. See ``send`` for ``replaced``.
+
+    Raises:
+        Failure: The server rejected a statement, or answered one with an unexpected warning.
     """
     warnings: list[_Warning] = []
 
-    def note(statement: str, diagnostic: Any) -> None:
+    def record_warning(statement: str, diagnostic: Any) -> None:
         if diagnostic.severity_nonlocalized == "WARNING" and not _is_about_plpgsql(diagnostic):
-            # The diagnostic itself is gone after the call.
-            names = ("sqlstate", "message_primary", "message_detail", "message_hint")
-            warnings.append(_Warning(statement, *(getattr(diagnostic, name) or "" for name in names)))
+            # psycopg frees the diagnostic when this function returns.
+            warning = _Warning(
+                statement=statement,
+                sqlstate=diagnostic.sqlstate or "",
+                message=diagnostic.message_primary or "",
+                detail=diagnostic.message_detail or "",
+                hint=diagnostic.message_hint or "",
+            )
+            warnings.append(warning)
 
-    send(connection, sql, plan=True, replaced=replaced, on_notice=note)
+    send(connection, sql, plan=True, replaced=replaced, on_notice=record_warning)
     if warnings:
         raise _failure_from_warnings(warnings, sql)
 
@@ -83,18 +99,20 @@ def _is_about_plpgsql(diagnostic: Any) -> bool:
 
 def _failure_from_warnings(warnings: Sequence[_Warning], sql: Sequence[str]) -> Failure:
     first = warnings[0]
-    code, hint = "server_error", first.hint or None
-    if first.sqlstate in _FUTILE:
-        code, hint = "insufficient_privilege", "The login must own the object, or hold the privilege with grant option."
+    code = "server_error"
+    hint = first.hint or None
+    if first.sqlstate in _NO_EFFECT:
+        code = "insufficient_privilege"
+        hint = "The login must own the object, or hold the privilege with grant option."
     elif first.sqlstate == "01000" and _REVOKES_MEMBERSHIP.match(first.statement):
         code = "concurrent_update"  # another session has already revoked the membership
+    problems = []
+    for warning in warnings:
+        problems.append(Problem(message=f"{warning.sqlstate}: {warning.message} (in: {warning.statement})", code=code))
     return Failure(
         code,
-        f"The server answered a statement with a warning, so the plan was rolled back: {first.message}",
-        problems=[
-            Problem(message=f"{warning.sqlstate}: {warning.message} (answer to: {warning.statement})", code=code)
-            for warning in warnings
-        ],
+        f"the plan was rolled back, because a statement raised a warning: {first.message}",
+        problems=problems,
         sqlstate=first.sqlstate,
         statement=first.statement,
         detail=first.detail or None,
@@ -111,15 +129,22 @@ def send(
     replaced: Mapping[str, str] | None = None,
     on_notice: Callable[[str, Any], None] = lambda _statement, _diagnostic: None,
 ) -> None:
-    """Send statements in one round trip. Raises Failure with the statement that the server refuses.
+    """Send statements in one round trip, and discard their results.
 
-    ``plan`` says that they are the plan's. ``replaced`` has what is sent for statements that hide a secret.
-    ``on_notice`` is called with each notice of the server and the statement that it answers.
+    Args:
+        connection: The connection.
+        sql: The statements, as they may be shown.
+        plan: Whether they are a validated plan, for which more errors indicate a conflict with another session.
+        replaced: The text to send instead of each statement whose secret is masked.
+        on_notice: Called with the statement and the diagnostic for each notice or warning from the server.
+
+    Raises:
+        Failure: The server rejected a statement, and skipped the rest.
     """
     answered = 0
     refusal: psycopg.Error | None = None
 
-    def note(diagnostic: Any) -> None:
+    def forward_notice(diagnostic: Any) -> None:
         if answered < len(sql):
             on_notice(sql[answered], diagnostic)
 
@@ -129,7 +154,7 @@ def send(
         if refusal is None:
             answered += 1
 
-    connection.add_notice_handler(note)
+    connection.add_notice_handler(forward_notice)
     try:
         texts = [(replaced or {}).get(statement, statement).encode("utf-8", "surrogateescape") for statement in sql]
         if psycopg.Pipeline.is_supported():
@@ -143,9 +168,10 @@ def send(
             raise refusal
     except psycopg.Error as exc:
         statement = sql[answered] if answered < len(sql) else None
-        raise failure_from_error(exc, connection, statement, list(sql) if plan else None) from None
+        planned_sql = list(sql) if plan else None
+        raise failure_from_error(exc, connection, statement, planned_sql) from None
     finally:
-        connection.remove_notice_handler(note)
+        connection.remove_notice_handler(forward_notice)
 
 
 def _converse(
@@ -157,7 +183,9 @@ def _converse(
     others, and they get the same one. psycopg's own pipeline takes several answers at once: a notice between two of
     them could belong to either. Raises psycopg.Error if the connection breaks.
     """
-    pgconn, status, wait, ready = connection.pgconn, psycopg.pq.ExecStatus, psycopg.waiting.Wait, psycopg.waiting.Ready
+    pgconn = connection.pgconn
+    status = psycopg.pq.ExecStatus
+    wait = psycopg.waiting.Wait
     pgconn.enter_pipeline_mode()
     for text in texts:
         pgconn.send_query_params(text, None)
@@ -168,7 +196,7 @@ def _converse(
         # Answers are read while statements go out. Otherwise both sides could wait forever.
         unsent = pgconn.flush()
         happened = yield wait.RW if unsent else wait.R
-        if not happened & ready.R:
+        if not happened & psycopg.waiting.Ready.R:
             continue
         pgconn.consume_input()
         # is_busy() is false when an answer is complete. Notices before it have been passed on by then, none after it.
@@ -191,25 +219,27 @@ def failure_from_error(
 ) -> Failure:
     """Return a server's error as a failure, without its parts that can hold parameters or context."""
     if exc.sqlstate is None or connection.closed:
-        # The server's last words say why it ended the session, if they arrived.
+        # If the server terminated the session, its last message says why.
         reason = f" ({exc.diag.message_primary})" if exc.diag.message_primary else ""
-        message = f"The connection to the server was lost{reason}; its transaction is not applied."
+        message = f"the connection to the server was lost{reason}, and its transaction was rolled back"
         return Failure("connection_failed", message, sqlstate=exc.sqlstate, plan=plan)
     code = _CODES.get(exc.sqlstate, "server_error")
-    message = exc.diag.message_primary or "The server refused a statement"
-    # An error that a block raises again has empty texts instead of none.
+    message = exc.diag.message_primary or "the server rejected a statement"
+    # An error that a DO block re-raises has empty strings for its missing fields.
     hint = exc.diag.message_hint or None
-    if exc.sqlstate in (_COLLISIONS if plan is not None else _ALWAYS_COLLISIONS):
-        code, message = "concurrent_update", COLLISION.format(message)
+    if exc.sqlstate in (_PLAN_CONFLICTS if plan is not None else _CONFLICTS):
+        code = "concurrent_update"
+        message = _describe_conflict(message)
+        hint = _RETRY_HINT
     elif exc.sqlstate == "2BP01" and statement is not None and statement.startswith("DROP "):
         code = "drop_blocked"
     elif code == "lock_timeout":
         message = "timed out waiting for a lock that another session holds"
         if statement is not None:
-            message += f": {truncate_text(statement, LONGEST_STATEMENT)}"
-        hint = "Run again when that session, likely one that changes tables, is done."
+            message += f": {truncate_text(statement, MAX_STATEMENT_LENGTH)}"
+        hint = "Run the task again when that session, which is probably running a migration, has finished."
     elif code == "insufficient_privilege" and statement is None:
-        hint = hint or READS
+        hint = hint or CATALOG_ACCESS_HINT
     return Failure(
         code,
         message,

@@ -12,13 +12,20 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from ..common.driver import Connection, psycopg
-from ..model.options import RunOptions
-from .lock_waits import SESSION
+from .database import Database
 from .queries import fetch
+
+#: Describes row ``a`` of pg_stat_activity. Without pg_read_all_stats, only the role and application are visible.
+SESSION_DESCRIPTION = """
+'session ' || a.pid || ' of ' || coalesce(quote_ident(a.usename), 'a dropped role')
+    || coalesce(', application ' || nullif(a.application_name, ''), '')
+    || coalesce(', since ' || date_trunc('second', coalesce(a.xact_start, a.backend_start)), '')
+    || CASE a.wait_event WHEN 'SyncRep' THEN ', waits for a synchronous standby (SyncRep)' ELSE '' END
+"""
 
 # Every transaction locks its virtual ID. Unlike xact_start, that lock is visible without pg_read_all_stats.
 _SESSIONS = f"""
-SELECT a.pid, a.usesysid::int8, {SESSION}, a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'virtualxid')
+SELECT a.pid, a.usesysid::int8, {SESSION_DESCRIPTION}, a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'virtualxid')
 FROM pg_stat_activity AS a
 WHERE a.usesysid = ANY(%s::oid[]) AND a.pid <> pg_backend_pid()
 ORDER BY a.pid
@@ -27,8 +34,8 @@ ORDER BY a.pid
 # Comparing the role protects a new session that has been given the same process ID.
 _TERMINATE = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = %s AND usesysid = %s::oid"
 
-# A transaction otherwise keeps seeing the sessions that existed when it first looked.
-_REFRESH = "SELECT pg_stat_clear_snapshot()"
+#: Without this, a transaction keeps seeing pg_stat_activity as it was on first access.
+REFRESH_STATISTICS = "SELECT pg_stat_clear_snapshot()"
 
 
 class Session(NamedTuple):
@@ -49,17 +56,16 @@ class Session(NamedTuple):
 
 def read_sessions(connection: Connection, role_oids: list[int]) -> list[Session]:
     """Return the other sessions of these roles, in all databases. Requires an open transaction."""
-    _refreshed, rows = fetch(connection, [(_REFRESH, ()), (_SESSIONS, (role_oids,))])
+    _refreshed, rows = fetch(connection, [(REFRESH_STATISTICS, ()), (_SESSIONS, (role_oids,))])
     return [Session(*row) for row in rows]
 
 
-def terminate_sessions(connection: Connection, reasons: Mapping[Session, str], options: RunOptions) -> list[Session]:
+def terminate_sessions(db: Database, reasons: Mapping[Session, str]) -> list[Session]:
     """Signal sessions to terminate, and report each outcome as a warning. Check mode and trial applies signal none.
 
     Args:
-        connection: A connection in an open transaction, which remains usable if the server refuses.
+        db: A connection in an open transaction, which remains usable if the server refuses.
         reasons: Why each session is terminated, as a clause that follows "because".
-        options: The run's options.
 
     Returns:
         The sessions that were signaled. They exit when they next check for interrupts.
@@ -67,21 +73,21 @@ def terminate_sessions(connection: Connection, reasons: Mapping[Session, str], o
     Raises:
         psycopg.Error: The connection was lost.
     """
-    if options.check_mode:
+    if db.settings.check_mode:
         return []
     signaled = []
     # One query per session, because an error would hide which of several sessions had already been signaled.
     for session, reason in reasons.items():
-        queries = [(_REFRESH, ()), (_TERMINATE, (session.process, session.role_oid))]
+        queries = [(REFRESH_STATISTICS, ()), (_TERMINATE, (session.process, session.role_oid))]
         try:
-            _refreshed, rows = fetch(connection, queries, recover=True)
+            _refreshed, rows = fetch(db.connection, queries, recover=True)
         except psycopg.errors.InsufficientPrivilege:
-            options.warn(
+            db.warn(
                 f"could not terminate {session.description}, although {reason}: the admin login needs "
                 "pg_signal_backend, and only a superuser can terminate a superuser's session"
             )
             continue
         if rows == [(True,)]:
-            options.warn(f"terminated {session.description}, because {reason}")
+            db.warn(f"terminated {session.description}, because {reason}")
             signaled.append(session)
     return signaled

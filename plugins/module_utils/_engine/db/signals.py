@@ -4,17 +4,19 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Let a signal end a run in an orderly way: before the COMMIT it stops, during the COMMIT it waits."""
+"""Handle signals so that an interrupted task either rolls back or reports its commit."""
 
 from __future__ import annotations
 
 import signal
 import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from ..common.failure import Failure
 
-#: A cancelled job, Ctrl-C, and a terminal that is closed.
+#: A canceled job, Ctrl-C, and a closed terminal.
 _NAMES = ("SIGTERM", "SIGINT", "SIGHUP")
 
 
@@ -23,19 +25,30 @@ class Interrupted(KeyboardInterrupt):
 
     def __init__(self, name: str) -> None:
         super().__init__(name)
-        self.failure = Failure("connection_failed", f"The run was ended by {name}; its transaction is not applied.")
+        self.failure = Failure(
+            "connection_failed", f"the run was interrupted by {name}, and its transaction was rolled back"
+        )
 
 
 class Signals:
-    """What signals do during a run. A second signal always ends the process at once."""
+    """Decides when a signal raises ``Interrupted``. A second signal always terminates the process immediately."""
 
     def __init__(self) -> None:
         self._numbers: list[int] = []
         self._raising = True
         self._interrupted: Interrupted | None = None
 
+    @contextmanager
+    def handled(self) -> Iterator[None]:
+        """Let signals interrupt the block, and ignore them afterward, so that the result is printed completely."""
+        try:
+            self.listen()
+            yield
+        finally:
+            self.ignore()
+
     def listen(self) -> None:
-        """Let signals raise Interrupted from now on."""
+        """Install the signal handlers. Python allows this only in the main thread."""
         if threading.current_thread() is not threading.main_thread():
             return
         for name in _NAMES:
@@ -45,16 +58,21 @@ class Signals:
                 signal.signal(number, self._handle)
                 self._numbers.append(number)
 
-    def hold_back(self) -> None:
-        """Let signals raise nothing while a COMMIT runs, so that its outcome is known.
+    def defer(self) -> None:
+        """Defer signals from just before a COMMIT, so that the task learns and reports its outcome.
 
-        Raises Interrupted if a signal came before and a library has caught the exception.
+        Raises:
+            Interrupted: A signal has already arrived, and a library swallowed the exception.
         """
         self._raising = False
         self._raise_pending()
 
     def resume(self) -> None:
-        """Let signals raise Interrupted again after a COMMIT in another database. Raises it if one came meanwhile."""
+        """Stop deferring signals, because the task is about to begin more work.
+
+        Raises:
+            Interrupted: A signal arrived while signals were deferred.
+        """
         self._raising = True
         self._raise_pending()
 
@@ -62,14 +80,14 @@ class Signals:
         if self._interrupted is not None:
             raise self._interrupted
 
-    def cause_of(self, failure: Failure) -> Failure:
+    def find_cause(self, failure: Failure) -> Failure:
         """Return the failure, or the signal that caused it: psycopg turns some interruptions into connection errors."""
         if not self._raising or self._interrupted is None or failure.code not in ("connection_failed", "server_error"):
             return failure
         return self._interrupted.failure
 
     def ignore(self) -> None:
-        """Ignore signals at the end of a run, when only the result is left to print."""
+        """Ignore signals for the rest of the process."""
         for number in self._numbers:
             signal.signal(number, signal.SIG_IGN)
 

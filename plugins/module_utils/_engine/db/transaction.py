@@ -4,106 +4,109 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Begin the transactions of a run, and let runs in the same database take turns."""
+"""Begin and end transactions whose behavior does not depend on the server's, the database's or the role's settings."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import replace
 
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
 from ..common.problems import Problem
-from ..model.options import RunOptions
 from ..model.quoting import compose, to_text
-from ..model.session_settings import (
-    ADVISORY_LOCK_KEYS,
-    TRY_ADVISORY_LOCK,
-    compose_advisory_lock,
-    compose_pinned_settings,
-    compose_set_role,
-    compose_timeouts,
-)
-from .lock_waits import read_turn_holders
-from .queries import fetch
-from .send import READS, failure_from_error, send
+from ..model.session_settings import compose_pinned_settings, compose_set_role, compose_timeouts
+from .send import CATALOG_ACCESS_HINT, failure_from_error, send
+from .settings import ConnectionSettings
 from .signals import Interrupted
 
-#: Lets the server notice within seconds that the run was killed, also while a statement runs or waits. Only Linux has
-#: what this takes; elsewhere the setting is refused.
-_NOTICE_A_LOST_CLIENT = """
+# With this setting, the server notices a killed client even while a statement runs or waits for a lock. Other
+# platforms may refuse it (check_client_connection_check_interval in postgres.c).
+_DETECT_LOST_CLIENT = """
 SELECT set_config('client_connection_check_interval', '2s', true)
 WHERE version() ~ 'linux' AND current_setting('client_connection_check_interval', true) IS NOT NULL
 """
 
-#: A standby's answer to BEGIN READ WRITE.
-_NOT_IN_RECOVERY = "0A000"
+#: How a standby rejects BEGIN READ WRITE (check_transaction_read_only in variable.c).
+_FEATURE_NOT_SUPPORTED = "0A000"
 
-#: The hint if the server ends the session before its first query.
-_CUT_SHORT = (
-    "If this happens on every run, look for a short idle_session_timeout among the settings of the database and the "
-    "login: connect to another database with psql, and use \\drds."
+_INSUFFICIENT_PRIVILEGE = "42501"
+
+#: How SET ROLE fails: invalid_parameter_value, insufficient_privilege and undefined_object.
+_SET_ROLE_ERRORS = ("22023", _INSUFFICIENT_PRIVILEGE, "42704")
+
+_IDLE_TIMEOUT_HINT = (
+    "If this happens on every run, check whether the database or the login has a short idle_session_timeout "
+    "(\\drds in psql, from another database)."
 )
 
 
-def begin(connection: Connection, options: RunOptions) -> bool:
-    """Begin a transaction with all settings pinned. Return whether it may write.
+def begin(connection: Connection, settings: ConnectionSettings, *, read_only: bool) -> bool:
+    """Begin a transaction with fixed settings, in one round trip (three on a standby).
 
-    This takes one round trip, or three on a standby. Only a refused BEGIN tells for sure that the server is one: a
-    pooler repeats what the server said when the pooler connected.
+    Returns:
+        Whether the transaction can write. Only a rejected BEGIN reliably identifies a standby, because a pooler
+        reports the server's state from the time when the pooler connected.
+
+    Raises:
+        Failure: The connection was lost, or the login cannot read the catalogs or switch to ``session_role``.
     """
-    if not options.writes:
-        # One snapshot for the whole plan, and no statement can write.
-        _open(connection, options, "REPEATABLE READ READ ONLY")
+    if read_only:
+        # The whole plan is based on one snapshot.
+        _begin(connection, settings, "REPEATABLE READ READ ONLY")
         return False
     try:
-        # Verification has to see what other sessions do meanwhile.
-        _open(connection, options, "READ COMMITTED READ WRITE")
+        # Verification must see the changes that other sessions commit while the plan runs.
+        _begin(connection, settings, "READ COMMITTED READ WRITE")
     except Failure as failure:
-        if failure.sqlstate != _NOT_IN_RECOVERY:
+        if failure.sqlstate != _FEATURE_NOT_SUPPORTED:
             raise
         connection.execute("ROLLBACK")
-        _open(connection, options, "READ COMMITTED READ ONLY")
+        _begin(connection, settings, "READ COMMITTED READ ONLY")
         return False
     return True
 
 
-def _open(connection: Connection, options: RunOptions, mode: str) -> None:
-    """Open a transaction, and pin every setting that could change what statements mean: one round trip."""
+def _begin(connection: Connection, settings: ConnectionSettings, characteristics: str) -> None:
+    major_version = connection.info.server_version // 10000
     sql_ascii = connection.info.parameter_status("server_encoding") == "SQL_ASCII"
     statements = [
-        f"BEGIN ISOLATION LEVEL {mode}",
-        *compose_pinned_settings(connection.info.server_version // 10000, sql_ascii=sql_ascii),
-        compose_set_role(options.session_role),
-        *compose_timeouts(options.statement_timeout, options.lock_wait),
-        _NOTICE_A_LOST_CLIENT,
+        f"BEGIN ISOLATION LEVEL {characteristics}",
+        *compose_pinned_settings(major_version, sql_ascii=sql_ascii),
+        compose_set_role(settings.session_role),
+        *compose_timeouts(settings.statement_timeout, settings.lock_wait),
+        _DETECT_LOST_CLIENT,
     ]
     try:
         send(connection, statements)
     except Failure as failure:
         if failure.code == "connection_failed":
-            raise failure.with_hint(_CUT_SHORT) from None
-        if failure.code == "insufficient_privilege" and "SET LOCAL ROLE" not in (failure.statement or ""):
-            raise failure.with_hint(READS) from None
-        if options.session_role and failure.sqlstate in ("22023", "42501", "42704"):
-            raise failure.as_problem(_refused_role(connection, options.session_role, failure)) from None
+            raise failure.with_hint(_IDLE_TIMEOUT_HINT) from None
+        switching_role = "SET LOCAL ROLE" in (failure.statement or "")
+        if failure.code == "insufficient_privilege" and not switching_role:
+            raise failure.with_hint(CATALOG_ACCESS_HINT) from None
+        if settings.session_role and failure.sqlstate in _SET_ROLE_ERRORS:
+            problem = _describe_set_role_error(connection, settings.session_role, failure)
+            raise failure.as_problem(problem) from None
         raise
 
 
-def _refused_role(connection: Connection, role: str, failure: Failure) -> Problem:
-    code, hint = "object_missing", "Check session_role."
-    if failure.sqlstate == "42501":
-        words = " WITH SET TRUE" if connection.info.server_version >= 160000 else ""
-        code = "insufficient_privilege"
-        hint = f"Run as a superuser: {to_text(compose(f'GRANT {{}} TO {{}}{words}', role, connection.info.user))}"
-    message = f"Cannot become session_role {role}: {failure.message}"
-    return Problem(path="session_role", role=role, message=message, hint=hint, code=code)
+def _describe_set_role_error(connection: Connection, role: str, failure: Failure) -> Problem:
+    message = f'could not switch to session_role "{role}": {failure.message}'
+    if failure.sqlstate != _INSUFFICIENT_PRIVILEGE:
+        hint = "Check session_role."
+        return Problem(path="session_role", role=role, message=message, hint=hint, code="object_missing")
+
+    grant = to_text(compose("GRANT {} TO {}", role, connection.info.user))
+    if connection.info.server_version >= 160000:
+        grant += " WITH SET TRUE"
+    hint = f"Run as a superuser: {grant}"
+    return Problem(path="session_role", role=role, message=message, hint=hint, code="insufficient_privilege")
 
 
 @contextmanager
-def as_failures(connection: Connection) -> Iterator[None]:
-    """Raise Failure for the server's errors and for signals."""
+def translate_errors(connection: Connection) -> Iterator[None]:
+    """Raise the driver's errors and signals from the block as ``Failure``."""
     try:
         yield
     except psycopg.Error as exc:
@@ -113,74 +116,20 @@ def as_failures(connection: Connection) -> Iterator[None]:
 
 
 @contextmanager
-def ending(connection: Connection) -> Iterator[None]:
-    """End the transaction in any case: roll back what is not committed. Raises Failure for the server's errors."""
+def rolled_back_on_exit(connection: Connection) -> Iterator[None]:
+    """Roll back any transaction that the block leaves open, and translate errors as ``translate_errors`` does."""
     try:
-        with as_failures(connection):
+        with translate_errors(connection):
             yield
     finally:
-        if not connection.closed and connection.info.transaction_status != psycopg.pq.TransactionStatus.IDLE:
-            try:
-                connection.execute("ROLLBACK")
-            except psycopg.Error:
-                # The connection broke, and the server rolls back by itself.
-                connection.close()
+        _roll_back(connection)
 
 
-@contextmanager
-def read_only(connection: Connection, options: RunOptions) -> Iterator[None]:
-    """Run queries in a transaction that cannot write. One that is still open is rolled back before."""
-    if connection.info.transaction_status != psycopg.pq.TransactionStatus.IDLE:
-        connection.execute("ROLLBACK")
-    with ending(connection):
-        begin(connection, replace(options, check_mode=True, trial_apply=False))
-        yield
-
-
-def take_turn(connection: Connection, options: RunOptions) -> None:
-    """Wait until no other run in this database is between its inspection and its commit.
-
-    This takes one round trip if there is none. The lock belongs to the transaction, so it ends with it, also through a
-    pooler. Any login can take it, and without it a run is correct but has to start again more often. So the run goes on
-    with a warning if the lock is held by a login that could not do such a run, or for too long by one that is neither a
-    superuser nor the run's own. Raises Failure.
-    """
-    ((free,),) = fetch(connection, [(TRY_ADVISORY_LOCK, ())])[0]
-    if free:
+def _roll_back(connection: Connection) -> None:
+    if connection.closed or connection.info.transaction_status == psycopg.pq.TransactionStatus.IDLE:
         return
-    holders = read_turn_holders(connection, ADVISORY_LOCK_KEYS)
-    if not holders or any(holder.able for holder in holders):
-        try:
-            send(
-                connection,
-                [
-                    "SAVEPOINT turn",
-                    *compose_advisory_lock(options.lock_timeout),
-                    *compose_timeouts(options.statement_timeout, options.lock_wait),
-                ],
-            )
-        except Failure as failure:
-            if failure.code != "lock_timeout":
-                raise
-            connection.execute("ROLLBACK TO turn")
-            holders = read_turn_holders(connection, ADVISORY_LOCK_KEYS)
-            if not holders or any(holder.trusted for holder in holders):
-                raise _no_turn(failure, [holder.text for holder in holders], options.lock_timeout) from None
-        else:
-            return
-    for holder in holders:
-        options.warn(
-            f"{holder.text} holds the lock by which runs take turns, and this run did not wait for it. "
-            f"If that is no run of this collection, end it: {holder.remedy}"
-        )
-
-
-def _no_turn(failure: Failure, holders: Sequence[str], seconds: int) -> Failure:
-    who = f", taken by {' and '.join(holders)}" if holders else ""
-    return Failure(
-        "lock_timeout",
-        f"Another run has had the turn in this database for more than {seconds} s{who}",
-        sqlstate=failure.sqlstate,
-        statement=failure.statement,
-        hint="Run again when it is done, or wait longer with lock_timeout.",
-    )
+    try:
+        connection.execute("ROLLBACK")
+    except psycopg.Error:
+        # The server rolls back when it notices that the connection is gone.
+        connection.close()

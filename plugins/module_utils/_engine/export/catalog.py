@@ -20,12 +20,12 @@ from ..common.nested import iter_leaves
 from ..common.problems import ManifestInvalid, Problem
 from ..common.text_checks import is_evaluated
 from ..manifest.sections import build_policy
-from ..model.options import PolicyOptions, RunOptions
+from ..model.options import Options, PolicyOptions
 from ..model.settings import fold_name
 from ..model.snapshot import Snapshot
 from ..planner.plan import make_plan
 from ..planner.sql.order import write_sql
-from ..reconcile.inspect import inspect
+from ..reconcile.inspect.objects import inspect_policy
 from .queries import Extras, read_extras
 
 
@@ -64,8 +64,8 @@ def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
         policy = build_policy(manifest)
     except ManifestInvalid as invalid:
         raise Failure("not_converged", message, problems=invalid.problems, hint=hint) from None
-    state, scope, policy, lookups = inspect(connection, policy, RunOptions())
-    outcome = make_plan(policy, state, scope, lookups, PolicyOptions())
+    inspection = inspect_policy(connection, policy, Options())
+    outcome = make_plan(inspection.desired, inspection.snapshot, inspection.scope, inspection.lookups, PolicyOptions())
     plan = outcome.plan
     if not (plan.changes or plan.suppressed or outcome.problems):
         return

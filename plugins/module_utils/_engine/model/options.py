@@ -4,30 +4,52 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What a task asks for beside the manifest: what counts as drift, how passwords are sent, and how the run runs."""
+"""The options of one transaction: whether it writes, how it plans, and which guards apply."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
-from typing import Any, Callable
+from dataclasses import dataclass, field, replace
+from enum import Enum
+from typing import Any
 
-from ..common.failure import Failure
+from .changes import Change
 from .state_changes import StateChange
 
 DEFAULT_STATE_DB = "postgres"
 
-#: The internal mode of a transaction that revokes recorded access and does nothing else.
+#: The internal reconciliation mode of a transaction that revokes recorded access and does nothing else.
 EXPIRY_MODE = "recorded expiry"
 
 
-def _cannot_connect(_database: str) -> Any:
-    raise Failure("connection_failed", "there is no way to connect to it")
+class Mode(Enum):
+    """How far a transaction goes."""
+
+    #: Plan in a read-only transaction.
+    CHECK = "check"
+    #: Run and verify the plan, then roll it back.
+    TRIAL_APPLY = "trial apply"
+    #: Run, verify and commit the plan.
+    APPLY = "apply"
+
+
+class Selection(Enum):
+    """Which changes belong to a transaction's plan."""
+
+    #: All changes.
+    ALL = "all"
+    #: Only changes within the database. The plan of the task's first database changes the roles that they all share.
+    DATABASE_ONLY = "database only"
 
 
 @dataclass(frozen=True)
 class PolicyOptions:
-    """The policy options of a run."""
+    """The options that decide which differences become changes. They are part of the plan digest.
+
+    Attributes:
+        mode: The value of ``reconciliation_mode``, or ``EXPIRY_MODE``.
+        adopt_schema_owners: Whether existing schemas are transferred to their declared owners.
+    """
 
     mode: str = "authoritative"
     adopt_schema_owners: bool = False
@@ -35,7 +57,13 @@ class PolicyOptions:
 
 @dataclass(frozen=True)
 class PasswordOptions:
-    """How passwords are treated. ``cleartext``: a password itself may go over this connection."""
+    """How passwords are compared and sent.
+
+    Attributes:
+        update: The value of ``update_password``.
+        key: The key for password fingerprints, or None if the task has none.
+        cleartext: Whether a password that the server hashes may be sent over this connection.
+    """
 
     update: str = "on_change"
     key: bytes | None = field(default=None, repr=False)
@@ -43,7 +71,7 @@ class PasswordOptions:
 
     @property
     def keyed(self) -> bool:
-        """Whether records are written."""
+        """Whether fingerprints are recorded."""
         return self.key is not None
 
 
@@ -61,87 +89,98 @@ class LoanRequest:
 
 @dataclass(frozen=True)
 class AssumedChanges:
-    """What an apply commits before a plan: expired access that it revokes, and a store that it creates."""
+    """Changes that a plan builds on although they are not committed, because the task runs in check mode.
 
-    changes: tuple[Any, ...] = ()
+    Attributes:
+        changes: The revocations of expired access.
+        state_changes: The changes to the state store, including its creation.
+        sql: The statements for ``changes``.
+    """
+
+    changes: tuple[Change, ...] = ()
     state_changes: tuple[StateChange, ...] = ()
     sql: tuple[str, ...] = ()
 
+    def __add__(self, later: AssumedChanges) -> AssumedChanges:
+        return AssumedChanges(
+            changes=self.changes + later.changes,
+            state_changes=self.state_changes + later.state_changes,
+            sql=self.sql + later.sql,
+        )
+
 
 @dataclass(frozen=True)
-class RunOptions:
-    """How a run is run, beside the policy options.
+class Planning:
+    """The inputs to planning, apart from the desired state and the snapshot.
 
-    ``lock_timeout``: seconds to wait for the turn. ``statement_timeout``: seconds, 0 for none. ``plan_file``,
-    ``undo_file`` and ``page_file``: what to write. ``reconnect`` opens a second connection, after the first was lost,
-    ``connect_to`` one to another database of the same server, and ``connect_standby`` one to a standby. ``standbys``:
-    those that applications read from, None if that is unknown. ``seen`` gets the state, even if the run
-    fails. ``where`` is the server's address for people, and ``leaks`` tells whether a text holds a secret: both for the
-    scripts. ``explain``: roles to explain, or None. ``committing`` is called before a COMMIT; ``resume`` when the run
-    goes on after that of another database. ``warn`` takes a warning that the result has even if the run fails.
-
-    ``lock_wait``: milliseconds that a statement waits for a lock. ``state_db`` and ``state_owner``: the store's
-    database and an additional trusted owner. ``records_usage``: whether the plan includes a usage snapshot.
-    ``assumed``: in check mode, the revocations that an apply would commit before it plans. ``blocker_poll``: seconds
-    between two checks for blocking sessions.
-
-    ``approved``: the saved plans, one of which must match; None if the run needs no approval.
-    ``strict``: a check run fails if its plan could not be approved. ``preparing``: this check run is the first step of
-    an apply, and fails whenever that would. ``only_own``: leave out what all databases share, because the run for
-    another database changes it.
+    Attributes:
+        policy: Which differences become changes.
+        passwords: How passwords are compared and sent.
+        selection: Which of the changes belong to this plan.
+        assumed: The uncommitted changes that the plan builds on.
+        records_usage: Whether the plan includes a usage snapshot.
     """
 
-    check_mode: bool = False
-    trial_apply: bool = False
-    session_role: str | None = None
-    lock_timeout: int = 30
-    statement_timeout: int = 0
-    policy_options: PolicyOptions = field(default_factory=PolicyOptions)
+    policy: PolicyOptions = field(default_factory=PolicyOptions)
     passwords: PasswordOptions = field(default_factory=PasswordOptions)
-    expected_system_identifier: str | None = None
-    approved: tuple[Mapping[str, Any], ...] | None = None
-    strict: bool = False
-    preparing: bool = False
-    only_own: bool = False
-    max_revokes: int | None = None
-    max_member_removals: int | None = None
-    plan_file: str | None = None
-    undo_file: str | None = None
-    page_file: str | None = None
-    explain: tuple[str, ...] | None = None
-    where: str = ""
-    leaks: Callable[[str], bool] = lambda _text: False
-    reconnect: Callable[[], Any] | None = None
-    connect_to: Callable[[str], Any] = _cannot_connect
-    standbys: tuple[str, ...] | None = None
-    connect_standby: Callable[[str], Any] | None = None
-    lock_wait: int = 3000
-    blocker_poll: float = 0.5
-    state_db: str = DEFAULT_STATE_DB
-    state_owner: str | None = None
-    records_usage: bool = False
+    selection: Selection = Selection.ALL
     assumed: AssumedChanges = field(default_factory=AssumedChanges)
-    seen: Callable[[Any], None] = lambda _state: None
-    committing: Callable[[], None] = lambda: None
-    resume: Callable[[], None] = lambda: None
-    warn: Callable[[str], None] = lambda _text: None
-
-    @property
-    def guarded(self) -> bool:
-        """Whether logins can only lose access if the manifest says so."""
-        return self.approved is None and not self.strict and not self.enforces_expiry
+    records_usage: bool = False
 
     @property
     def enforces_expiry(self) -> bool:
         """Whether the transaction only revokes recorded access."""
-        return self.policy_options.mode == EXPIRY_MODE
+        return self.policy.mode == EXPIRY_MODE
+
+
+@dataclass(frozen=True)
+class Guards:
+    """The conditions under which a plan may run.
+
+    Attributes:
+        approved_plans: The saved plans, one of which must match. None if the task does not use the ``plan`` option.
+        max_revokes: The maximum number of revoked privileges and memberships, or None for no limit.
+        max_member_removals: The maximum number of removed directory users, or None for the default.
+        expected_system_identifier: The system identifier that the cluster must have, or None for any.
+    """
+
+    approved_plans: tuple[Mapping[str, Any], ...] | None = None
+    max_revokes: int | None = None
+    max_member_removals: int | None = None
+    expected_system_identifier: str | None = None
 
     @property
-    def needs_rights(self) -> bool:
-        """Whether the run fails if the admin login lacks rights. A check run only warns."""
-        return self.preparing or not self.check_mode
+    def requires_approval(self) -> bool:
+        """Whether only an approved plan may run. The approval then overrides the guards against loss of access."""
+        return self.approved_plans is not None
 
-    @property
-    def writes(self) -> bool:
-        """Whether statements are sent that write, be it to roll them back afterwards."""
-        return self.trial_apply or not self.check_mode
+
+@dataclass(frozen=True)
+class Options:
+    """The options of one transaction.
+
+    Attributes:
+        mode: How far the transaction goes.
+        planning: How it plans.
+        guards: The conditions under which its plan may run.
+        report: Whether to collect the scripts and the report data for ``output_dir``.
+        explain: The roles and tables whose access to explain, or None.
+    """
+
+    mode: Mode = Mode.CHECK
+    planning: Planning = field(default_factory=Planning)
+    guards: Guards = field(default_factory=Guards)
+    report: bool = False
+    explain: tuple[str, ...] | None = None
+
+    def with_planning(self, **changes: Any) -> Options:
+        """Return a copy with some fields of ``planning`` replaced."""
+        return replace(self, planning=replace(self.planning, **changes))
+
+    def with_guards(self, **changes: Any) -> Options:
+        """Return a copy with some fields of ``guards`` replaced."""
+        return replace(self, guards=replace(self.guards, **changes))
+
+    def assuming(self, changes: AssumedChanges) -> Options:
+        """Return a copy whose plan also builds on these uncommitted changes."""
+        return self.with_planning(assumed=self.planning.assumed + changes)

@@ -13,19 +13,18 @@ from collections import deque
 from collections.abc import Sequence
 from dataclasses import replace
 
-from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.grouping import select
 from ..common.problems import Problem
-from ..db.transaction import read_only
+from ..db.database import Database
 from ..expiry.due import DueRecord, group_by_holders
 from ..expiry.isolation import read_busy_relations, split_failed_batch
-from ..model.options import EXPIRY_MODE, PolicyOptions, RunOptions
+from ..model.options import EXPIRY_MODE, Options, PolicyOptions, Selection
 from ..model.records import ROLE, Expiry
-from ..result.run_result import RunResult
+from ..result.outcome import Outcome
 from ..store.store import Store
 from .goals import DisableExpiredLogins, Goal, RevokeRecorded
-from .pipeline import reconcile
+from .retries import reconcile_with_retries
 
 #: Milliseconds that a statement waits for a lock while other expired access waits for it.
 _SHORT_LOCK_WAIT = 250
@@ -37,80 +36,76 @@ _FAST_POLL = 0.01
 _FATAL = ("connection_failed", "outcome_unknown", "read_only_server", "state_store_unusable")
 
 
-def without_approval(options: RunOptions, mode: str) -> RunOptions:
-    """Return the options for a transaction that needs no approved plan and writes no files."""
-    return replace(
-        options,
-        policy_options=PolicyOptions(mode),
-        approved=None,
-        strict=False,
-        max_revokes=None,
-        only_own=False,
-        records_usage=False,
-        explain=None,
-        plan_file=None,
-        undo_file=None,
-        page_file=None,
+def without_approval(options: Options, reconciliation_mode: str) -> Options:
+    """Return the options for a preliminary transaction, which needs no approved plan and has no report."""
+    planning = replace(
+        options.planning, policy=PolicyOptions(reconciliation_mode), selection=Selection.ALL, records_usage=False
     )
+    guards = replace(options.guards, approved_plans=None, max_revokes=None)
+    return Options(options.mode, planning, guards)
 
 
 class ExpiryPass:
     """The transactions that revoke recorded access in one database.
 
     Attributes:
-        runs: The transactions that were committed or, in check mode, planned.
+        outcomes: The transactions that were committed or, in check mode, planned.
         problems: Why some access remains.
     """
 
     def __init__(self) -> None:
-        self.runs: list[RunResult] = []
+        self.outcomes: list[Outcome] = []
         self.problems: list[Problem] = []
 
-    def revoke(self, connection: Connection, store: Store, due: Sequence[DueRecord], options: RunOptions) -> None:
+    def revoke(self, db: Database, store: Store, due: Sequence[DueRecord], options: Options) -> None:
         """Revoke the access behind the records, in one transaction if possible.
 
         If that fails, the records are split for up to ``lock_timeout`` seconds, so that one blocked or refused
         revocation does not delay the others. Only the batches that remain wait for their locks in full.
 
         Raises:
-            Failure: The server or the store cannot be used. ``runs`` holds everything that was committed before.
+            Failure: The server or the store cannot be used. ``outcomes`` holds everything that was committed before.
         """
         if not due:
             return
         options = without_approval(options, EXPIRY_MODE)
-        hurried = replace(options, lock_wait=_SHORT_LOCK_WAIT)
-        patient = replace(options, blocker_poll=_FAST_POLL)
-        deadline = time.monotonic() + options.lock_timeout
+        hurried = db.with_settings(lock_wait=_SHORT_LOCK_WAIT)
+        patient = db.with_settings(blocker_poll=_FAST_POLL)
+        deadline = time.monotonic() + db.settings.lock_timeout
         queue = deque([list(due)])
         remaining: list[DueRecord] = []
         while queue:
             batch = queue.popleft()
-            failure = self._attempt(connection, store, RevokeRecorded([record.id for record in batch]), hurried)
+            failure = self._attempt(hurried, store, _revoking(batch), options)
             if failure is None:
                 continue
-            with read_only(connection, options):
-                parts = split_failed_batch(batch, failure, read_busy_relations(connection))
+            with db.read_only():
+                parts = split_failed_batch(batch, failure, read_busy_relations(db.connection))
             if parts and time.monotonic() < deadline:
                 queue.extend(parts)
             else:
                 remaining += batch
 
         for batch in group_by_holders(remaining):
-            failure = self._attempt(connection, store, RevokeRecorded([record.id for record in batch]), patient)
+            failure = self._attempt(patient, store, _revoking(batch), options)
             if failure is None:
                 continue
             self.problems += failure.as_problems()
             roles = [record.id for record in select(batch, Expiry) if record.subject.kind == ROLE]
             if roles:
-                self._attempt(connection, store, DisableExpiredLogins(roles), hurried)
+                self._attempt(hurried, store, DisableExpiredLogins(roles), options)
 
-    def _attempt(self, connection: Connection, store: Store, goal: Goal, options: RunOptions) -> Failure | None:
+    def _attempt(self, db: Database, store: Store, goal: Goal, options: Options) -> Failure | None:
         try:
-            run = reconcile(connection, store, goal, options)
+            outcome = reconcile_with_retries(db, store, goal, options)
         except Failure as failure:
-            if failure.code in _FATAL or connection.closed:
+            if failure.code in _FATAL or db.connection.closed:
                 raise
             return failure
-        self.runs.append(run)
-        self.problems += run.unrevoked
+        self.outcomes.append(outcome)
+        self.problems += outcome.unrevoked
         return None
+
+
+def _revoking(records: Sequence[DueRecord]) -> Goal:
+    return RevokeRecorded([record.id for record in records])

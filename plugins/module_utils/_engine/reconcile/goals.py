@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What one transaction of a task sets out to do: apply a manifest, revoke expired access, or disable removed users."""
+"""The goals that a transaction can have: apply a manifest, revoke expired access, or disable removed users."""
 
 from __future__ import annotations
 
@@ -12,25 +12,25 @@ from collections.abc import Collection
 from dataclasses import replace
 from datetime import datetime
 
-from ..common.driver import Connection
 from ..common.failure import as_failure
 from ..common.problems import Problem
+from ..db.database import Database
 from ..expiry.due import make_revocation_policy
 from ..expiry.planning import plan_expiries
 from ..model.changes import Change, Plan, RemoveMember, Revoke, SkippedChange
 from ..model.desired_state import DesiredState
-from ..model.options import RunOptions
+from ..model.options import Planning
 from ..model.policy import Policy
 from ..model.records import ROLE, Records
 from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
 from ..planner.decision import Decision
 from ..planner.diff.expiries import apply_ends
-from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.diff.roles.directory_users import leave_out_expired, manage_people, plan_directory_users
 from ..planner.diff.roles.passwords import declared
 from ..planner.diff.scope import fill_schema_patterns
 from ..planner.diff.temporary_access import apply_loans, close_revoked
+from .inspect.objects import Inspection
 
 
 class Goal:
@@ -42,17 +42,15 @@ class Goal:
 
     policy = Policy()
 
-    def needs_store(self, options: RunOptions) -> bool:
+    def needs_store(self, planning: Planning) -> bool:
         """Return whether the transaction must fail if the state store cannot be read."""
         return True
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
+    def resolve(self, db: Database, snapshot: Snapshot, records: Records) -> DesiredState:
         """Return the desired state, given the cluster's roles and the store's records. Raises Failure."""
         raise NotImplementedError
 
-    def plan_state(
-        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
-    ) -> Plan:
+    def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
         """Return the decision's plan with the changes to expiries, temporary access and directory users."""
         return decision.plan
 
@@ -66,35 +64,41 @@ class ApplyManifest(Goal):
     """
 
     def __init__(self, policy: Policy, cutoff: datetime) -> None:
-        self.policy = leave_out_expired(policy, cutoff) if policy.directory_groups else policy
+        if policy.directory_groups:
+            policy = leave_out_expired(policy, cutoff)
+        self.policy = policy
         self._cutoff = cutoff
 
-    def needs_store(self, options: RunOptions) -> bool:
+    def needs_store(self, planning: Planning) -> bool:
         policy = self.policy
-        if policy.directory_groups or policy.allows_temporary_access or options.records_usage:
+        if policy.directory_groups or policy.allows_temporary_access or planning.records_usage:
             return True
-        if options.passwords.keyed and declared(policy):
+        if planning.passwords.keyed and declared(policy):
             return True
         return any(until > self._cutoff for until in policy.expiries)
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
-        policy = fill_schema_patterns(self.policy, state)
-        policy = apply_ends(policy, state, self._cutoff, _find_expired_undeclared(policy, state, records))
-        _refuse_grant_options(policy)
-        if policy.directory_groups:
-            policy = manage_people(policy, state, records.directory_users)
-        return apply_loans(policy, state, records.open_temporary_access)
+    def resolve(self, db: Database, snapshot: Snapshot, records: Records) -> DesiredState:
+        desired = fill_schema_patterns(self.policy, snapshot)
+        expired_roles = _find_expired_undeclared(desired, snapshot, records)
+        desired = apply_ends(desired, snapshot, self._cutoff, expired_roles)
+        _refuse_grant_options(desired)
+        if desired.directory_groups:
+            desired = manage_people(desired, snapshot, records.directory_users)
+        return apply_loans(desired, snapshot, records.open_temporary_access)
 
-    def plan_state(
-        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
-    ) -> Plan:
-        plan, mode = decision.plan, options.policy_options.mode
+    def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
+        plan = decision.plan
+        records = inspection.records
+        mode = planning.policy.mode
         if mode == "expired_only":
             return plan
         state_changes: list[StateChange] = []
         scheduled: list[Change] = []
         skipped: list[SkippedChange] = []
-        for change in plan_expiries(decision.policy, state, decision.after, lookups, records):
+        expiry_changes = plan_expiries(
+            decision.policy, inspection.snapshot, decision.after, inspection.lookups, records
+        )
+        for change in expiry_changes:
             if change.revokes and mode == "additive":
                 skipped += [SkippedChange(revoke, "mode") for revoke in change.revokes]
             else:
@@ -118,16 +122,16 @@ def _refuse_grant_options(policy: Policy) -> None:
     """Raise Failure if an expiring role gets a grant option, because its onward grants would block the revocation."""
     expiring = {name for name, role in policy.roles.items() if role.until is not None}
     problems = []
-    for rule in policy.grants:
-        if rule.present and rule.with_grant_option:
-            for name in sorted(expiring.intersection(rule.roles)):
+    for entry in policy.grants:
+        if entry.present and entry.with_grant_option:
+            for name in sorted(expiring.intersection(entry.roles)):
                 message = f'with_grant_option is not allowed for role "{name}", which has an expiry'
-                problems.append(Problem(path=rule.source, role=name, message=message, hint="Remove one of the two."))
+                problems.append(Problem(path=entry.source, role=name, message=message, hint="Remove one of the two."))
     if problems:
         raise as_failure(problems)
 
 
-def _find_expired_undeclared(policy: Policy, state: Snapshot, records: Records) -> set[str]:
+def _find_expired_undeclared(policy: Policy, snapshot: Snapshot, records: Records) -> set[str]:
     """Return the roles that have expired, and that the manifest still names although it no longer declares them."""
     directory_users = {member for group, member in policy.memberships if group in policy.directory_groups}
     expired = set()
@@ -136,8 +140,8 @@ def _find_expired_undeclared(policy: Policy, state: Snapshot, records: Records) 
         if record.subject.kind != ROLE or not record.revoked or record.orphaned or name not in policy.named_roles:
             continue
         is_declared = name in directory_users or (name in policy.roles and not policy.roles[name].external)
-        oid = state.role_oid(name)
-        if not is_declared and oid is not None and not state.roles[oid].login:
+        oid = snapshot.role_oid(name)
+        if not is_declared and oid is not None and not snapshot.roles[oid].login:
             expired.add(name)
     return expired
 
@@ -145,14 +149,13 @@ def _find_expired_undeclared(policy: Policy, state: Snapshot, records: Records) 
 class DisableRemovedUsers(ApplyManifest):
     """Remove LOGIN from recorded directory users whom the manifest no longer lists, and change nothing else."""
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
-        policy = super().resolve(connection, state, records)
-        removed = policy.removed_users - policy.unrecorded_users
-        return DesiredState(roles={name: policy.roles[name] for name in sorted(removed)}, removed_users=removed)
+    def resolve(self, db: Database, snapshot: Snapshot, records: Records) -> DesiredState:
+        desired = super().resolve(db, snapshot, records)
+        removed = desired.removed_users - desired.unrecorded_users
+        roles = {name: desired.roles[name] for name in sorted(removed)}
+        return DesiredState(roles=roles, removed_users=removed)
 
-    def plan_state(
-        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
-    ) -> Plan:
+    def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
         return decision.plan
 
 
@@ -166,13 +169,12 @@ class RevokeRecorded(Goal):
     def __init__(self, ids: Collection[str]) -> None:
         self._ids = frozenset(ids)
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
-        return make_revocation_policy(self._ids, state, records)
+    def resolve(self, db: Database, snapshot: Snapshot, records: Records) -> DesiredState:
+        return make_revocation_policy(self._ids, snapshot, records)
 
-    def plan_state(
-        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
-    ) -> Plan:
+    def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
         plan = decision.plan
+        records = inspection.records
         protected = _find_protected_roles(plan)
         # A record stays open while any of its access remains, so that the next run tries again.
         unfinished = {(problem.role, problem.object) for problem in decision.unrevoked}
@@ -199,12 +201,10 @@ class RevokeRecorded(Goal):
 class DisableExpiredLogins(RevokeRecorded):
     """Remove only LOGIN from expired roles whose memberships cannot be revoked, and keep their records open."""
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
-        return DesiredState(roles=super().resolve(connection, state, records).roles)
+    def resolve(self, db: Database, snapshot: Snapshot, records: Records) -> DesiredState:
+        return DesiredState(roles=super().resolve(db, snapshot, records).roles)
 
-    def plan_state(
-        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
-    ) -> Plan:
+    def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
         return decision.plan
 
 

@@ -4,11 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read and empty what retired roles have in other databases of the cluster.
+"""Inspect and clean up the objects and privileges that retired roles have in other databases of the cluster.
 
-Each database is emptied in a transaction of its own, which is committed before the main transaction writes. Two open
-transactions that empty one role in two databases would wait for each other, because both change the role's entries on
-shared objects.
+Each database gets its own transaction, which is committed before the main transaction writes. Two open transactions
+that ran DROP OWNED for the same role would deadlock, because both revoke its privileges on shared objects.
 """
 
 from __future__ import annotations
@@ -21,129 +20,143 @@ from ..catalog.cluster import read_cluster
 from ..catalog.dependencies import read_role_dependencies
 from ..common.driver import Connection
 from ..common.failure import Failure
+from ..common.grouping import select
 from ..common.problems import Problem
+from ..db.advisory_lock import acquire_advisory_lock
 from ..db.commit import commit
+from ..db.database import Database
 from ..db.queries import fetch
-from ..db.send import run_plan
-from ..db.transaction import begin, ending, take_turn
-from ..model.changes import DropOwned, DropRole, Plan, ReassignOwned
-from ..model.options import RunOptions
+from ..db.send import concurrent_update, run_plan
+from ..model.changes import Change, DropOwned, DropRole, Plan, ReassignOwned
 from ..model.policy import Policy
 from ..model.snapshot import RoleRef, Snapshot
+from ..model.statement import Statement
 from ..planner.checks.other_databases import exclude_shared_objects, find_databases_to_clean, plan_database_cleanup
 from ..planner.diff.roles.retirements import candidates
-from ..result.run_result import Progress, RunResult
-from .sessions import watch_plan
-from .verify import verify_handed_code
+from .apply.reassigned_code import verify_reassigned_code
+from .apply.sessions import watch_plan
+from .progress import Progress
+from .proposal import Proposal
 
-# The database and its server: a host's name can lead to several servers, and a pooler's database to any.
+# A host name can resolve to several servers, and a pooler can route a database name anywhere.
 _IDENTITY = "SELECT current_database(), (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::int8"
 
 
-def read_other_databases(connection: Connection, policy: Policy, state: Snapshot, options: RunOptions) -> Snapshot:
-    """Add to the state what other databases have of the roles that are to be emptied there.
+def read_other_databases(db: Database, policy: Policy, snapshot: Snapshot) -> Snapshot:
+    """Return the snapshot with the retired roles' dependencies in other databases, or the reason why one is unreadable.
 
-    This opens one read-only connection after the other, with six round trips each, and none if there is nothing.
+    This opens one read-only connection at a time, and only to databases in which a retired role has dependencies.
     """
-    elsewhere: dict[str, Snapshot] = {}
-    unread: dict[str, str] = {}
-    for database, roles in find_databases_to_clean(policy, state, candidates(policy, state)).items():
+    readable: dict[str, Snapshot] = {}
+    unreadable: dict[str, str] = {}
+    for database, roles in find_databases_to_clean(policy, snapshot, candidates(policy, snapshot)).items():
         try:
-            with _connect(connection, database, replace(options, check_mode=True, trial_apply=False)) as other:
-                elsewhere[database] = _read(other, database, roles, policy)
+            with _transaction_in(db, database, read_only=True) as other:
+                readable[database] = _read_dependencies(other.connection, database, roles, policy)
         except Failure as failure:
-            unread[database] = failure.message
-    return replace(state, other_databases=elsewhere, unreadable_databases=unread)
+            unreadable[database] = failure.message
+    return replace(snapshot, other_databases=readable, unreadable_databases=unreadable)
 
 
-def empty_roles(
-    connection: Connection,
-    database: str,
-    sql: Sequence[str],
-    policy: Policy,
-    run: RunResult,
-    options: RunOptions,
-    progress: Progress,
+def check_trial_apply(statements: Iterable[Statement]) -> list[Problem]:
+    """Return a problem if a plan would have to commit in other databases, which a trial apply cannot roll back."""
+    databases: dict[str, None] = {}
+    for statement in statements:
+        if statement.database is not None:
+            databases[statement.database] = None
+    if not databases:
+        return []
+    message = f"a trial apply cannot drop roles that have dependencies in other databases: {', '.join(databases)}"
+    hint = "Run in check mode without trial_apply."
+    return [Problem(path="trial_apply", message=message, hint=hint, code="not_supported")]
+
+
+def clean_up_database(
+    db: Database, database: str, sql: Sequence[str], proposal: Proposal, progress: Progress
 ) -> list[str]:
-    """Run the plan's statements for another database, and commit there. Return warnings.
+    """Run and commit the plan's statements for another database, and record the commit in ``progress``.
 
-    ``connection`` is the main one. Raises Failure; then nothing is changed in the other database.
+    Args:
+        db: The managed database.
+        database: The name of the other database.
+        sql: The plan's statements for it.
+        proposal: The whole plan.
+        progress: Receives the commit.
+
+    Returns:
+        Warnings for the result.
+
+    Raises:
+        Failure: The other database is unchanged, unless the code is ``outcome_unknown``.
     """
-    changes = [change for change in run.plan.changes if getattr(change, "database", None) == database]
-    planned = [change for change in changes if isinstance(change, (ReassignOwned, DropOwned))]
-    roles = find_databases_to_clean(policy, run.state, candidates(policy, run.state))[database]
+    changes = [change for change in proposal.plan.changes if change.database == database]
     try:
-        with _connect(connection, database, options) as other:
-            take_turn(other, options)
-            state = _read(other, database, roles, policy)
-            acls = run.state.other_databases[database].role_dependencies.acls
-            if (
-                plan_database_cleanup(database, state, run.plan.changes) != planned
-                or state.role_dependencies.acls != acls
-            ):
-                raise Failure("concurrent_update", "Another session changed what the plan is about, run again")
-            with watch_plan(other, state.server, run.plan.changes, options):
-                run_plan(other, sql, {})
-            verify_handed_code(other, changes, state)
-            _verify(_read(other, database, roles, policy), run.plan)
-            warnings = commit(other, options, changed=True)
+        with _transaction_in(db, database, read_only=False) as other:
+            acquire_advisory_lock(other)
+            _run_and_verify(other, database, sql, changes, proposal)
+            commit_warnings = commit(other, changed=True)
     except Failure as failure:
-        raise failure.with_message(f"Database {database}: {failure.message}") from None
-    warnings = [f"database {database}: {warning}" for warning in warnings]
+        raise failure.with_message(f'database "{database}": {failure.message}') from None
+    warnings = [f"database {database}: {warning}" for warning in commit_warnings]
     progress.add_commit(database, changes, sql, warnings)
     return warnings
 
 
+def _run_and_verify(
+    other: Database, database: str, sql: Sequence[str], changes: Sequence[Change], proposal: Proposal
+) -> None:
+    policy = proposal.inspection.desired
+    inspected = proposal.inspection.snapshot
+    all_changes = proposal.plan.changes
+    roles = find_databases_to_clean(policy, inspected, candidates(policy, inspected))[database]
+
+    # The inspection used an earlier transaction, so the plan may be out of date.
+    current = _read_dependencies(other.connection, database, roles, policy)
+    planned = [change for change in changes if isinstance(change, (ReassignOwned, DropOwned))]
+    same_statements = plan_database_cleanup(database, current, all_changes) == planned
+    same_privileges = current.role_dependencies.acls == inspected.other_databases[database].role_dependencies.acls
+    if not (same_statements and same_privileges):
+        raise concurrent_update("the dependencies of a retired role have changed")
+
+    with watch_plan(other, current.server, all_changes):
+        run_plan(other.connection, sql, {})
+    verify_reassigned_code(other.connection, changes, current)
+    _check_nothing_remains(_read_dependencies(other.connection, database, roles, policy), proposal.plan)
+
+
 @contextmanager
-def _connect(main: Connection, database: str, options: RunOptions) -> Iterator[Connection]:
-    """Connect to another database of the same server, and begin a transaction. Both end afterwards. Raises Failure."""
+def _transaction_in(db: Database, database: str, *, read_only: bool) -> Iterator[Database]:
+    """Connect to another database of the same server, and run the block in a transaction there."""
     try:
         database.encode()
     except UnicodeEncodeError:
-        raise Failure("not_supported", "its name holds bytes that are not UTF-8") from None
-    ((expected,),) = fetch(main, [(_IDENTITY, ())])
-    other: Connection = options.connect_to(database)
-    try:
-        with ending(other):
-            begin(other, options)
-            ((identity,),) = fetch(other, [(_IDENTITY, ())])
-            if identity != (database, expected[1]):
-                raise Failure("connection_failed", "the connection leads to another server, or to another database")
-            yield other
-    finally:
-        other.close()
+        raise Failure("not_supported", "its name is not valid UTF-8") from None
+    (rows,) = fetch(db.connection, [(_IDENTITY, ())])
+    _name, server_start = rows[0]
+    with db.connect_to(database) as other, other.transaction(read_only=read_only):
+        (rows,) = fetch(other.connection, [(_IDENTITY, ())])
+        if rows[0] != (database, server_start):
+            raise Failure("connection_failed", "the connection leads to another server or database")
+        yield other
 
 
-def _read(connection: Connection, database: str, roles: Sequence[RoleRef], policy: Policy) -> Snapshot:
-    destroyed = [role.oid for role in roles if policy.retirements[role.name].destroys]
-    state = read_cluster(connection, [])
-    belongings = read_role_dependencies(connection, [role.oid for role in roles], destroyed)
-    return replace(state, role_dependencies=exclude_shared_objects(belongings, database))
+def _read_dependencies(connection: Connection, database: str, roles: Sequence[RoleRef], policy: Policy) -> Snapshot:
+    losing_objects = [role.oid for role in roles if policy.retirements[role.name].destroys]
+    snapshot = read_cluster(connection, [])
+    dependencies = read_role_dependencies(connection, [role.oid for role in roles], losing_objects)
+    return replace(snapshot, role_dependencies=exclude_shared_objects(dependencies, database))
 
 
-def _verify(state: Snapshot, plan: Plan) -> None:
-    """Raise Failure if the database still has something of a dropped role: a run commits only what it showed."""
-    dropped = {change.role.oid for change in plan.changes if isinstance(change, DropRole)}
-    problems = [
-        Problem(
-            role=state.ref(dependency.role).name,
-            object=f"database {state.server.database}",
-            message=f"still there of {state.ref(dependency.role).name}: {dependency.count} in {dependency.catalog}",
-            code="not_converged",
-        )
-        for dependency in state.role_dependencies.dependencies
-        if dependency.role in dropped
-    ]
+def _check_nothing_remains(snapshot: Snapshot, plan: Plan) -> None:
+    """Raise Failure if a role that the plan drops still has dependencies, so that DROP ROLE would fail later."""
+    dropped = {change.role.oid for change in select(plan.changes, DropRole)}
+    problems = []
+    for dependency in snapshot.role_dependencies.dependencies:
+        if dependency.role in dropped:
+            role = snapshot.ref(dependency.role).name
+            message = f'role "{role}" still has dependencies: {dependency.count} in {dependency.catalog}'
+            location = f"database {snapshot.server.database}"
+            problems.append(Problem(role=role, object=location, message=message, code="not_converged"))
     if problems:
-        message = f"REASSIGN OWNED and DROP OWNED left something, so they were rolled back: {problems[0].message}"
+        message = f"REASSIGN OWNED and DROP OWNED were rolled back, because {problems[0].message}"
         raise Failure("not_converged", message, problems=problems)
-
-
-def refuse_rehearsal(databases: Iterable[str]) -> Problem:
-    """Return the problem of a rehearsal that would have to commit in other databases: it is always rolled back."""
-    return Problem(
-        path="trial_apply",
-        message=f"a rehearsal cannot drop roles that have something in other databases: {', '.join(databases)}",
-        hint="Check without trial_apply.",
-        code="not_supported",
-    )

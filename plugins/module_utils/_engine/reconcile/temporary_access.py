@@ -17,21 +17,21 @@ from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.grouping import select
 from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
-from ..db.transaction import read_only
+from ..db.database import Database
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState
 from ..model.memberships import Memberships
-from ..model.options import LoanRequest, RunOptions
+from ..model.options import LoanRequest, Planning
 from ..model.policy import DesiredMembership, Policy
 from ..model.quoting import compose, to_text
 from ..model.records import Records, TemporaryAccess
 from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseTemporaryAccess, OpenTemporaryAccess
 from ..planner.decision import Decision
-from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.diff.temporary_access import judge_request
-from ..result.run_result import RunResult
+from ..result.outcome import Outcome
 from .goals import Goal
+from .inspect.objects import Inspection
 
 
 class GrantTemporaryAccess(Goal):
@@ -40,40 +40,39 @@ class GrantTemporaryAccess(Goal):
     Args:
         manifest: The compiled manifest, which says who is eligible and for how long.
         request: The value of the ``lend`` option.
-        options: The run's options.
     """
 
-    def __init__(self, manifest: Policy, request: LoanRequest, options: RunOptions) -> None:
+    def __init__(self, manifest: Policy, request: LoanRequest) -> None:
         self._manifest = manifest
         self._request = request
-        self._options = options
 
-    def resolve(self, connection: Connection, state: Snapshot, records: Records) -> DesiredState:
+    def resolve(self, db: Database, snapshot: Snapshot, records: Records) -> DesiredState:
+        connection = db.connection
         request = self._request
-        group = state.role_oid(request.group)
-        reached = sorted(Memberships(state).find_groups(group)) if group else []
+        group = snapshot.role_oid(request.group)
+        reached = sorted(Memberships(snapshot).find_groups(group)) if group else []
         owned = catalog.count_owned(connection, reached)
         lasting = _describe_persistent_privileges(connection, reached)
         databases = catalog.read_databases(connection, reached)
         for database in databases:
-            with self._options.connect_to(database) as other, read_only(other, self._options):
-                for role, privilege in _describe_persistent_privileges(other, reached).items():
+            with db.connect_to(database) as other, other.read_only():
+                for role, privilege in _describe_persistent_privileges(other.connection, reached).items():
                     lasting.setdefault(role, f"{privilege} in {database}")
 
         history = _find_history(records, request)
         renewal = any(_is_active(record) for record in history)
-        first = _find_series_start(history, state.server.clock)
-        problems = list(judge_request(request, self._manifest, state, renewal, first, owned, lasting))
-        problems += _check_revocability(connection, state, reached)
+        first = _find_series_start(history, snapshot.server.clock)
+        problems = list(judge_request(request, self._manifest, snapshot, renewal, first, owned, lasting))
+        problems += _check_revocability(connection, snapshot, reached)
         store_problem = records.status.read_problem or records.status.write_problem
         if store_problem is not None:
             problems.append(store_problem)
         if problems:
             raise as_failure(problems)
         if databases:
-            self._options.warn(f"{request.group} also has privileges in other databases: {join_names(databases)}")
+            db.warn(f"{request.group} also has privileges in other databases: {join_names(databases)}")
 
-        set_option = False if state.server.version >= 16 else None
+        set_option = False if snapshot.server.version >= 16 else None
         return DesiredState(
             memberships={
                 (request.group, request.to): DesiredMembership(request.group, request.to, "lend", set=set_option)
@@ -83,12 +82,10 @@ class GrantTemporaryAccess(Goal):
             line_numbers=self._manifest.line_numbers,
         )
 
-    def plan_state(
-        self, decision: Decision, state: Snapshot, lookups: Lookups, records: Records, options: RunOptions
-    ) -> Plan:
+    def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
         request = self._request
-        now = state.server.clock.replace(microsecond=0)
-        history = _find_history(records, request)
+        now = inspection.snapshot.server.clock.replace(microsecond=0)
+        history = _find_history(inspection.records, request)
         change = OpenTemporaryAccess(
             group=request.group,
             member=request.to,
@@ -145,46 +142,46 @@ def _find_series_start(history: list[TemporaryAccess], now: datetime) -> datetim
     return None
 
 
-def _check_revocability(connection: Connection, state: Snapshot, reached: Collection[int]) -> Iterator[Problem]:
+def _check_revocability(connection: Connection, snapshot: Snapshot, reached: Collection[int]) -> Iterator[Problem]:
     """Report what would prevent revoking the membership later. ``reached`` holds the group and its own groups."""
     can_terminate, has_prepared_transactions = catalog.read_revocation_support(connection)
-    login = state.ref(state.server.current_user).name
+    login = snapshot.ref(snapshot.server.current_user).name
     if not can_terminate:
         message = f'role "{login}" cannot terminate sessions that outlast temporary access'
         yield Problem(
             message=message, hint=to_text(compose("GRANT pg_signal_backend TO {}", login)), code=INSUFFICIENT_PRIVILEGE
         )
     for name in ("pg_write_all_data", "pg_maintain"):
-        if has_prepared_transactions and state.role_oid(name) in reached:
+        if has_prepared_transactions and snapshot.role_oid(name) in reached:
             message = f"{name} can lock the state store in a prepared transaction, which would prevent the revocation"
             yield Problem(path="lend.group", message=message, hint="Use a group with table privileges instead.")
 
 
-def check_retained_access(connection: Connection, run: RunResult, options: RunOptions) -> list[Problem]:
+def check_retained_access(db: Database, outcome: Outcome) -> list[Problem]:
     """Warn about the objects and memberships that members retain after the run closes their temporary access.
 
     Returns:
         A problem for each member who may still be able to use the group's privileges.
     """
-    state = run.state
+    snapshot = outcome.snapshot
     problems = []
-    for change in select(run.plan.state_changes, CloseTemporaryAccess):
+    for change in select(outcome.plan.state_changes, CloseTemporaryAccess):
         record = change.record
-        group, member = state.role_oid(record.group), state.role_oid(record.member)
+        group, member = snapshot.role_oid(record.group), snapshot.role_oid(record.member)
         if change.declared or group is None or member is None:
             continue
-        owned = _describe_created(connection, record, member, [member], options)
+        owned = _describe_created(db, record, member, [member])
         if owned:
-            options.warn(f"{record.member} keeps what came while they had {record.group}: {owned}")
-        if not options.check_mode:
-            with read_only(connection, options):
-                grantors = join_names(catalog.read_grantors(connection, group, member))
+            db.warn(f"{record.member} keeps what came while they had {record.group}: {owned}")
+        if not db.settings.check_mode:
+            with db.read_only():
+                grantors = join_names(catalog.read_grantors(db.connection, group, member))
             if grantors:
-                options.warn(f"{record.member} is still a member of {record.group}, because {grantors} granted it, too")
-        if state.server.version >= 16:
+                db.warn(f"{record.member} is still a member of {record.group}, because {grantors} granted it, too")
+        if snapshot.server.version >= 16:
             continue
         # Before PostgreSQL 16, a member can make the group own a view or function, which then has its privileges.
-        given = _describe_created(connection, record, member, Memberships(state).find_groups(group), options)
+        given = _describe_created(db, record, member, Memberships(snapshot).find_groups(group))
         if given:
             message = f"{record.member} may still have access through objects that {record.group} now owns: {given}"
             hint = "Drop them, or change their owner."
@@ -192,19 +189,17 @@ def check_retained_access(connection: Connection, run: RunResult, options: RunOp
     return problems
 
 
-def _describe_created(
-    connection: Connection, record: TemporaryAccess, member: int, owners: Collection[int], options: RunOptions
-) -> str:
+def _describe_created(db: Database, record: TemporaryAccess, member: int, owners: Collection[int]) -> str:
     """Name the objects that ``owners`` have acquired since the membership was granted."""
     if record.restored:
         return ""  # Transaction IDs from another cluster cannot be compared.
-    with read_only(connection, options):
-        created = catalog.read_created(connection, sorted(owners), member, record.row_version)
+    with db.read_only():
+        created = catalog.read_created(db.connection, sorted(owners), member, record.row_version)
     names = []
     for database, objects in created.items():
         try:
-            with options.connect_to(database) as other, read_only(other, options):
-                names += [f"{name} in {database}" for name in catalog.read_names(other, objects)]
+            with db.connect_to(database) as other, other.read_only():
+                names += [f"{name} in {database}" for name in catalog.read_names(other.connection, objects)]
         except Failure:
             names.append(f"{len(objects)} objects in {database}")
     return join_names(names, most=10)

@@ -18,22 +18,22 @@ from ..summary.lines import Action, PlanLine
 from ..summary.names import quote_role
 from ..summary.output import Body, Row
 from ..usage.report import format_usage
-from .run_result import RunResult
+from .outcome import Outcome
 from .state_changes import list_state_lines
 
 
-def collect_lines(runs: Sequence[RunResult], failures: Iterable[Problem] = ()) -> list[PlanLine]:
+def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Problem] = ()) -> list[PlanLine]:
     """Return the sorted plan lines of one database.
 
     Args:
-        runs: Its transactions, such as the revocation of expired access and the main plan.
+        outcomes: Its transactions, such as the revocation of expired access and the main plan.
         failures: In check mode, further reasons why an apply would fail.
     """
     lines: list[PlanLine] = []
-    for run in runs:
-        lines += list_plan_lines(run.plan.changes, run.state, run.impact)
-        lines += list_state_lines(run.plan.state_changes)
-        lines += run.findings
+    for outcome in outcomes:
+        lines += list_plan_lines(outcome.plan.changes, outcome.snapshot, outcome.impact)
+        lines += list_state_lines(outcome.plan.state_changes)
+        lines += outcome.findings.lines
     return sort_lines([*lines, *list_findings(Action.FAILURE, WOULD_FAIL, failures)])
 
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import replace
 from typing import Any
 
 from ..catalog.cluster import read_identity
@@ -21,11 +20,11 @@ from ..common.privileges import STORE_SCHEMA
 from ..common.problems import Problem
 from ..db.blockers import Blocker, watch_blockers
 from ..db.commit import commit
+from ..db.database import Database
 from ..db.queries import fetch
 from ..db.sealed import PRELUDE, seal
-from ..db.send import COLLISION, send
-from ..db.transaction import as_failures, begin, ending
-from ..model.options import RunOptions
+from ..db.send import concurrent_update, send
+from ..db.transaction import begin, rolled_back_on_exit, translate_errors
 from ..model.records import Records, StoreStatus, UsageSnapshot
 from ..model.snapshot import Identity, RoleRef, Snapshot
 from ..model.state_changes import CreateStore
@@ -61,15 +60,18 @@ class Store:
     access.
 
     Args:
+        db: The managed database, whose connection options and journal the store uses.
         identity: The cluster and the database that the run reconciles.
-        options: The run's options, including ``state_db``, ``state_owner`` and the function that connects.
+        state_db: The database that holds the store.
+        state_owner: A role that may own the store, besides superusers and the admin login.
     """
 
-    def __init__(self, identity: Identity, options: RunOptions) -> None:
+    def __init__(self, db: Database, identity: Identity, state_db: str, state_owner: str | None) -> None:
         self._identity = identity
-        self._options = replace(options, trial_apply=False)
-        self._database = options.state_db
-        self._connection: Connection | None = None
+        self._managed = db
+        self._database = state_db
+        self._owner = state_owner
+        self._db: Database | None = None
         self._process = 0
         # Remembered so that a run waits only once for a store that is unreachable or locked.
         self._unavailable: StoreStatus | None = None
@@ -77,9 +79,9 @@ class Store:
 
     def close(self) -> None:
         """Close the connection. The next use opens a new one."""
-        if self._connection is not None:
-            self._connection.close()
-            self._connection = None
+        if self._db is not None:
+            self._db.connection.close()
+            self._db = None
 
     def read(self, state: Snapshot | None = None) -> Records:
         """Return the current records. If the store is unusable, they are empty and their status says why.
@@ -91,12 +93,14 @@ class Store:
         if self._unavailable is not None:
             return Records(self._unavailable)
         try:
-            with self._transaction(writing=False) as (connection, status):
+            with self._transaction(writing=False) as (db, status):
                 if status.read_problem is not None or not status.exists:
                     return Records(status)
-                return reads.read_records(connection, self._identity, status, {role.oid: role.name for role in roles})
+                return reads.read_records(
+                    db.connection, self._identity, status, {role.oid: role.name for role in roles}
+                )
         except Failure as failure:
-            self._options.resume()  # Raises if the failure came from a signal.
+            self._managed.journal.signals.resume()  # Raises if the failure came from a signal.
             problem = Problem(message=failure.message, hint=failure.hint, code=failure.code)
             reachable = failure.code != UNUSABLE
             self._unavailable = StoreStatus(self._database, reachable=reachable, read_problem=problem)
@@ -112,11 +116,11 @@ class Store:
         Raises:
             Failure: The store is unusable.
         """
-        with self._transaction(writing=False) as (connection, status):
+        with self._transaction(writing=False) as (db, status):
             _raise_problem(status.read_problem)
             if not status.exists:
                 return None
-            return reads.read_usage(connection, self._identity)
+            return reads.read_usage(db.connection, self._identity)
 
     def read_history(self) -> list[tuple[Any, ...]]:
         """Return the latest 10,000 temporary memberships, newest first.
@@ -128,11 +132,11 @@ class Store:
         Raises:
             Failure: The store is unusable.
         """
-        with self._transaction(writing=False) as (connection, status):
+        with self._transaction(writing=False) as (db, status):
             _raise_problem(status.read_problem)
             if not status.exists:
                 return []
-            return reads.read_history(connection)
+            return reads.read_history(db.connection)
 
     def prepare(self, write: PendingWrite) -> None:
         """Create the store if planned, record new expiries, and invalidate the affected fingerprints.
@@ -144,20 +148,20 @@ class Store:
         creates = bool(select(write.changes, CreateStore))
         if not statements and not creates:
             return
-        with self._transaction(writing=True) as (connection, status):
+        with self._transaction(writing=True) as (db, status):
             if not status.exists:
                 if CreateStore(self._database, status.publications) not in write.changes:
-                    raise Failure("concurrent_update", COLLISION.format("the store or its publications have changed"))
-                self._create(connection, status)
-            send(connection, statements)
+                    raise concurrent_update("the store or its publications have changed")
+                self._create(db.connection, status)
+            send(db.connection, statements)
             try:
-                self._commit(connection, self._options)
+                _commit(db, interruptible=True)
             except Failure as failure:
                 if failure.code != "outcome_unknown":
                     raise
                 # Whatever became of the records, the main transaction will not commit.
                 raise Failure("connection_failed", "the connection was lost, so the plan was not applied") from None
-        self._options.resume()
+        self._managed.journal.signals.resume()
 
     def confirm(self, write: PendingWrite) -> None:
         """Extend or delete expiries, close records, and store fingerprints, once the main transaction has committed.
@@ -168,76 +172,72 @@ class Store:
         statements = writes.compose_confirm(write)
         if not statements:
             return
-        with self._transaction(writing=True) as (connection, status):
+        with self._transaction(writing=True) as (db, status):
             # The trust check vouches only for tables that it has found. Any role could be about to supply others.
             if not status.exists:
                 raise Failure(UNUSABLE, "it no longer exists")
             if write.fingerprints:
-                _store_fingerprints(connection, write)
-            send(connection, statements)
+                _store_fingerprints(db.connection, write)
+            send(db.connection, statements)
             # Signals have been deferred since the main commit, and must not abort its second half.
-            self._commit(connection, replace(self._options, committing=lambda: None))
-
-    def _commit(self, connection: Connection, options: RunOptions) -> None:
-        for warning in commit(connection, options, changed=True):
-            options.warn(warning)
+            _commit(db, interruptible=False)
 
     @contextmanager
-    def _transaction(self, *, writing: bool) -> Iterator[tuple[Connection, StoreStatus]]:
+    def _transaction(self, *, writing: bool) -> Iterator[tuple[Database, StoreStatus]]:
         """Begin a transaction and run the trust check in it. Anything uncommitted is rolled back afterward."""
-        if writing and self._options.check_mode:
+        if writing and self._managed.settings.check_mode:
             raise RuntimeError("check mode must not write to the state store")
-        connection = self._begin(writing=writing)
-        watching = watch_blockers(self._database, self._process, self._options, self._find_termination_reason)
+        db = self._begin(writing=writing)
+        watching = watch_blockers(db, self._process, self._find_termination_reason)
         try:
-            with watching, ending(connection):
-                status = check_store(connection, self._database, self._options.state_owner)
+            with watching, rolled_back_on_exit(db.connection):
+                status = check_store(db.connection, self._database, self._owner)
                 self._last_status = status
                 if writing:
                     _raise_problem(status.read_problem or status.write_problem)
-                yield connection, status
+                yield db, status
         except Failure as failure:
             action = "write to" if writing else "read"
             message = f'could not {action} the state store in database "{self._database}": {failure.message}'
             raise Failure(failure.code, message, sqlstate=failure.sqlstate, hint=failure.hint) from None
 
-    def _begin(self, *, writing: bool) -> Connection:
-        if self._connection is not None:
+    def _begin(self, *, writing: bool) -> Database:
+        if self._db is not None:
             try:
-                return self._begin_on(self._connection, writing=writing)
+                return self._begin_on(self._db, writing=writing)
             except Failure:
                 # The server or a pooler may have closed the connection while it was idle.
                 self.close()
         try:
-            self._connection = connection = self._options.connect_to(self._database)
-            return self._begin_on(connection, writing=writing)
+            self._db = self._managed.connect_to(self._database)
+            return self._begin_on(self._db, writing=writing)
         except Failure as failure:
             self.close()
             message = f'could not connect to the state store in database "{self._database}": {failure.message}'
             hint = "Set state_db to a database of this cluster that accepts a second connection from the admin login."
             raise Failure(UNUSABLE, message, hint=hint) from None
 
-    def _begin_on(self, connection: Connection, *, writing: bool) -> Connection:
-        begin(connection, replace(self._options, check_mode=not writing))
-        with as_failures(connection):
-            found = read_identity(connection)
+    def _begin_on(self, db: Database, *, writing: bool) -> Database:
+        begin(db.connection, db.settings, read_only=not writing)
+        with translate_errors(db.connection):
+            found = read_identity(db.connection)
         # A pooler can route each database name to a different cluster.
         identifiers = {found.system_identifier, self._identity.system_identifier} - {""}
         if len(identifiers) > 1:
             raise Failure(UNUSABLE, "the connection leads to another cluster")
         self._process = found.process
-        return connection
+        return db
 
     def _find_termination_reason(self, blocker: Blocker) -> str | None:
         """Allow terminating an untrusted role's explicit lock, which could otherwise stop every expiry."""
-        trusted = blocker.privileged or blocker.role == self._options.state_owner
+        trusted = blocker.privileged or blocker.role == self._owner
         if blocker.locks_state_table and not trusted:
             return "it blocked the state store with an explicit lock"
         return None
 
     def _create(self, connection: Connection, status: StoreStatus) -> None:
         """Create the store in the open transaction, and repeat the trust check on the result."""
-        queries = [(_NEW_OWNER, (self._options.state_owner or "",)), (_DEFAULT_GRANTEES, ())]
+        queries = [(_NEW_OWNER, (self._owner or "",)), (_DEFAULT_GRANTEES, ())]
         ((owner,),), grantee_rows = fetch(connection, queries)
         grantees = [RoleRef(*row) for row in grantee_rows]
         # Every schema has an owner, so none means that the trust check found no schema.
@@ -246,10 +246,15 @@ class Store:
             send(connection, statements)
         except Failure as failure:
             if failure.sqlstate in _ALREADY_CREATED:
-                raise Failure("concurrent_update", COLLISION.format(failure.message)) from None
+                raise concurrent_update(failure.message) from None
             raise
         # Event triggers can change the owners or privileges of new objects.
-        _raise_problem(check_store(connection, self._database, self._options.state_owner).read_problem)
+        _raise_problem(check_store(connection, self._database, self._owner).read_problem)
+
+
+def _commit(db: Database, *, interruptible: bool) -> None:
+    for warning in commit(db, changed=True, interruptible=interruptible):
+        db.warn(warning)
 
 
 def _raise_problem(problem: Problem | None) -> None:

@@ -4,27 +4,31 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Run a task as an ordinary module of Ansible."""
+"""Run a task as an ordinary Ansible module."""
 
 from __future__ import annotations
 
 import gc
 import json
 import sys
-from typing import Any, Callable
+from dataclasses import replace
+from typing import Any, NoReturn
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..db.signals import Signals
-from ..validation.options import Options, to_argument_spec
+from ..validation.options import to_argument_spec
+from .protocol import REQUEST_ARGUMENT, Request
 from .task import Task
 
 
 class _Module(AnsibleModule):  # type: ignore[misc]
-    """AnsibleModule that does not see the arguments.
+    """An AnsibleModule that never sees the task's arguments, so it can neither log nor echo them.
 
-    Its own validation stops at the first problem, gives no list index and converts values silently. And before 2.22 it
-    would mask secrets in numbers and names, too.
+    The controller has already validated them. Before ansible-core 2.22, AnsibleModule would also mask a ``no_log``
+    value wherever it occurs in the result, including inside numbers and role names.
+
+    Attributes:
+        arguments: The arguments from the action plugin.
     """
 
     arguments: dict[str, Any]
@@ -32,23 +36,31 @@ class _Module(AnsibleModule):  # type: ignore[misc]
     def _load_params(self) -> None:
         try:
             super()._load_params()
-            names = [name for name in self.params if not name.startswith("_ansible_")]
         except Exception:
-            # The arguments are no valid JSON. Ansible's own message could quote them.
-            message = "The arguments of the module cannot be read"
-            sys.stdout.write(json.dumps({"failed": True, "changed": False, "msg": message}))
-            raise SystemExit(1) from None
-        self.arguments = {name: self.params.pop(name) for name in names}
-
-    def add_path_info(self, kwargs: dict[str, Any]) -> dict[str, Any]:
-        """Do not add the owner, mode and size of ``dest``, so that the result is the same as from the local worker."""
-        return kwargs
+            # ansible-core raises a plain Exception here, whose traceback could quote the arguments.
+            _fail("could not read the module's arguments")
+        self.arguments = {}
+        for name in list(self.params):
+            if not name.startswith("_ansible_"):
+                self.arguments[name] = self.params.pop(name)
 
 
-def run_module(options: Options, work: Callable[[Task, Signals], dict[str, Any]]) -> None:
-    """Do the work of a module with these options, and print its result."""
-    # What is imported stays until the end, so the garbage collector need not search it again and again.
+def _fail(message: str) -> NoReturn:
+    sys.stdout.write(json.dumps({"failed": True, "changed": False, "msg": message}))
+    raise SystemExit(1)
+
+
+def run_module(task_class: type[Task]) -> None:
+    """Execute the request from the action plugin, print the result, and exit."""
+    # Imported objects live until the process exits, so the garbage collector need not scan them.
     gc.freeze()
-    module = _Module(argument_spec=to_argument_spec(options), supports_check_mode=True)
-    task = Task(module.arguments, options, check_mode=module.check_mode, diff=module._diff)
-    module.exit_json(**task.run(work))
+    module = _Module(argument_spec=to_argument_spec(task_class.SPEC), supports_check_mode=True)
+    if REQUEST_ARGUMENT not in module.arguments:
+        _fail("this module must be called through its action plugin")
+    request = Request.from_module_arguments(module.arguments)
+    if module.check_mode:
+        request = replace(request, check_mode=True)
+    result = task_class(request).run().to_module_result()
+    for warning in result.pop("warnings", ()):
+        module.warn(warning)
+    module.exit_json(**result)

@@ -4,170 +4,120 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Hold the arguments of a task, validate them, and keep secrets out of its result.
-
-Nothing here imports Ansible, so that a task on the controller does not pay for it.
-"""
+"""The base class for the part of a task that talks to PostgreSQL."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping
-from typing import Any, Callable
+from typing import Any, ClassVar
 
-from ..common.failure import Failure, as_failure, internal_failure
-from ..common.nested import iter_leaves as leaves
-from ..common.problems import MAX_TEXT_LENGTH as LONGEST_TEXT
-from ..common.problems import ManifestInvalid, Problem
-from ..common.problems import escape_invisible as visible
-from ..common.problems import truncate_text as shortened
+from ..common.failure import Failure
+from ..common.problems import ManifestInvalid
+from ..common.redaction import Redactor
 from ..common.secrets import Secrets
-from ..common.secrets import could_be_coincidence as by_chance
-from ..db.signals import Interrupted, Signals
+from ..db.database import Database
+from ..db.journal import Journal
+from ..db.settings import ConnectionSettings
+from ..model.policy_json import dump_policy
+from ..model.scripts import SavedUndoScripts, UndoLog
 from ..validation.options import Options
-from ..validation.report import Report
-from ..validation.unknown_options import report_unknown_options
-from ..validation.validator import Validator
-from .argument_secrets import find_login_secrets as of_login
-from .argument_secrets import find_names as open_names
-from .argument_secrets import find_secrets as of_arguments
-from .specs.reconcile import MANIFEST_OPTIONS
-from .specs.shared import CONNECTION_NAMES
-
-#: Options that are validated elsewhere.
-_READ_LATER = frozenset({*MANIFEST_OPTIONS, "passwords", "plan"})
-
-
-#: What Ansible takes for booleans.
-_BOOLEANS = {**dict.fromkeys(("true", "yes", "on", "1"), True), **dict.fromkeys(("false", "no", "off", "0"), False)}
+from .argument_secrets import find_login_secrets, find_secrets
+from .arguments import read_params
+from .failures import describe_failure, errors_as_failures
+from .protocol import Output, ReportData, Request, Response
+from .specs.shared import CONNECTION_OPTIONS
 
 
 class Task:
-    """A task of this collection. ``raw`` has its arguments as they were written, and ``params`` as the options define
-    them.
+    """Executes one compiled task. Subclasses set ``SPEC``, and implement ``perform`` and ``build_result``.
+
+    This class imports nothing from Ansible, so it runs both in a module and in the controller's local worker.
+
+    Args:
+        request: The compiled task.
+        undo_log: Where undo scripts are saved. By default, the controller must have saved them in advance.
+
+    Attributes:
+        request: As above.
+        params: The validated value of each option, available in ``perform``.
+        journal: The warnings and scripts so far.
+        reports: The report data so far.
     """
 
-    def __init__(
-        self, arguments: Mapping[str, Any], options: Options, *, check_mode: bool = False, diff: bool = False
-    ) -> None:
-        # AWX passes every field of a credential, including empty ones.
-        self.raw = {
-            name: value
-            for name, value in arguments.items()
-            if value is not None and not (value == "" and name in CONNECTION_NAMES)
-        }
-        self.check_mode = check_mode
-        self.diff = diff
+    SPEC: ClassVar[Options]
+
+    def __init__(self, request: Request, undo_log: UndoLog | None = None) -> None:
+        self.request = request
         self.params: dict[str, Any] = {}
-        self.warnings: list[str] = []
-        #: What the result has although the task fails: how far it got.
-        self.done: dict[str, Any] = {}
-        self._options = options
-        self._allowed: list[Callable[[], Iterable[str]]] = []
-        self.secrets = Secrets()
-        self.secrets.add_all(of_arguments(self.raw, os.environ))
-        self.secrets.own = of_login(self.raw, os.environ)
+        self._saved_undo = SavedUndoScripts(request.saved_undo)
+        self.journal = Journal(_make_redactor(request), undo_log or self._saved_undo)
+        self.reports: list[ReportData] = []
 
-    def read_options(self) -> list[Problem]:
-        """Validate the arguments, and set ``params``. Return what is wrong with them."""
-        report = Report()
-        aliases = [alias for option in self._options.values() for alias in option.get("aliases", ())]
-        report_unknown_options(report, self.raw, [*self._options, *aliases])
-        known = {name: value for name, value in self.raw.items() if name in self._options or name in aliases}
-        options = {name: option for name, option in self._options.items() if name not in _READ_LATER}
-        given = {
-            # Extra variables are text.
-            name: _BOOLEANS.get(str(value).lower(), value)
-            if self._options.get(name, {}).get("type") == "bool"
-            else value
-            for name, value in known.items()
-            if name not in _READ_LATER
-        }
-        fields = Validator(report).read_fields(given, {"options": options})
-        for name, option in self._options.items():
-            value = self.raw.get(name) if name in _READ_LATER else fields and fields[name]
-            if isinstance(value, tuple):
-                value = [item.value for item in value]
-            elif option["type"] == "path" and value:
-                value = os.path.expanduser(os.path.expandvars(value))
-            self.params[name] = option.get("default") if value is None else value
-        return report.problems
+    def perform(self) -> None:
+        """Do the task's work, and keep whatever ``build_result`` needs.
 
-    def warn(self, text: str) -> None:
-        """Add a warning to the result, without the secrets that leaked into it."""
-        text = visible(self.mask_leaks(text))
-        if text not in self.warnings:
-            self.warnings.append(text)
-
-    def mask_leaks(self, text: str) -> str:
-        """Return a text without the secrets that are not in it by chance."""
-        return self.secrets.mask(text, self._find_leaked(self.secrets.within(text)))
-
-    def allow_in_output(self, texts: Callable[[], Iterable[str]]) -> None:
-        """Allow names in the output although they contain a secret. They are only asked for if one is found."""
-        self._allowed.append(texts)
-
-    def leaks(self, text: str) -> bool:
-        """Return whether a text contains a secret that is not there by chance."""
-        return bool(self._find_leaked(self.secrets.within(text)))
-
-    def _find_leaked(self, secrets: Iterable[str]) -> frozenset[str]:
-        """Return those of the secrets in a text that are not there by chance.
-
-        A secret of the run's own login does not count if the manifest has it in clear text. Otherwise each check run
-        could confirm a guess at it.
+        Raises:
+            Failure: The task fails.
         """
-        leaked = [secret for secret in secrets if not by_chance(secret)]
-        if self.secrets.own.intersection(leaked):
-            sections = [value for name, value in self.raw.items() if name in MANIFEST_OPTIONS]
-            manifest = "\0".join(leaves([sections, self.secrets.written], keys=True))
-            leaked = [secret for secret in leaked if secret not in self.secrets.own or secret not in manifest]
-        if not leaked:
-            return frozenset()
-        names = "\0".join([*open_names(self.raw), *(name for texts in self._allowed for name in texts())])
-        # Masking replaces every quoted spelling of a secret, so each of them has to count here as well.
-        return frozenset(leaked) - self.secrets.within(names)
+        raise NotImplementedError
 
-    def run(self, work: Callable[[Task, Signals], dict[str, Any]]) -> dict[str, Any]:
-        """Do the work, and return the task's result. A failure is a result, too."""
-        signals = Signals()
-        failure: Failure | None = None
-        result: dict[str, Any] = {}
+    def build_result(self) -> dict[str, Any]:
+        """Return the result after ``perform`` has succeeded."""
+        raise NotImplementedError
+
+    def build_failed_result(self, failure: Failure) -> dict[str, Any]:
+        """Return the result after ``perform`` has failed. Subclasses add the work that was committed before."""
+        return describe_failure(failure, self.journal.redactor)
+
+    def run(self) -> Response:
+        """Execute the task. This raises nothing: every error, signal and bug becomes a failed result."""
+        signals = self.journal.signals
         try:
-            try:
-                signals.listen()
-                result = work(self, signals)
-            finally:
-                signals.ignore()
-        except Interrupted as interrupted:
-            failure = interrupted.failure
-        except Failure as found:
-            failure = signals.cause_of(found)
-        except ManifestInvalid as invalid:
-            failure = as_failure(invalid.problems, code=invalid.code)
-        except RecursionError:
-            failure = as_failure([Problem(message="The task's options are nested too deeply")])
-        except Exception as exc:
-            failure = internal_failure(exc)
-        if failure is not None:
-            result = self._describe_failure(failure)
-        return {**self._mask(result), **({"warnings": self.warnings} if self.warnings else {})}
+            with errors_as_failures(), signals.handled():
+                self.params, problems = read_params(self.request.arguments, self.SPEC)
+                if problems:
+                    raise ManifestInvalid(problems)
+                self.perform()
+        except Failure as failure:
+            result = self.build_failed_result(signals.find_cause(failure))
+        else:
+            result = self.build_result()
 
-    def _describe_failure(self, failure: Failure) -> dict[str, Any]:
-        if failure.sqlstate is not None:
-            # The server may repeat what it was sent.
-            failure = failure.masked(self.secrets.mask)
-        changed = bool(failure.sql) or bool(self.done.get("changed"))
-        message = shortened(failure.text, LONGEST_TEXT)
-        return {**self.done, "changed": changed, "failed": True, "msg": message, **failure.as_result()}
+        result = self.journal.redactor.mask_result(result)
+        if self.journal.warnings:
+            result["warnings"] = self.journal.warnings
+        if not self.request.report:
+            return Response(result)
+        return Response(result, Output(self.journal.scripts, self.reports, self._saved_undo.missing))
 
-    def _mask(self, result: dict[str, Any]) -> dict[str, Any]:
-        """Return the result without the secrets that leaked into it.
+    def connect(self, database: str = "") -> Database:
+        """Connect to a database, by default the one that the connection options name.
 
-        A password ``12`` must not turn counts into text, so what can be there by chance stays. No warning says so,
-        because that would confirm a guess.
+        Raises:
+            Failure: The connection options are invalid, psycopg is missing, or the connection failed.
         """
-        if not self.secrets.texts():
-            return result
-        leaked = self._find_leaked(self.secrets.within("\0".join(leaves(result, keys=True))))
-        return self.secrets.mask_all(result, leaked) if leaked else result
+        login = {name: self.params[name] for name in CONNECTION_OPTIONS}
+        if database:
+            login["login_db"] = database
+
+        settings: dict[str, Any] = {}
+        for name in ("session_role", "lock_timeout", "statement_timeout"):
+            if self.params.get(name) is not None:
+                settings[name] = self.params[name]
+        if self.params.get("standbys") is not None:
+            settings["standbys"] = tuple(self.params["standbys"])
+        return Database.open(login, ConnectionSettings(self.request.check_mode, **settings), self.journal)
+
+
+def _make_redactor(request: Request) -> Redactor:
+    secrets = Secrets()
+    secrets.add_all(find_secrets(request.arguments, os.environ))
+    secrets.own = find_login_secrets(request.arguments, os.environ)
+    secrets.add_all(request.secrets)
+
+    def dump_policies() -> list[Any]:
+        return [dump_policy(policy)[0] for policy in request.policies.values()]
+
+    redactor = Redactor(secrets, dump_policies)
+    redactor.allow(lambda: request.public_names)
+    return redactor

@@ -8,10 +8,8 @@
 
 from __future__ import annotations
 
-from ..common.driver import Connection
 from ..common.failure import Failure
-from ..db.transaction import read_only
-from ..model.options import RunOptions
+from ..db.database import Database
 from ..model.records import StoreStatus
 from ..model.snapshot import Snapshot
 from ..model.state_changes import RecordUsage
@@ -22,24 +20,29 @@ from .snapshots import build_snapshot
 from .statistics import read_statistics
 
 
-def look_up_usage(
-    connection: Connection, store: Store, status: StoreStatus, state: Snapshot, options: RunOptions
-) -> UsageEvidence:
-    """Return the usage evidence from the primary, the standbys and earlier snapshots. Raises Failure."""
+def look_up_usage(db: Database, store: Store, status: StoreStatus, state: Snapshot) -> UsageEvidence:
+    """Return the usage evidence from the primary, the standbys and earlier snapshots.
+
+    Raises:
+        Failure: The state store became unusable.
+    """
     if status.read_problem is not None and status.reachable:
         # Without the snapshots, a privilege that is in use could look unused.
         return UsageEvidence(status.read_problem.message)
-    snapshot = store.read_usage() if status.exists else None
-    if options.standbys is None or options.connect_standby is None:
-        return read_usage(connection, state, snapshot)
-    found: list[ServerStatistics] = []
-    for address in options.standbys:
+    snapshot = None
+    if status.exists:
+        snapshot = store.read_usage()
+    if db.settings.standbys is None:
+        return read_usage(db.connection, state, snapshot)
+
+    statistics: list[ServerStatistics] = []
+    for address in db.settings.standbys:
         try:
-            with options.connect_standby(address) as other, read_only(other, options):
-                found.append(read_statistics(other, state, address))
+            with db.connect_to_standby(address) as standby, standby.read_only():
+                statistics.append(read_statistics(standby.connection, state, address))
         except Failure as failure:
-            found.append(ServerStatistics(address, f'could not query standby "{address}": {failure.message}'))
-    return read_usage(connection, state, snapshot, found)
+            statistics.append(ServerStatistics(address, f'could not query standby "{address}": {failure.message}'))
+    return read_usage(db.connection, state, snapshot, statistics)
 
 
 def plan_snapshot(usage: UsageEvidence, state: Snapshot) -> RecordUsage:

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils.plans import (
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.plans import (
     MOST_CHARACTERS,
     RunCounter,
     find_plan,

@@ -20,10 +20,10 @@ from ...explain.overview import MAX_CHAINS, AccessOverview
 from ...model.policy import Policy
 from ...model.snapshot import Role, Snapshot
 from ...model.statement import SHOWN
+from ..counts import count_suppressed
 from ..grant_entries import as_list
+from ..outcome import Outcome
 from ..reasons import list_reasons
-from ..result import count_suppressed
-from ..run_result import RunResult
 from ..skipped_changes import list_skipped_changes
 
 #: The maximum length of each list in the data. The report says how many items were omitted.
@@ -51,12 +51,12 @@ Item = dict[str, Any]
 
 
 def collect_access(
-    run: RunResult, overview: AccessOverview, policy: Policy, backlog: Sequence[Mapping[str, Any]]
+    outcome: Outcome, overview: AccessOverview, policy: Policy, backlog: Sequence[Mapping[str, Any]]
 ) -> dict[str, Any]:
     """Return the data for the HTML report. It has a stable order and no timestamp, so the report is reproducible.
 
     Args:
-        run: The main transaction.
+        outcome: The main transaction.
         overview: The access of all roles before and after its plan.
         policy: The compiled manifest.
         backlog: The complete entries from ``list_backlog``.
@@ -65,30 +65,30 @@ def collect_access(
         JSON data. For each list in ``LIMITS``, ``counts`` has its length before it was cut.
     """
     privileges = _group_privileges(overview.privileges)
-    skipped = list_skipped_changes(run.plan.skipped, brief=True)
+    skipped = list_skipped_changes(outcome.plan.skipped, brief=True)
     chains = list(overview.chains)
     if len(chains) > LIMITS["chains"]:
         chains.sort(key=lambda chain: len(chain.via))
 
     return {
-        "database": run.server.database,
-        "version": run.server.full_version,
-        "executor": run.state.ref(run.server.current_user).name,
-        "roles": [_describe_role(role, run.state, overview.after, policy) for role in overview.roles],
+        "database": outcome.server.database,
+        "version": outcome.server.full_version,
+        "executor": outcome.snapshot.ref(outcome.server.current_user).name,
+        "roles": [_describe_role(role, outcome.snapshot, overview.after, policy) for role in overview.roles],
         "privileges": list(map(_describe_privileges, privileges[: LIMITS["privileges"]])),
         "chains": [chain._asdict() for chain in chains[: LIMITS["chains"]]],
         "memberships": [option._asdict() for option in overview.memberships[: LIMITS["memberships"]]],
         "matrix": list(map(_describe_cell, overview.matrix)),
         "matrix_roles": list(overview.names),
-        "statements": _list_statements(run),
+        "statements": _list_statements(outcome),
         "backlog": list(map(_describe_backlog_entry, backlog[: LIMITS["backlog"]])),
-        "backlog_counts": list(count_suppressed(run.plan.suppressed).items()),
+        "backlog_counts": list(count_suppressed(outcome.plan.suppressed).items()),
         "skipped_changes": list(map(_describe_skipped_change, skipped.first(LIMITS["skipped_changes"]))),
         "counts": {
             "privileges": len(privileges) + overview.omitted["privileges"],
             "chains": len(chains) + overview.omitted["chains"],
             "memberships": len(overview.memberships),
-            "statements": len(run.sql),
+            "statements": len(outcome.sql),
             "backlog": len(backlog),
             "skipped_changes": len(skipped),
         },
@@ -202,11 +202,11 @@ def _describe_cell(cell: MatrixCell) -> Item:
     return item
 
 
-def _list_statements(run: RunResult) -> list[Item]:
+def _list_statements(outcome: Outcome) -> list[Item]:
     # Statements that an earlier attempt committed in another database have no changes here.
-    changes_by_sql = {statement.text: statement.changes for statement in run.behind}
+    changes_by_sql = {statement.text: statement.changes for statement in outcome.statements}
     statements = []
-    for sql in run.sql[: LIMITS["statements"]]:
+    for sql in outcome.sql[: LIMITS["statements"]]:
         reasons = list_reasons(changes_by_sql.get(sql, ()))
         statements.append({"sql": truncate_text(sql, _MAX_STATEMENT_LENGTH), "reasons": list(reasons)})
     return statements

@@ -20,14 +20,14 @@ from ...model.snapshot import Snapshot
 from ...planner.diff.filters import is_ignored
 from ...summary.output import Row
 from ..backlog import build_backlog_manifest, list_backlog
-from ..result import list_warnings
-from ..run_result import RunResult
+from ..outcome import Outcome
+from ..return_values import list_warnings
 from .access import ROLE_SET_KEYS, collect_access
 from .review import list_review_rows, make_schema_check
 
 
 def build_report(
-    run: RunResult,
+    outcome: Outcome,
     policy: Policy,
     *,
     mode: str,
@@ -40,7 +40,7 @@ def build_report(
     """Return the report of one database, for ``write_reports`` on the controller.
 
     Args:
-        run: The main transaction. It must include the overview of all roles' access.
+        outcome: The main transaction. It must include the overview of all roles' access.
         policy: The compiled manifest.
         mode: The value of ``reconciliation_mode``.
         check_mode: Whether the plan was only computed, and not applied.
@@ -57,25 +57,25 @@ def build_report(
         - ``backlog``: a manifest that resolves the suppressed revokes, or None if there are none.
         - ``temporary_access``: the rows of ``history``.
     """
-    overview = run.survey
+    overview = outcome.overview
     if overview is None:
         raise ValueError("the run has no access overview")
-    backlog = list_backlog(run.plan.suppressed, run.after or run.state, run.usage, brief=False)
+    backlog = list_backlog(outcome.plan.suppressed, outcome.after or outcome.snapshot, outcome.usage, brief=False)
 
     access = {
         "address": address,
         "mode": mode,
         "check_mode": check_mode,
-        "warnings": [text.removeprefix(f"{address}: ") for text in list_warnings(run, address)],
+        "warnings": list_warnings(outcome),
         "summary": [{"sign": row.sign, "text": row.text} for row in summary_rows],
-        **collect_access(run, overview, policy, backlog),
+        **collect_access(outcome, overview, policy, backlog),
     }
 
     # A review is about the database as it is, so it includes the plan's effect only after an apply.
-    current = run.state if check_mode else overview.after
+    current = outcome.snapshot if check_mode else overview.after
     report = {
         "access": access,
-        "review": _collect_review(run, overview, policy, current, applied=not check_mode),
+        "review": _collect_review(outcome, overview, policy, current, applied=not check_mode),
         "backlog": None,
         "temporary_access": history,
     }
@@ -85,19 +85,19 @@ def build_report(
 
 
 def _collect_review(
-    run: RunResult, overview: AccessOverview, policy: Policy, current: Snapshot, *, applied: bool
+    outcome: Outcome, overview: AccessOverview, policy: Policy, current: Snapshot, *, applied: bool
 ) -> dict[str, Any]:
-    server = run.state.server
+    server = outcome.snapshot.server
     last_days = {}
-    for entry, expiry in run.ends.items():
+    for entry, expiry in outcome.desired.upcoming_expiries.items():
         # An entry that expires at midnight was last valid on the day before.
         last_days[entry] = format_timestamp(expiry - timedelta(microseconds=1))[:10]
     return {
         "database": server.database,
         "system_identifier": server.system_identifier,
         "time": format_timestamp(server.clock),
-        "usage_since": run.usage.since if run.usage else None,
-        "rows": list_review_rows(overview, run.usage, current, run.plan.changes, applied=applied),
+        "usage_since": outcome.usage.since if outcome.usage else None,
+        "rows": list_review_rows(overview, outcome.usage, current, outcome.plan.changes, applied=applied),
         "last_days": last_days,
         "line_numbers": policy.line_numbers,
         "additive_roles": [name for name, role in policy.roles.items() if role.additive],

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from ...validation.options import Options
-from .shared import STORE_OPTIONS
+from .shared import CONNECTION_OPTIONS, STORE_OPTIONS
 
 EXPORT_OPTIONS: Options = {
     "schemas": {
@@ -59,3 +59,6 @@ EXPORT_OPTIONS: Options = {
     },
     **STORE_OPTIONS,
 }
+
+#: All options of the module.
+EXPORT_MODULE_OPTIONS: Options = {**CONNECTION_OPTIONS, **EXPORT_OPTIONS}

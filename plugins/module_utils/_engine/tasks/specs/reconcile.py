@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from ...validation.options import Options
-from .shared import CONNECTION_NAMES, MAX_TIMEOUT, STORE_OPTIONS
+from .shared import CONNECTION_NAMES, CONNECTION_OPTIONS, MAX_TIMEOUT, STORE_OPTIONS
 
 #: What a task declares.
 MANIFEST_OPTIONS: Options = {
@@ -231,3 +231,6 @@ RUN_OPTIONS: Options = {
 
 #: The names of everything that the module takes.
 MODULE_OPTIONS: tuple[str, ...] = (*MANIFEST_OPTIONS, *RUN_OPTIONS, *sorted(CONNECTION_NAMES))
+
+#: All options of the module.
+RECONCILE_OPTIONS: Options = {**MANIFEST_OPTIONS, **RUN_OPTIONS, **CONNECTION_OPTIONS}

@@ -11,7 +11,12 @@ from dataclasses import replace
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import from_microseconds
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.expiry.due import find_due
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions, RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import (
+    Guards,
+    Options,
+    Planning,
+    PolicyOptions,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import (
     ROLE,
     Expiry,
@@ -26,9 +31,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     Lookups,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.digest import compute_digest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.approval import check_approval
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.goals import ApplyManifest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.objects import Inspection
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.validate.approval import (
+    check_approval,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
 
 APP = Subject(ROLE, "app")
@@ -40,8 +48,8 @@ def plan_expiry_of_existing_grant(mode: str) -> Plan:
     world.table("s", "t", "postgres", ("app", "SELECT", "postgres"))
     manifest = {"roles": declared("app"), "grants": [rule("app", "SELECT", "table", "s", "t", until="2999-01-01")]}
     decision = world.outcome(manifest, mode=mode)
-    options = RunOptions(policy_options=PolicyOptions(mode))
-    return ApplyManifest(decision.policy, 0).plan_state(decision, world.state, Lookups(), Records(), options)
+    inspection = Inspection(world.state, decision.policy, world.scope(decision.policy), Lookups())
+    return ApplyManifest(decision.policy, 0).plan_state(decision, inspection, Planning(PolicyOptions(mode)))
 
 
 def test_an_expiry_on_existing_access_counts_as_a_revoke() -> None:
@@ -63,8 +71,8 @@ def test_only_the_approved_expiry_is_accepted() -> None:
     approval = {"digest": compute_digest(state.server, PolicyOptions(), [], state_changes=[planned])}
 
     def check(change: SetExpiry, *approved: dict[str, str]) -> list[str]:
-        run = RunResult(Plan(state_changes=(change,)), (), state.server, state)
-        return [problem.code for problem in check_approval(RunOptions(approved=approved), run, [], [])]
+        run = Outcome(state, Plan(state_changes=(change,)))
+        return [problem.code for problem in check_approval(run, Options(guards=Guards(approved)))]
 
     assert check(planned, approval) == []
     assert check(planned) == ["not_approved"]

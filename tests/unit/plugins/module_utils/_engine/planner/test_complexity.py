@@ -31,8 +31,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     apply_filters,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.result import result_of
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.return_values import (
+    build_return_values,
+)
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
@@ -59,15 +61,15 @@ def grants(number: int) -> tuple[Grant, ...]:
 
 def run_of(
     suppressed: Sequence[Revoke] = (), withheld: Sequence[SkippedChange] = (), changes: Sequence[Change] = ()
-) -> RunResult:
+) -> Outcome:
     state = World().state
     behind = tuple(compose_statements(changes, {}, 17))
     plan = Plan(tuple(changes), suppressed=tuple(suppressed), skipped=tuple(withheld))
-    return RunResult(plan, tuple(item.text for item in behind), state.server, state, behind=behind)
+    return Outcome(state, plan, tuple(item.text for item in behind), behind)
 
 
-def result(run: RunResult) -> Any:
-    return result_of(run, PolicyOptions(), facts=False, diff=False)
+def result(run: Outcome) -> Any:
+    return build_return_values([run])
 
 
 def calls(work: Callable[[], object]) -> int:

@@ -18,7 +18,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     internal_failure,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import connect, same_server
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import (
+    connect,
+    get_server_address,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import Acl, Entry
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
@@ -57,7 +60,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.retirements import (
     check_retirement_permissions,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import Progress
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.progress import Progress
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import statements
 
@@ -303,5 +306,5 @@ def test_a_place_wins_over_everything(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_the_place_of_a_connection() -> None:
     tcp: Any = SimpleNamespace(info=SimpleNamespace(host="db", hostaddr="10.0.0.1", port=5433))
     local: Any = SimpleNamespace(info=SimpleNamespace(host="/run", hostaddr="", port=5432))
-    assert same_server(tcp) == {"host": "db", "hostaddr": "10.0.0.1", "port": 5433}
-    assert same_server(local) == {"host": "/run", "port": 5432}
+    assert get_server_address(tcp) == {"host": "db", "hostaddr": "10.0.0.1", "port": 5433}
+    assert get_server_address(local) == {"host": "/run", "port": 5432}

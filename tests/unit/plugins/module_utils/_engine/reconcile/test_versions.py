@@ -15,7 +15,7 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.world import Wor
 
 pytest.importorskip("psycopg")
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.pipeline import _warn_about_server
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.planning import _warn_about_server
 
 
 @pytest.mark.parametrize("version", [OLDEST_SERVER, *SUPPORTED_SERVERS])

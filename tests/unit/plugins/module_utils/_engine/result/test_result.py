@@ -39,13 +39,13 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.digest import compute_digest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import result as reports
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import to_yaml, write_diff
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.result import (
     count_suppressed,
     list_warnings,
     result_of,
     summary,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
     list_skipped_changes,
 )
@@ -355,9 +355,9 @@ def test_items_stand_in_the_same_order_whatever_the_catalogs() -> None:
 # ---- the whole result ------------------------------------------------------------------------------------------------
 
 
-def run_of(plan: Plan, sql: Sequence[str] = ()) -> RunResult:
+def run_of(plan: Plan, sql: Sequence[str] = ()) -> Outcome:
     state = World().state
-    return RunResult(plan, tuple(sql), state.server, state)
+    return Outcome(state, plan, tuple(sql))
 
 
 def test_warnings_say_where_they_come_from() -> None:

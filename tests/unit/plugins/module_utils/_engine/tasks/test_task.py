@@ -21,7 +21,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Identity
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.run_result import RunResult
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import reconcile as entry
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.task import Task
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import as_arguments
@@ -42,7 +42,7 @@ class Server:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.state = World().state
-        self.run = RunResult(Plan(), (), self.state.server, self.state)
+        self.run = Outcome(Plan(), (), self.state.server, self.state)
         self.failure: BaseException | None = None
         self.private = True
         self.options: list[RunOptions] = []
@@ -56,7 +56,7 @@ class Server:
         monkeypatch.setattr(entry.Store, "read", lambda _store, _state: Records())
         monkeypatch.setattr(entry, "reconcile", self.reconcile)
 
-    def reconcile(self, _connection: Any, _store: Any, _goal: Any, options: RunOptions) -> RunResult:
+    def reconcile(self, _connection: Any, _store: Any, _goal: Any, options: RunOptions) -> Outcome:
         self.options.append(options)
         options.seen(self.state)
         if self.failure is not None:

@@ -12,7 +12,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.limits import (
     check_max_revokes,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.verify import only_known
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.apply.verify import limit_changes
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import (
     Plan,
     World,
@@ -169,5 +169,5 @@ def test_a_second_look_leaves_out_what_appeared_since() -> None:
         world.revoke(only, "app", "SELECT"),
         world.revoke(target._replace(objects=(first,)), "stranger", "SELECT"),
     ]
-    known: Any = only_known(changes, {first.oid}, {world.oid("app")})
+    known: Any = limit_changes(changes, {first.oid}, {world.oid("app")})
     assert [change.target.objects for change in known] == [(first,)]

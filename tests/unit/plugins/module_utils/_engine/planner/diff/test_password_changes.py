@@ -54,7 +54,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     verifying,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.commit_plan import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.apply.commit import (
     compute_fingerprints,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.goals import ApplyManifest

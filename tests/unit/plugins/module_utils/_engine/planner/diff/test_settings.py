@@ -19,8 +19,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manife
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import settings
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan, SetConfig
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.counts import count_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import write_diff
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.result import summary
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
     list_skipped_changes,
 )
@@ -347,7 +347,7 @@ def test_resetting_all_is_an_empty_dict() -> None:
 def test_settings_count_as_roles_altered() -> None:
     ref = RoleRef(7, "r")
     changes = (SetConfig(ref, "jit", ("on",), None, "roles[0]"), SetConfig(ref, "work_mem", None, "1", "roles[0]"))
-    assert summary(Plan(changes))["roles"] == {"created": 0, "altered": 1, "dropped": 0}
+    assert count_plan(Plan(changes))["roles"] == {"created": 0, "altered": 1, "dropped": 0}
 
 
 @pytest.mark.parametrize(

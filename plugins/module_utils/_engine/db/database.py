@@ -1,0 +1,118 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""A connection to one database, together with everything needed to open further connections to its server."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from ..common.driver import Connection, psycopg
+from .connection import connect, describe_server, get_server_address, parse_address
+from .journal import Journal
+from .settings import ConnectionSettings
+from .transaction import begin, rolled_back_on_exit
+
+
+@dataclass(frozen=True)
+class Database:
+    """An open connection. As a context manager, it closes the connection on exit.
+
+    Attributes:
+        connection: The psycopg connection, in autocommit mode. Transactions are started explicitly.
+        login: The task's ``login_*`` and TLS options, from which further connections are opened.
+        settings: The role and timeouts for its transactions.
+        journal: The task's journal.
+        address: ``<database>@<host>:<port>`` of the managed database. Further connections keep this value, so that
+            their warnings name the database that the task is working on.
+    """
+
+    connection: Connection
+    login: Mapping[str, Any] = field(repr=False)
+    settings: ConnectionSettings
+    journal: Journal
+    address: str
+    _server_address: Mapping[str, Any]
+
+    @classmethod
+    def open(cls, login: Mapping[str, Any], settings: ConnectionSettings, journal: Journal) -> Database:
+        """Connect to the database that the task's connection options name.
+
+        Raises:
+            Failure: The options are invalid, the connection failed, or the server is too old.
+        """
+        connection = connect(login, journal.redactor.mask_secrets)
+        return cls(connection, login, settings, journal, describe_server(connection), get_server_address(connection))
+
+    def __enter__(self) -> Database:
+        return self
+
+    def __exit__(self, *_exception: object) -> None:
+        self.connection.close()
+
+    def connect_to(self, name: str) -> Database:
+        """Connect to a database of the same server, even if the host name resolves to several servers.
+
+        Raises:
+            Failure: The connection failed.
+        """
+        return self._connect({**self._server_address, "dbname": name})
+
+    def connect_to_standby(self, address: str) -> Database:
+        """Connect to the same database on the standby at ``host`` or ``host:port``.
+
+        Raises:
+            Failure: The connection failed.
+        """
+        return self._connect(parse_address(address))
+
+    def reconnect(self) -> Database:
+        """Connect again with the task's options. After a failover, this can reach a different server.
+
+        Raises:
+            Failure: The connection failed.
+        """
+        return self._connect({})
+
+    def _connect(self, overrides: Mapping[str, Any]) -> Database:
+        connection = connect(self.login, self.journal.redactor.mask_secrets, overrides)
+        return replace(self, connection=connection)
+
+    def with_settings(self, **changes: Any) -> Database:
+        """Return a view of the same connection with some fields of ``ConnectionSettings`` replaced."""
+        return replace(self, settings=replace(self.settings, **changes))
+
+    @contextmanager
+    def transaction(self, *, read_only: bool) -> Iterator[bool]:
+        """Run the block in a transaction, which is rolled back unless the block commits it.
+
+        Yields:
+            Whether the transaction can write. On a standby it cannot, even if ``read_only`` is false.
+
+        Raises:
+            Failure: The server reported an error, the connection was lost, or a signal arrived.
+        """
+        with rolled_back_on_exit(self.connection):
+            yield begin(self.connection, self.settings, read_only=read_only)
+
+    @contextmanager
+    def read_only(self) -> Iterator[None]:
+        """Run the block in a new read-only transaction, after rolling back any transaction that is still open.
+
+        Raises:
+            Failure: The server reported an error, the connection was lost, or a signal arrived.
+        """
+        if self.connection.info.transaction_status != psycopg.pq.TransactionStatus.IDLE:
+            self.connection.execute("ROLLBACK")
+        with self.transaction(read_only=True):
+            yield
+
+    def warn(self, text: str) -> None:
+        """Add a warning to the task's result. It begins with the address, because Ansible hides repeated warnings."""
+        self.journal.warn(f"{self.address}: {text}")

@@ -1,0 +1,43 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The parts of a task's output that survive rollbacks, retries and failures."""
+
+from __future__ import annotations
+
+from ..common.problems import escape_invisible
+from ..common.redaction import Redactor
+from ..model.scripts import Script, UndoLog
+from .signals import Signals
+
+
+class Journal:
+    """Collects warnings and scripts for the whole task, across all of its connections.
+
+    Args:
+        redactor: Keeps the task's secrets out of its output.
+        undo_log: Makes sure that an undo script is on the controller's disk before its plan is committed.
+
+    Attributes:
+        redactor: As above.
+        undo_log: As above.
+        signals: Decides when a signal may interrupt the task.
+        warnings: The distinct warnings so far, with secrets masked.
+        scripts: The plan scripts and undo scripts for ``output_dir``, in the order in which they were composed.
+    """
+
+    def __init__(self, redactor: Redactor, undo_log: UndoLog) -> None:
+        self.redactor = redactor
+        self.undo_log = undo_log
+        self.signals = Signals()
+        self.warnings: list[str] = []
+        self.scripts: list[Script] = []
+
+    def warn(self, text: str) -> None:
+        """Add a warning to the result, unless it is already there."""
+        text = escape_invisible(self.redactor.mask_leaks(text))
+        if text not in self.warnings:
+            self.warnings.append(text)

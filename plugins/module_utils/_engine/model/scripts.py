@@ -1,0 +1,68 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The psql scripts that the controller writes to ``output_dir``."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass
+from typing import Protocol
+
+from ..common.failure import Failure
+
+
+@dataclass(frozen=True)
+class Script:
+    """A plan script or an undo script.
+
+    Attributes:
+        database: The name of the database that the plan is for.
+        suffix: The rest of the file name, after the database name.
+        text: The content of the file.
+        undo_checksum: For an undo script, a hash of its database and statements. None for a plan script.
+    """
+
+    database: str
+    suffix: str
+    text: str
+    undo_checksum: str | None = None
+
+
+class UndoLog(Protocol):
+    """Guarantees that no plan is committed before its undo script is on the controller's disk."""
+
+    def saving(self, script: Script) -> AbstractContextManager[None]:
+        """Return a context in which to run the plan. Once it has exited normally, the script is on disk.
+
+        Raises:
+            Failure: The script could not be saved, so the plan must not be committed.
+        """
+
+
+class SavedUndoScripts:
+    """The undo log of a module on a managed host, which cannot reach the controller's disk.
+
+    Args:
+        checksums: The ``undo_checksum`` of each script that the controller saved before it started the module.
+
+    Attributes:
+        missing: The scripts whose plans were refused. The controller saves them and starts the module again.
+    """
+
+    def __init__(self, checksums: Collection[str] = ()) -> None:
+        self._checksums = frozenset(checksums)
+        self.missing: list[Script] = []
+
+    @contextmanager
+    def saving(self, script: Script) -> Iterator[None]:
+        """Refuse to run a plan whose undo script the controller does not have."""
+        if script.undo_checksum not in self._checksums:
+            self.missing.append(script)
+            message = f'database "{script.database}" changed after its undo script was saved'
+            raise Failure("concurrent_update", message, hint="Run the task again.")
+        yield

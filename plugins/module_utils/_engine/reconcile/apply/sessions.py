@@ -1,0 +1,106 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Terminate the sessions that a plan names, and those that it may terminate for blocking it."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack
+
+from ...common.driver import Connection
+from ...common.failure import Failure
+from ...db.blockers import watch_blockers
+from ...db.database import Database
+from ...db.sessions import Session, read_sessions, terminate_sessions
+from ...model.changes import Change
+from ...model.snapshot import Server
+from ...model.terminations import Termination, find_terminable_blockers
+
+#: Seconds to wait for terminated sessions to exit.
+EXIT_TIMEOUT = 5
+
+#: Seconds between two checks of pg_stat_activity.
+_POLL_INTERVAL = 0.05
+
+
+def watch_plan(db: Database, server: Server, changes: Sequence[Change]) -> AbstractContextManager[None]:
+    """Return the context in which the statements for ``changes`` run. See ``watch_blockers``."""
+    reasons = find_terminable_blockers(changes)
+    return watch_blockers(db, server.process, lambda blocker: reasons.get(blocker.role_oid))
+
+
+def signal_sessions(db: Database, terminations: Mapping[int, Termination]) -> list[Session]:
+    """Signal the planned sessions from within an open transaction, and return them."""
+    return terminate_sessions(db, _find_sessions(db.connection, terminations))
+
+
+def terminate_after_commit(
+    db: Database, terminations: Mapping[int, Termination], signaled: Sequence[Session]
+) -> list[Session]:
+    """Terminate the planned sessions, and wait briefly for them to exit.
+
+    Errors become warnings, because the plan is committed.
+
+    Args:
+        db: The managed database, whose connection may have been lost during the commit.
+        terminations: The planned terminations, by role OID.
+        signaled: Sessions that were signaled before the commit, and are waited for too.
+
+    Returns:
+        The sessions that the admin login was not allowed to terminate.
+    """
+    if not terminations:
+        return []
+    try:
+        with ExitStack() as stack:
+            if db.connection.closed:
+                db = stack.enter_context(db.reconnect())
+            # A login that was accepted just before the commit needs a moment to appear in pg_stat_activity.
+            time.sleep(_POLL_INTERVAL)
+            with db.read_only():
+                return _terminate_and_wait(db, terminations, signaled)
+    except Failure as failure:
+        names = ", ".join(sorted(termination.role.name for termination in terminations.values()))
+        reason = "the connection was lost" if failure.code == "connection_failed" else failure.message
+        db.warn(f"could not terminate the sessions of {names}: {reason}")
+        return []
+
+
+def _terminate_and_wait(
+    db: Database, terminations: Mapping[int, Termination], signaled: Sequence[Session]
+) -> list[Session]:
+    planned = _find_sessions(db.connection, terminations)
+    signaled = [*signaled, *terminate_sessions(db, planned)]
+    for session in _wait_for_exit(db.connection, signaled):
+        db.warn(f"{session.description} did not exit within {EXIT_TIMEOUT} seconds")
+
+    refused = {session.process for session in planned} - {session.process for session in signaled}
+    return [session for session in _find_sessions(db.connection, terminations) if session.process in refused]
+
+
+def _find_sessions(connection: Connection, terminations: Mapping[int, Termination]) -> dict[Session, str]:
+    """Return the current sessions that the terminations cover, each with the reason."""
+    if not terminations:
+        return {}
+    reasons = {}
+    for session in read_sessions(connection, list(terminations)):
+        termination = terminations[session.role_oid]
+        if session.in_transaction or not termination.only_in_transaction:
+            reasons[session] = termination.reason
+    return reasons
+
+
+def _wait_for_exit(connection: Connection, sessions: list[Session]) -> list[Session]:
+    """Return the sessions that still exist after ``EXIT_TIMEOUT``."""
+    deadline = time.monotonic() + EXIT_TIMEOUT
+    role_oids = [session.role_oid for session in sessions]
+    while sessions and time.monotonic() < deadline:
+        time.sleep(_POLL_INTERVAL)
+        running = {session.process for session in read_sessions(connection, role_oids)}
+        sessions = [session for session in sessions if session.process in running]
+    return sessions

@@ -1,0 +1,86 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Run a plan's statements: first in other databases, then in the open transaction."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import replace
+
+from ...catalog.objects import read_event_triggers
+from ...common.failure import Failure
+from ...db.database import Database
+from ...db.send import run_plan
+from ...planner.checks.acl_size import explain_acl_overflow
+from ...planner.sql.locks import count_locks, explain_lock_exhaustion
+from ...result.outcome import Outcome
+from ..other_databases import clean_up_database
+from ..progress import Progress
+from ..proposal import Proposal
+from .passwords import compose_password_statements
+from .reassigned_code import verify_reassigned_code
+from .sessions import watch_plan
+
+
+def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Progress) -> Outcome:
+    """Run the plan's statements, and return the outcome with any new warnings.
+
+    The statements for other databases are committed there, and recorded in ``progress``. The transaction in the
+    managed database stays open.
+
+    Raises:
+        Failure: The server rejected a statement or answered it with a warning, or another session interfered.
+    """
+    sql_by_database: dict[str | None, list[str]] = {}
+    for statement in outcome.statements:
+        sql_by_database.setdefault(statement.database, []).append(statement.text)
+    if None not in sql_by_database:
+        return outcome
+
+    snapshot = outcome.snapshot
+    changes = proposal.plan.changes
+    locks = count_locks(outcome.statements, changes, snapshot)
+    lock_table = snapshot.server.lock_table
+    progress.start("apply")
+    password_statements = compose_password_statements(db.connection, proposal.plan, outcome.desired, snapshot)
+
+    warnings = list(outcome.warnings)
+    for database, sql in sql_by_database.items():
+        if database is not None:
+            progress.start("other_databases")
+            with explain_lock_exhaustion(locks, database, lock_table):
+                warnings += clean_up_database(db, database, sql, proposal, progress)
+            db.journal.signals.resume()
+
+    progress.start("apply")
+    with ExitStack() as stack:
+        # Each of these adds its diagnosis to a failed statement's error.
+        stack.enter_context(_naming_event_triggers(db))
+        stack.enter_context(explain_lock_exhaustion(locks, None, lock_table))
+        stack.enter_context(explain_acl_overflow(changes, snapshot))
+        stack.enter_context(watch_plan(db, snapshot.server, changes))
+        run_plan(db.connection, sql_by_database[None], password_statements)
+    verify_reassigned_code(db.connection, changes, snapshot)
+    return replace(outcome, warnings=tuple(warnings))
+
+
+@contextmanager
+def _naming_event_triggers(db: Database) -> Iterator[None]:
+    """Add a hint to a statement's error if an event trigger fires for it, because the trigger may be the cause."""
+    try:
+        yield
+    except Failure as failure:
+        triggers: list[str] = []
+        unexplained = failure.code in ("insufficient_privilege", "server_error") and failure.hint is None
+        if unexplained and failure.statement and not db.connection.closed:
+            with suppress(Failure), db.read_only():
+                triggers = read_event_triggers(db.connection, [failure.statement])
+        if not triggers:
+            raise
+        hint = f"The error may come from event trigger {', '.join(triggers)}, which fires for this statement."
+        raise failure.with_hint(hint) from None

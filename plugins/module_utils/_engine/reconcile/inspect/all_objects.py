@@ -1,0 +1,102 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Read the objects that a run does not manage, which only questions about effective access need."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+
+from ...catalog.code_use import read_code_use
+from ...catalog.objects import count_columns, read_all_schemaless_objects, read_objects
+from ...catalog.uninspected import read_uninspected
+from ...common.driver import Connection
+from ...common.grouping import select
+from ...common.privileges import is_system_schema
+from ...model.changes import AddMember, Change, Grant, RemoveMember
+from ...model.memberships import Memberships
+from ...model.snapshot import ObjectGroup, Snapshot
+from ...planner.diff.scope import Scope
+
+
+def add_unmanaged_objects(
+    connection: Connection, snapshot: Snapshot, scope: Scope, changes: Sequence[Change], *, views_optional: bool = False
+) -> Snapshot:
+    """Return the snapshot with all user objects except large objects, and with the dependencies of views.
+
+    This takes three round trips, or four if any column has privileges.
+
+    Args:
+        connection: A connection in the transaction in which the snapshot was read.
+        snapshot: The snapshot of the managed objects.
+        scope: The schemas whose objects the snapshot already has.
+        changes: The plan's changes.
+        views_optional: Whether to omit the dependencies of views if a view is locked, instead of failing.
+    """
+    other_schemas = []
+    for schema in snapshot.schemas.values():
+        if schema.name not in scope.inspected and not is_system_schema(schema.name):
+            other_schemas.append(schema.oid)
+    other_groups, _default_acls, _triggers = read_objects(connection, other_schemas)
+    groups = (*snapshot.groups, *other_groups)
+    named = (*snapshot.named, *_read_other_schemaless_objects(connection, snapshot))
+    snapshot = replace(snapshot, groups=groups, named=named)
+    snapshot = _add_objects_of_changed_groups(connection, snapshot, scope, changes)
+
+    code_use = read_code_use(connection, optional=views_optional)
+    column_counts: Mapping[int, int] = {}
+    tables = _find_tables_with_column_privileges(groups, changes)
+    if tables:
+        column_counts = count_columns(connection, tables)
+    return replace(snapshot, code_use=code_use, column_counts=column_counts)
+
+
+def _read_other_schemaless_objects(connection: Connection, snapshot: Snapshot) -> list[ObjectGroup]:
+    known: set[tuple[str, str]] = set()
+    for group in snapshot.named:
+        known.update((group.kind, item.name) for item in group.members.objects())
+    others = []
+    for group in read_all_schemaless_objects(connection):
+        first = group.members.objects()[0]
+        if (group.kind, first.name) not in known:
+            others.append(group)
+    return others
+
+
+def _find_tables_with_column_privileges(groups: Iterable[ObjectGroup], changes: Sequence[Change]) -> set[int]:
+    tables: set[int] = set()
+    for group in groups:
+        if group.column:
+            tables.update(item.oid for item in group.members.objects())
+    for grant in select(changes, Grant):
+        if grant.target.columns:
+            tables.update(item.oid for item in grant.target.objects)
+    return tables
+
+
+def _add_objects_of_changed_groups(
+    connection: Connection, snapshot: Snapshot, scope: Scope, changes: Sequence[Change]
+) -> Snapshot:
+    """Add the system objects and large objects that are granted to groups whose members change."""
+    changed = {change.group.oid for change in changes if isinstance(change, (AddMember, RemoveMember))}
+    if not changed:
+        return snapshot
+    memberships = Memberships(snapshot)
+    grantees: set[int] = set()
+    for oid in changed & snapshot.roles.keys():
+        grantees.update(memberships.find_groups(oid))
+    known_schemas = {schema.name for schema in snapshot.schemas.values() if not is_system_schema(schema.name)}
+    known_schemas.update(scope.inspected)
+
+    groups = list(snapshot.groups)
+    named = list(snapshot.named)
+    for group in read_uninspected(connection, snapshot, grantees, known_schemas).groups:
+        if group.schema is None:
+            named.append(group)
+        else:
+            groups.append(group)
+    return replace(snapshot, groups=tuple(groups), named=tuple(named))

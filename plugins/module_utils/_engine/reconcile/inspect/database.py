@@ -1,0 +1,94 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The pipeline's first step: read the catalogs and the state store, and resolve the goal against them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from ...catalog.uninspected import read_uninspected
+from ...common.failure import as_failure
+from ...common.problems import INSUFFICIENT_PRIVILEGE
+from ...db.database import Database
+from ...expiry.due import assume_closed
+from ...expiry.renames import follow_renames
+from ...model.changes import Change
+from ...model.options import Options, Planning, Selection
+from ...model.records import Records
+from ...model.snapshot import Snapshot
+from ...planner.checks.drop_blockers import assume_expired
+from ...planner.diff.roles.attributes import find_declared_roles
+from ...planner.diff.roles.retirements import candidates, leave_out_other_databases
+from ...planner.projection.state import assume_privilege_changes, assume_role_changes
+from ...result.server import list_names
+from ...store.store import Store
+from ..goals import Goal
+from ..other_databases import read_other_databases
+from ..progress import Progress
+from .objects import Inspection, inspect_objects, read_roles
+
+
+def inspect_database(
+    db: Database, store: Store, goal: Goal, assumed: Sequence[Change], options: Options, progress: Progress
+) -> Inspection:
+    """Read everything that the planner needs, within the open transaction.
+
+    Args:
+        db: The managed database.
+        store: The state store.
+        goal: What the transaction is to achieve.
+        assumed: Uncommitted changes to simulate, so that check mode plans from the same state as an apply.
+        options: The transaction's options.
+        progress: Receives the timings.
+
+    Raises:
+        Failure: The cluster is the wrong one, the goal is invalid for it, or the goal needs an unusable store.
+    """
+    progress.start("inspect")
+    connection = db.connection
+    snapshot = assume_role_changes(read_roles(connection, goal.policy, options), assumed)
+    # A record is committed before its grant. Reading the store second means that no grant is seen without its record.
+    records = _read_records(db, store, goal, snapshot, options.planning)
+    snapshot = snapshot.with_fingerprints(records.fingerprints)
+
+    desired = goal.resolve(db, snapshot, records)
+    inspection = inspect_objects(connection, desired, snapshot, options)
+    snapshot = inspection.snapshot
+    if not options.planning.enforces_expiry:
+        # The plan reports the privileges that declared roles hold outside the managed schemas.
+        declared_roles = find_declared_roles(desired, snapshot)
+        uninspected = read_uninspected(connection, snapshot, declared_roles, inspection.scope.inspected)
+        snapshot = replace(snapshot, uninspected=uninspected)
+    snapshot = assume_privilege_changes(snapshot, assumed)
+    snapshot = assume_expired(snapshot, assumed)
+
+    if options.planning.selection is Selection.DATABASE_ONLY:
+        # The plan of the task's first database cleans up after retired roles everywhere.
+        snapshot = leave_out_other_databases(snapshot)
+    elif candidates(desired, snapshot):
+        progress.start("other_databases")
+        snapshot = read_other_databases(db, desired, snapshot)
+
+    db.journal.redactor.allow(lambda: list_names(snapshot))
+    return replace(inspection, snapshot=snapshot, records=records, assumed=assumed)
+
+
+def _read_records(db: Database, store: Store, goal: Goal, snapshot: Snapshot, planning: Planning) -> Records:
+    needed = goal.needs_store(planning)
+    records = Records(store.probe())
+    if records.status.exists or needed:
+        records = follow_renames(db.connection, store.read(snapshot))
+    records = assume_closed(records, planning.assumed.state_changes)
+
+    problem = records.status.read_problem
+    if problem is None or not needed:
+        return records
+    # Missing privileges are reported with the plan, which a reviewer may still want to see.
+    if problem.code == INSUFFICIENT_PRIVILEGE and not planning.records_usage:
+        return records
+    raise as_failure([problem])

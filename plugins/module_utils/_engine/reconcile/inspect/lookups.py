@@ -1,0 +1,123 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Have the server resolve the routines, columns and serial sequences that grant entries refer to."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Set
+from dataclasses import replace
+
+from ...catalog.objects import read_relations_by_column, read_routine_types, read_serial_sequences
+from ...common.driver import Connection, psycopg
+from ...common.failure import as_failure
+from ...common.privileges import ALL
+from ...common.problems import Problem
+from ...common.signatures import list_argument_types, split_signature
+from ...model.policy import GrantEntry, Policy
+from ...model.snapshot import Snapshot
+from ...planner.diff.privileges.bound_entries import Lookups, qualify_type
+
+
+def look_up_names(connection: Connection, policy: Policy, snapshot: Snapshot) -> Lookups:
+    """Resolve the names in a policy's grant entries, in up to three round trips.
+
+    Raises:
+        Failure: The server cannot parse an argument type of a routine.
+    """
+    lookups = _look_up_routines(connection, policy, snapshot)
+    columns = _look_up_columns(connection, policy, snapshot)
+    serials = _look_up_serial_sequences(connection, policy, snapshot)
+    return replace(lookups, columns=columns, serials=serials)
+
+
+def _look_up_columns(connection: Connection, policy: Policy, snapshot: Snapshot) -> Mapping[str, frozenset[int]]:
+    """Return the OIDs of the relations that have each column."""
+    columns: set[str] = set()
+    schemas = set()
+    for entry in policy.grants:
+        if entry.columns:
+            columns.update(entry.columns)
+            schemas.add(entry.schema)
+    if not columns:
+        return {}
+    return read_relations_by_column(connection, _find_schema_oids(snapshot, schemas), sorted(columns))
+
+
+def _look_up_serial_sequences(
+    connection: Connection, policy: Policy, snapshot: Snapshot
+) -> Mapping[int, tuple[int, ...]]:
+    """Return the sequences in the column defaults of the tables on which INSERT may be granted."""
+    schemas = set()
+    for entry in policy.grants:
+        grants_insert = entry.present and "table" in entry.kinds and entry.privileges & {"INSERT", ALL}
+        if grants_insert and not entry.without_implied:
+            schemas.add(entry.schema)
+    if not schemas:
+        return {}
+    return read_serial_sequences(connection, _find_schema_oids(snapshot, schemas))
+
+
+def _find_schema_oids(snapshot: Snapshot, names: Set[str | None]) -> list[int]:
+    return sorted(schema.oid for schema in snapshot.schemas.values() if schema.name in names)
+
+
+def _look_up_routines(connection: Connection, policy: Policy, snapshot: Snapshot) -> Lookups:
+    """Resolve the routines that entries name with their argument types."""
+    names: set[str] = set()
+    schemas: set[str | None] = set()
+    signatures = []
+    # Each type name, with the schema to try if it is unqualified: a type may be in the routine's own schema.
+    types: dict[str, str | None] = {}
+    for entry in policy.grants:
+        signature = str(entry.name)
+        if entry.kind != "function" or not entry.schema or not signature.endswith(")"):
+            continue
+        signatures.append(signature)
+        schemas.add(entry.schema)
+        names.update(name for name, _arguments in split_signature(signature))
+        for type_name in list_argument_types([signature]):
+            types.setdefault(qualify_type(type_name, entry.schema) or type_name, entry.schema)
+    if not signatures:
+        return Lookups()
+    types.update(dict.fromkeys(list_argument_types(signatures)))
+
+    try:
+        routines, type_oids = read_routine_types(connection, _find_schema_oids(snapshot, schemas), sorted(names), types)
+    except psycopg.Error as error:
+        if error.sqlstate is None or connection.closed:
+            raise
+        raise as_failure(_find_invalid_types(connection, policy, error)) from None
+    argument_types = {oid: arguments for oid, _schema, _name, arguments in routines}
+    return Lookups(argument_types, type_oids)
+
+
+def _find_invalid_types(connection: Connection, policy: Policy, error: psycopg.Error) -> list[Problem]:
+    """Find the entries that caused an error in the combined query, by trying each argument type separately."""
+    problems = []
+    for entry in policy.grants:
+        if entry.kind == "function":
+            problem = _check_argument_types(connection, entry)
+            if problem is not None:
+                problems.append(problem)
+    return problems or [Problem(message=str(error.diag.message_primary), code="object_missing")]
+
+
+def _check_argument_types(connection: Connection, entry: GrantEntry) -> Problem | None:
+    routine = f"{entry.schema}.{entry.name}"
+    for type_name in list_argument_types([str(entry.name)]):
+        try:
+            read_routine_types(connection, [], [], {type_name: None})
+        except psycopg.Error as error:
+            return Problem(
+                path=f"{entry.source}.object.name",
+                role=entry.role,
+                object=routine,
+                message=f"invalid argument type {type_name} in {routine}: {error.diag.message_primary}",
+                hint="Write types as in SQL, with double quotes around mixed case and special characters.",
+                code="object_missing",
+            )
+    return None

@@ -1,0 +1,149 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Read the roles and objects that a desired state is compared with."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from ...catalog.cluster import read_cluster, read_settings
+from ...catalog.dependencies import read_role_dependencies
+from ...catalog.objects import read_objects, read_schemaless_objects
+from ...common.driver import Connection
+from ...common.failure import Failure
+from ...common.privileges import KINDS, NAMED_KINDS
+from ...common.problems import Problem
+from ...model.changes import Change
+from ...model.desired_state import DesiredState
+from ...model.options import Options
+from ...model.policy import Policy
+from ...model.records import Records
+from ...model.snapshot import Setting, Snapshot
+from ...planner.diff.privileges.bound_entries import Lookups
+from ...planner.diff.roles.retirements import candidates
+from ...planner.diff.roles.settings import list_needed_settings
+from ...planner.diff.scope import Scope, fill_schema_patterns, scope_of
+from .lookups import look_up_names
+
+
+@dataclass(frozen=True)
+class Inspection:
+    """Everything that the planner needs to know.
+
+    Attributes:
+        snapshot: The cluster's roles, and the objects that the desired state concerns.
+        desired: The policy, resolved for this database.
+        scope: The schemas and objects that the desired state manages.
+        lookups: How the server resolves the routines, columns and sequences in the grant entries.
+        records: The state store's records.
+        assumed: The uncommitted changes that ``snapshot`` simulates.
+    """
+
+    snapshot: Snapshot
+    desired: DesiredState
+    scope: Scope
+    lookups: Lookups
+    records: Records = field(default_factory=Records)
+    assumed: Sequence[Change] = ()
+
+
+def inspect_policy(connection: Connection, policy: Policy, options: Options) -> Inspection:
+    """Inspect the database for a policy that involves neither expiries nor directory users.
+
+    Raises:
+        Failure: As ``read_roles`` and ``inspect_objects`` do.
+    """
+    snapshot = read_roles(connection, policy, options)
+    return inspect_objects(connection, fill_schema_patterns(policy, snapshot), snapshot, options)
+
+
+def read_roles(connection: Connection, policy: Policy, options: Options) -> Snapshot:
+    """Return a snapshot with roles and schemas, and with the databases and password verifiers that a policy needs.
+
+    Raises:
+        Failure: The cluster does not have the expected system identifier.
+    """
+    verifier_roles = []
+    if options.planning.passwords.update == "on_drift":
+        verifier_roles = sorted(policy.roles)
+    snapshot = read_cluster(connection, _list_databases(policy), verifier_roles)
+    check_cluster(snapshot.server.system_identifier, options.guards.expected_system_identifier)
+    return snapshot
+
+
+def check_cluster(identifier: str, expected: str | None) -> None:
+    """Raise Failure unless the cluster has the expected system identifier. An empty identifier is an unreadable one."""
+    if expected is None or expected == identifier:
+        return
+    if identifier:
+        message = f"the cluster has system identifier {identifier}, not {expected}"
+    else:
+        message = f"could not read the cluster's system identifier to compare it with {expected}"
+    raise Failure("wrong_cluster", message, problems=[Problem(path="expected_system_identifier", message=message)])
+
+
+def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Snapshot, options: Options) -> Inspection:
+    """Add the objects that a desired state concerns to a snapshot from ``read_roles``.
+
+    This takes one round trip, plus one each for objects outside schemas, routines, columns, serial sequences, role
+    settings and retirements, if the desired state has any.
+
+    Raises:
+        Failure: The server cannot parse an argument type of a routine.
+    """
+    wanted_databases = _list_databases(desired)
+    known_databases = {database.name for database in snapshot.databases.values()}
+    if not wanted_databases <= known_databases:
+        snapshot = replace(snapshot, databases=read_cluster(connection, wanted_databases).databases)
+
+    scope = scope_of(desired, snapshot.server.database)
+    schema_oids = [schema.oid for schema in snapshot.schemas.values() if schema.name in scope.inspected]
+    groups, default_acls, triggers = read_objects(connection, schema_oids)
+    named, untrusted = read_schemaless_objects(connection, _list_schemaless_names(desired, snapshot.server.version))
+    settings: Mapping[str, Setting] = {}
+    setting_names = list_needed_settings(desired, snapshot)
+    if setting_names:
+        settings = read_settings(connection, setting_names)
+    snapshot = replace(
+        snapshot, groups=groups, named=named, default_acls=default_acls, triggers=triggers, settings=settings
+    )
+    if options.planning.policy.mode == "authoritative":
+        snapshot = _add_role_dependencies(connection, desired, snapshot)
+
+    lookups = replace(look_up_names(connection, desired, snapshot), untrusted=untrusted)
+    return Inspection(snapshot, desired, scope, lookups)
+
+
+def _list_databases(policy: Policy) -> set[str]:
+    names = {database.name for database in policy.databases}
+    for entry in policy.grants:
+        if entry.kind == "database" and entry.name is not None:
+            names.add(entry.name)
+    return names
+
+
+def _list_schemaless_names(policy: Policy, version: int) -> Mapping[str, Sequence[str]]:
+    """Return the names of the objects outside schemas that grant entries refer to, by object type."""
+    names: dict[str, set[str]] = {}
+    for entry in policy.grants:
+        if entry.kind in NAMED_KINDS and entry.name is not None and KINDS[entry.kind].since <= version:
+            names.setdefault(entry.kind, set()).add(entry.name)
+    return {kind: sorted(of_kind) for kind, of_kind in names.items()}
+
+
+def _add_role_dependencies(connection: Connection, desired: DesiredState, snapshot: Snapshot) -> Snapshot:
+    """Add the objects and privileges that would prevent dropping the retired roles."""
+    retired = candidates(desired, snapshot)
+    if not retired:
+        return snapshot
+    losing_objects = []
+    for retirement in desired.retirements.values():
+        oid = snapshot.role_oid(retirement.name)
+        if retirement.destroys and oid is not None:
+            losing_objects.append(oid)
+    return replace(snapshot, role_dependencies=read_role_dependencies(connection, retired, losing_objects))

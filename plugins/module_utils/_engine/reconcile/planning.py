@@ -1,0 +1,172 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Turn an inspection into changes, and the changes into statements."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from ..catalog.superuser_code import read_risky_users
+from ..common.problems import join_names
+from ..common.versions import SUPPORTED_SERVERS
+from ..db.database import Database
+from ..model.changes import Plan
+from ..model.options import Mode, Options, Selection
+from ..model.snapshot import Snapshot
+from ..model.statement import Statement
+from ..planner.checks.permissions.expiries import check_expiry_permissions
+from ..planner.checks.store import check_store_use
+from ..planner.decision import Decision
+from ..planner.diff.roles.passwords import plan_fingerprints
+from ..planner.diff.superuser_code import find_superuser_code, granted_relations, superuser_code_warnings
+from ..planner.diff.temporary_access import list_lasting
+from ..planner.plan import make_plan
+from ..planner.sql.digest import compute_digest
+from ..planner.sql.order import compose_statements
+from ..planner.sql.privileges import count_inventory
+from ..result.outcome import Outcome
+from ..store.store import Store
+from ..usage.lookup import look_up_usage, plan_snapshot
+from ..usage.model import UsageEvidence
+from ..usage.report import UsageReport
+from .goals import Goal
+from .inspect.objects import Inspection
+from .progress import Progress
+from .proposal import Proposal, select_changes
+from .validate.assessment import Assessment
+
+
+def plan_changes(
+    db: Database, store: Store, goal: Goal, inspection: Inspection, options: Options, progress: Progress
+) -> Proposal:
+    """Plan the changes to the database and to the state store.
+
+    Raises:
+        Failure: The usage evidence could not be read, or a requested usage snapshot is impossible.
+    """
+    progress.start("plan")
+    snapshot = inspection.snapshot
+    planning = options.planning
+    decision = make_plan(
+        inspection.desired, snapshot, inspection.scope, inspection.lookups, planning.policy, planning.passwords
+    )
+    decision = replace(decision, plan=goal.plan_state(decision, inspection, planning))
+
+    usage = None
+    if decision.plan.suppressed or options.report or planning.records_usage:
+        progress.start("usage")
+        usage = look_up_usage(db, store, inspection.records.status, snapshot)
+        progress.start("plan")
+
+    decision = replace(decision, plan=_complete_state_changes(decision.plan, inspection, usage, options))
+    decision = check_expiry_permissions(decision)
+    decision = check_store_use(
+        decision,
+        inspection.records.status,
+        needed=goal.needs_store(planning),
+        mode=planning.policy.mode,
+        keyed=planning.passwords.keyed,
+        fails_on_problems=options.mode is Mode.APPLY,
+        assumed=planning.assumed.state_changes,
+    )
+
+    warnings = _warn_about_superuser_code(db, inspection, decision)
+    warnings += _warn_about_server(snapshot)
+    own_changes = select_changes(decision.plan.changes, planning.selection)
+    return Proposal(inspection, decision, replace(decision.plan, changes=own_changes), usage, tuple(warnings))
+
+
+def _complete_state_changes(plan: Plan, inspection: Inspection, usage: UsageEvidence | None, options: Options) -> Plan:
+    """Add the fingerprints and the usage snapshot, and omit the state changes that another database's plan makes."""
+    planning = options.planning
+    state_changes = list(plan.state_changes)
+    state_changes += plan_fingerprints(plan.changes, inspection.records, planning.passwords)
+    if usage is not None and planning.records_usage:
+        state_changes.append(plan_snapshot(usage, inspection.snapshot))
+    if planning.selection is Selection.DATABASE_ONLY:
+        state_changes = [change for change in state_changes if not change.cluster_wide]
+    return replace(plan, state_changes=tuple(state_changes))
+
+
+def _warn_about_superuser_code(db: Database, inspection: Inspection, decision: Decision) -> list[str]:
+    changes = decision.plan.changes
+    superuser_code = find_superuser_code(inspection.desired, decision.after, inspection.scope, changes)
+    if superuser_code:
+        superuser_code = read_risky_users(db.connection, superuser_code, granted_relations(changes))
+    return list(superuser_code_warnings(superuser_code, decision.after))
+
+
+def _warn_about_server(snapshot: Snapshot) -> list[str]:
+    server = snapshot.server
+    warnings = []
+    sessions = [str(session) for session in snapshot.stray_sessions]
+    if len(sessions) == 1:
+        warnings.append(f"1 session belongs to a role that no longer exists: {join_names(sessions)}")
+    elif sessions:
+        warnings.append(f"{len(sessions)} sessions belong to roles that no longer exist: {join_names(sessions)}")
+    if not server.system_identifier:
+        warnings.append("system_identifier is empty, because the login lacks EXECUTE on pg_control_system()")
+    newest = SUPPORTED_SERVERS[-1]
+    if server.version > newest:
+        warnings.append(f"PostgreSQL {server.version} is newer than {newest}, the newest tested version")
+    return warnings
+
+
+def compose_outcome(
+    db: Database, proposal: Proposal, assessment: Assessment, options: Options, progress: Progress
+) -> Outcome:
+    """Compose the plan's statements and digest, and return an outcome that has not been validated yet."""
+    inspection = proposal.inspection
+    snapshot = inspection.snapshot
+    statements = _compose_statements(proposal, db.settings.session_role)
+
+    # The commits of earlier attempts in other databases belong to the plan too.
+    plan = replace(proposal.plan, changes=(*progress.changes, *proposal.plan.changes))
+    sql = progress.sql + [statement.text for statement in statements]
+    progress.planned_sql = sql
+    impact = assessment.impact
+    digest = compute_digest(
+        snapshot.server, options.planning.policy, sql, statements, impact.digest, plan.state_changes
+    )
+
+    usage = None
+    if proposal.usage is not None:
+        usage = UsageReport(proposal.usage, snapshot)
+    return Outcome(
+        snapshot=snapshot,
+        plan=plan,
+        sql=tuple(sql),
+        statements=tuple(statements),
+        digest=digest,
+        impact=impact,
+        desired=inspection.desired,
+        after=proposal.decision.after,
+        records=inspection.records,
+        temporary_access=list_lasting(inspection.desired, proposal.decision.plan),
+        usage=usage,
+        explanations=assessment.explanations,
+        overview=assessment.overview,
+        unrevoked=proposal.decision.unrevoked,
+        warnings=(*progress.warnings, *plan.warnings, *proposal.warnings, *assessment.warnings),
+    )
+
+
+def _compose_statements(proposal: Proposal, session_role: str | None) -> Sequence[Statement]:
+    changes = proposal.plan.changes
+    if not changes:
+        return []
+    snapshot = proposal.inspection.snapshot
+    try:
+        return compose_statements(
+            changes, count_inventory(snapshot), snapshot.server.version, session_role=session_role
+        )
+    except UnicodeEncodeError:
+        # The planner reports names that are not valid UTF-8, and that report is more useful than this error.
+        if not proposal.decision.problems:
+            raise
+        return []

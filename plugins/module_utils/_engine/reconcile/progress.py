@@ -1,0 +1,69 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Track what a transaction and its retries have done so far."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from ..common.failure import Failure
+from ..model.changes import Change
+from ..planner.diff.warnings import swept_away
+
+
+@dataclass
+class Progress:
+    """The time spent so far, and the commits in other databases, which a retry does not undo.
+
+    Attributes:
+        timings: The seconds spent in each finished phase.
+        databases: The other databases in which REASSIGN OWNED and DROP OWNED are committed.
+        changes: The changes committed there.
+        sql: The statements committed there.
+        warnings: The warnings about those commits.
+        planned_sql: The statements of the latest plan, preceded by ``sql``.
+    """
+
+    timings: dict[str, float] = field(default_factory=dict)
+    databases: list[str] = field(default_factory=list)
+    changes: list[Change] = field(default_factory=list)
+    sql: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+    planned_sql: list[str] = field(default_factory=list)
+    _phase: str | None = None
+    _phase_start: float = 0
+
+    def start(self, phase: str) -> None:
+        """Finish the current phase and start another."""
+        self.finish()
+        self._phase = phase
+        self._phase_start = time.monotonic()
+
+    def finish(self) -> None:
+        """Add the current phase's duration to ``timings``."""
+        if self._phase is None:
+            return
+        elapsed = time.monotonic() - self._phase_start
+        self.timings[self._phase] = round(self.timings.get(self._phase, 0) + elapsed, 4)
+        self._phase = None
+
+    def add_commit(self, database: str, changes: Sequence[Change], sql: Sequence[str], warnings: Sequence[str]) -> None:
+        """Record a commit in another database."""
+        if database not in self.databases:
+            self.databases.append(database)
+        self.changes += changes
+        self.sql += sql
+        self.warnings += swept_away(changes)
+        self.warnings += warnings
+
+    def add_commits_to(self, failure: Failure) -> Failure:
+        """Return the failure as ``partially_applied`` if anything is committed, and unchanged otherwise."""
+        if not self.sql:
+            return failure
+        return failure.partially_applied(self.databases, self.sql, self.planned_sql)

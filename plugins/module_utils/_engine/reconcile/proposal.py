@@ -1,0 +1,56 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""A plan before it is validated, and the part of it that belongs to one database."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+
+from ..common.grouping import select
+from ..model.changes import Change, DropOwned, Plan, Revoke, RevokeDefault
+from ..model.options import Selection
+from ..planner.decision import Decision
+from ..usage.model import UsageEvidence
+from .inspect.objects import Inspection
+
+#: The manifest sections whose changes affect the whole cluster.
+_CLUSTER_WIDE_SECTIONS = ("roles", "memberships", "retirements")
+
+
+@dataclass(frozen=True)
+class Proposal:
+    """The result of planning.
+
+    Attributes:
+        inspection: What the plan is based on.
+        decision: The planner's result, with all changes.
+        plan: The plan of this transaction: the decision's plan, limited to ``Planning.selection``.
+        usage: The usage evidence, if a backlog, a report or a usage snapshot needs it.
+        warnings: Warnings about the server and about code that runs as a superuser.
+    """
+
+    inspection: Inspection
+    decision: Decision
+    plan: Plan
+    usage: UsageEvidence | None
+    warnings: tuple[str, ...]
+
+
+def select_changes(changes: Sequence[Change], selection: Selection) -> tuple[Change, ...]:
+    """Return the changes that belong to a selection, in their original order."""
+    if selection is Selection.ALL:
+        return tuple(changes)
+    retired = {change.role.oid for change in select(changes, DropOwned)}
+    return tuple(change for change in changes if not _is_cluster_wide(change, retired))
+
+
+def _is_cluster_wide(change: Change, retired: Collection[int]) -> bool:
+    if isinstance(change, (Revoke, RevokeDefault)):
+        # The first database's plan runs DROP OWNED for these roles in every database.
+        return change.grantee.oid in retired
+    return change.diff_section in _CLUSTER_WIDE_SECTIONS

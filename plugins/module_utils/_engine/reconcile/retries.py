@@ -1,0 +1,98 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Run the pipeline until it is not disturbed by other sessions, and turn rejected plans into failures."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ..common.failure import Failure, as_failure, internal_failure
+from ..db.blockers import name_read_blockers
+from ..db.database import Database
+from ..db.send import concurrent_update
+from ..db.signals import Interrupted
+from ..model.options import Mode, Options
+from ..result.outcome import Outcome
+from ..store.store import Store
+from .goals import Goal
+from .pipeline import reconcile
+from .progress import Progress
+from .validate.approval import check_approval
+
+MAX_ATTEMPTS = 3
+
+_RETRYABLE = ("concurrent_update", "not_converged")
+
+
+def reconcile_with_retries(db: Database, store: Store, goal: Goal, options: Options) -> Outcome:
+    """Reconcile one database, starting over if another session changes the same objects.
+
+    Returns:
+        The outcome of a plan that is committed or, in check mode, worth showing.
+
+    Raises:
+        Failure: The plan was rejected or failed. Nothing is committed, except as the failure itself reports.
+    """
+    progress = Progress()
+    try:
+        outcome = _retry(db, store, goal, options, progress)
+        _raise_if_rejected(outcome, options)
+    except Failure as failure:
+        raise progress.add_commits_to(failure) from None
+    except Interrupted as interrupted:
+        raise progress.add_commits_to(interrupted.failure) from None
+    except Exception as bug:
+        if not progress.sql:
+            raise
+        # Even a bug must not hide the commits in other databases.
+        raise progress.add_commits_to(internal_failure(bug, "")) from None
+    progress.finish()
+    return replace(outcome, timings=progress.timings)
+
+
+def preview_apply(db: Database, store: Store, goal: Goal, options: Options) -> Outcome:
+    """Plan in a read-only transaction, but reject the plan whenever an apply would.
+
+    Raises:
+        Failure: An apply would fail before its first statement.
+    """
+    options = replace(options, mode=Mode.CHECK, report=False, explain=None)
+    outcome = _retry(db, store, goal, options, Progress())
+    problems = outcome.findings.problems or tuple(check_approval(outcome, options))
+    findings = replace(outcome.findings, errors=problems)
+    _raise_if_rejected(replace(outcome, findings=findings), replace(options, mode=Mode.APPLY))
+    return outcome
+
+
+def _retry(db: Database, store: Store, goal: Goal, options: Options, progress: Progress) -> Outcome:
+    failures: list[Failure] = []
+    while len(failures) < MAX_ATTEMPTS:
+        try:
+            return reconcile(db, store, goal, options, progress)
+        except Failure as failure:
+            if db.connection.closed or failure.code not in _RETRYABLE:
+                raise name_read_blockers(failure, db) from None
+            failures.append(failure)
+    raise _attribute_failure(failures[-1], failures[-2])
+
+
+def _attribute_failure(last: Failure, previous: Failure) -> Failure:
+    """Blame other sessions for a plan that did not converge, unless it failed twice in exactly the same way."""
+    if last.code != "not_converged":
+        return last
+    if (previous.code, previous.plan, previous.problems) == (last.code, last.plan, last.problems):
+        return last
+    return concurrent_update(last.problems[0].message, problems=last.problems, plan=last.plan)
+
+
+def _raise_if_rejected(outcome: Outcome, options: Options) -> None:
+    findings = outcome.findings
+    if findings.errors:
+        raise as_failure(findings.errors, plan=list(outcome.sql) or None, database=outcome.server.database)
+    # Check mode only warns about guards, unless it would save a plan that can never be applied.
+    if findings.guards and (options.mode is Mode.APPLY or options.guards.requires_approval):
+        raise as_failure(findings.guards, plan=list(outcome.sql))

@@ -1,0 +1,78 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Collect the plan script and the undo script for ``output_dir``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+
+from ..db.database import Database
+from ..model.options import Mode, Options
+from ..model.scripts import Script
+from ..planner.undo.compose import compose_undo
+from ..result.outcome import Outcome
+from ..result.scripts import ScriptContext, make_plan_script, make_undo_script
+from ..result.state_changes import describe_state_changes
+from .progress import Progress
+from .proposal import Proposal
+
+
+def record_scripts(db: Database, proposal: Proposal, outcome: Outcome, options: Options, progress: Progress) -> None:
+    """Add the plan script to the journal, so that it is written even if the plan fails.
+
+    Check mode also records the undo script, unless the plan is too incomplete to have one.
+    """
+    if not options.report:
+        return
+    progress.start("scripts")
+    findings = outcome.findings
+    context = _make_context(db, outcome, options)
+    rejections = findings.errors or findings.guards
+    db.journal.scripts.append(make_plan_script(context, outcome.statements, rejections, outcome.plan.state_changes))
+
+    if options.mode is not Mode.APPLY and outcome.statements and not findings.errors:
+        db.journal.scripts.append(_compose_undo_script(db, proposal, outcome, options))
+
+
+@contextmanager
+def saving_undo_script(db: Database, proposal: Proposal, outcome: Outcome, options: Options) -> Iterator[None]:
+    """Run the block, which applies the plan, and make sure that the undo script is on disk afterward.
+
+    Raises:
+        Failure: The script is not on disk, so the plan must not be committed.
+    """
+    if not (options.report and options.mode is Mode.APPLY and outcome.statements):
+        yield
+        return
+    script = _compose_undo_script(db, proposal, outcome, options)
+    with db.journal.undo_log.saving(script):
+        yield
+    db.journal.scripts.append(script)
+
+
+def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, options: Options) -> Script:
+    decision = proposal.decision
+    session_role = db.settings.session_role
+    undo = compose_undo(proposal.plan, outcome.snapshot, decision.after, decision.authority, session_role=session_role)
+    limitations = list(undo.limitations)
+    for description in describe_state_changes(outcome.plan.state_changes):
+        limitations.append(f"this change to the state store remains: {description}")
+    undo = replace(undo, limitations=tuple(limitations))
+    return make_undo_script(_make_context(db, outcome, options), undo, db.journal.redactor.leaks)
+
+
+def _make_context(db: Database, outcome: Outcome, options: Options) -> ScriptContext:
+    return ScriptContext(
+        snapshot=outcome.snapshot,
+        digest=outcome.digest,
+        planning=options.planning,
+        settings=db.settings,
+        address=db.address,
+        sql_ascii=db.connection.info.parameter_status("server_encoding") == "SQL_ASCII",
+    )

@@ -1,0 +1,121 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Compare a plan with the approved one, and explain how a stale plan differs."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from ...common.problems import Problem, escape_invisible, join_names
+from ...model.options import Options, PolicyOptions
+from ...model.state_changes import CreateStore, StateChange
+from ...planner.sql.digest import compute_digest, list_state_to_approve, list_to_approve
+from ...result.outcome import Outcome
+from ...result.summary import collect_lines
+from ...summary.lines import Action
+from ...summary.output import make_item
+
+#: The error message only counts further differences. Check mode shows the whole new plan.
+_MAX_DIFFERENCES = 12
+
+_FINDINGS = (Action.GUARD.value, Action.FAILURE.value)
+
+
+def check_approval(outcome: Outcome, options: Options) -> list[Problem]:
+    """Return a problem if the task requires approval and this plan is not the approved one.
+
+    Only the ``digest`` of a saved plan decides. Its ``access_changes`` and ``sql``, if present, explain a mismatch.
+    The result of ``describe_for_approval`` also counts as a saved plan.
+    """
+    approved = options.guards.approved_plans
+    if approved is None:
+        return []
+    content = describe_for_approval(outcome, outcome.plan.state_changes)
+    if not (content["sql"] or content["state"] or outcome.impact.digest):
+        return []
+    if not approved:
+        message = f'there is no approved plan for database "{outcome.server.database}"'
+        return [_make_problem(message, "Run with --check, review the plan, and run again.")]
+    if _matches_any(outcome, approved, options.planning.policy):
+        return []
+    return [_describe_stale_plan(outcome, approved)]
+
+
+def describe_for_approval(outcome: Outcome, state_changes: Sequence[StateChange]) -> dict[str, list[str]]:
+    """Return the statements and state changes of a plan that need approval.
+
+    Once a task has changed the shared roles in its first database, the digests of the others no longer match. They
+    were checked beforehand, and their plans must then only have the same content.
+    """
+    return {"sql": list_to_approve(outcome.sql, outcome.statements), "state": list_state_to_approve(state_changes)}
+
+
+def _matches_any(outcome: Outcome, approved: Sequence[Mapping[str, Any]], policy: PolicyOptions) -> bool:
+    # The plans of several databases can each include creating the store, which only the first apply then does.
+    store = outcome.records.status
+    planned = outcome.plan.state_changes
+    with_creation = (CreateStore(store.database, store.publications), *planned)
+    for state_changes in (planned, with_creation):
+        digest = compute_digest(
+            outcome.server, policy, outcome.sql, outcome.statements, outcome.impact.digest, state_changes
+        )
+        content = describe_for_approval(outcome, state_changes)
+        for saved in approved:
+            if saved.get("digest") == digest or saved == content:
+                return True
+    return False
+
+
+def _describe_stale_plan(outcome: Outcome, approved: Sequence[Mapping[str, Any]]) -> Problem:
+    same_cluster = [plan for plan in approved if plan.get("system_identifier") == outcome.server.system_identifier]
+    saved = (same_cluster or approved)[0]
+    items = [make_item(line, applied=False) for line in collect_lines([outcome])]
+    added, removed = _compare(saved.get("access_changes"), items)
+    if not (added or removed):
+        added, removed = _compare(saved.get("sql"), outcome.sql)
+
+    differences = [f"added: {text}" for text in added] + [f"removed: {text}" for text in removed]
+    detail = "its options or the objects that its statements affect have changed"
+    if differences:
+        detail = join_names(differences, most=_MAX_DIFFERENCES, comma="; ")
+    hint = "Run with --check, and review the new plan."
+    if removed and not added:
+        hint += " If an earlier task made these changes to shared roles, use one task with the databases option."
+    return _make_problem(f'the approved plan for database "{outcome.server.database}" is stale: {detail}', hint)
+
+
+def _make_problem(message: str, hint: str) -> Problem:
+    return Problem(path="plan", message=message, hint=hint, code="not_approved")
+
+
+def _compare(saved: Any, current: Iterable[Any]) -> tuple[list[str], list[str]]:
+    """Return the statements or summary lines that only the current plan has, and those that only the saved one has."""
+    if not isinstance(saved, list):
+        return [], []
+    saved_texts = _index(saved)
+    current_texts = _index(current)
+    added = [escape_invisible(text) for key, text in current_texts.items() if key not in saved_texts]
+    removed = [escape_invisible(text) for key, text in saved_texts.items() if key not in current_texts]
+    return added, removed
+
+
+def _index(entries: Iterable[Any]) -> dict[str, str]:
+    """Return the text of each statement or item, by a key that does not depend on who is connected."""
+    texts = {}
+    for entry in entries:
+        if not isinstance(entry, Mapping):
+            texts[str(entry)] = str(entry)
+        elif entry.get("action") not in _FINDINGS:
+            data = {str(name): value for name, value in entry.items()}
+            # The details of other lines, such as a new expiry time, are only in their text.
+            if entry.get("privileges"):
+                data.pop("connected", None)
+                data.pop("text", None)
+            texts[json.dumps(data, sort_keys=True, default=str)] = str(entry.get("text"))
+    return texts

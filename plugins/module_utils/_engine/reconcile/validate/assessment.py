@@ -1,0 +1,225 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Assess how a plan changes effective access, and whether that requires approval."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from ...assertions.findings import check_assertions
+from ...catalog.hba_rules import AuthenticationChange, find_authentication_changes, read_hba_rules
+from ...catalog.objects import read_role_usage
+from ...common.driver import Connection
+from ...common.privileges import KINDS
+from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
+from ...db.database import Database
+from ...explain.model import Explanation
+from ...explain.overview import AccessOverview, build_overview
+from ...explain.questions import explain_access
+from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
+from ...model.desired_state import DesiredState
+from ...model.options import Mode, Options, Planning, Selection
+from ...model.snapshot import Snapshot
+from ...planner.checks.guards.access_loss import AccessLossGuard
+from ...planner.checks.guards.omitted_login import find_omitted_logins
+from ...planner.checks.guards.self_protection import check_admin_authentication, check_protected_roles, find_lockout
+from ...planner.decision import Decision
+from ...planner.diff.roles.attributes import apply_role_changes
+from ...planner.projection.access import PlannedAccess
+from ...planner.projection.state import assume_privilege_changes
+from ...result.server import list_names
+from ...summary.impact import Impact, RoleMarks, assess_impact
+from ..inspect.all_objects import add_unmanaged_objects
+from ..inspect.objects import Inspection
+from ..progress import Progress
+from ..proposal import select_changes
+
+
+@dataclass
+class Assessment:
+    """What follows from a plan's effect on access.
+
+    Attributes:
+        impact: Which roles lose and gain which privileges.
+        guards: Why the plan requires approval.
+        problems: Why the plan must not run at all, including failed assertions.
+        warnings: Warnings for the result.
+        explanations: The answers to ``explain``, if requested.
+        overview: The access of all roles, if a report is requested.
+    """
+
+    impact: Impact = field(default_factory=Impact)
+    guards: list[Problem] = field(default_factory=list)
+    problems: list[Problem] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+    explanations: tuple[Explanation, ...] | None = None
+    overview: AccessOverview | None = None
+
+
+class _Losses(NamedTuple):
+    """The guards' view of one set of changes.
+
+    Attributes:
+        guards: Why the changes require approval.
+        problems: How they would lock out the admin login.
+        warnings: Warnings for the result.
+        marks: Facts about the affected roles, for the summary.
+        authentication: The logins that ``pg_hba.conf`` will treat differently.
+    """
+
+    guards: Sequence[Problem]
+    problems: Sequence[Problem]
+    warnings: Sequence[str]
+    marks: RoleMarks
+    authentication: Mapping[str, AuthenticationChange]
+
+
+def assess_plan(
+    db: Database, inspection: Inspection, decision: Decision, options: Options, progress: Progress
+) -> Assessment:
+    """Compare effective access before and after a plan, and evaluate the guards and assertions that depend on it.
+
+    This reads the unmanaged objects too, so it is skipped if the plan is empty and nothing else needs it.
+    """
+    plan = decision.plan
+    feasible = _is_feasible(decision, options.mode)
+    changes_access = feasible and bool(plan.changes or plan.scheduled_revokes)
+    requested = options.explain is not None or options.report or bool(inspection.desired.assertions)
+    assessment = Assessment()
+    if not (changes_access or requested):
+        return assessment
+
+    progress.start("access")
+    snapshot = _read_all_objects(db, inspection, plan, options.planning)
+    access = None
+    if feasible:
+        access = PlannedAccess(snapshot, decision)
+        assessment = _assess_access(db.connection, access, plan, inspection.desired, options.planning)
+
+    if options.explain is not None:
+        progress.start("explain")
+        explanations, problems = explain_access(options.explain, snapshot, decision, inspection.lookups, access)
+        assessment.explanations = explanations
+        assessment.problems += problems
+    if options.report and access is not None:
+        progress.start("explain")
+        assessment.overview = build_overview(decision.policy, access, decision, inspection.lookups)
+    return assessment
+
+
+def _is_feasible(decision: Decision, mode: Mode) -> bool:
+    """Return whether the plan could be applied. In check mode, it is enough that another login could apply it."""
+    if mode is Mode.APPLY:
+        return not decision.problems
+    return all(problem.code == INSUFFICIENT_PRIVILEGE for problem in decision.problems)
+
+
+def _read_all_objects(db: Database, inspection: Inspection, plan: Plan, planning: Planning) -> Snapshot:
+    # A locked view must not delay an expiry, for which the analysis only adds detail to the summary.
+    snapshot = add_unmanaged_objects(
+        db.connection, inspection.snapshot, inspection.scope, plan.changes, views_optional=planning.enforces_expiry
+    )
+    snapshot = assume_privilege_changes(snapshot, inspection.assumed)
+    db.journal.redactor.allow(lambda: list_names(snapshot))
+    return snapshot
+
+
+def _assess_access(
+    connection: Connection, access: PlannedAccess, plan: Plan, desired: DesiredState, planning: Planning
+) -> Assessment:
+    assessment = Assessment()
+    if plan.changes:
+        losses = _assess_losses(connection, access, plan, desired, planning)
+        assessment.impact = _summarize_impact(access, losses, plan.changes, planning.selection)
+        assessment.guards += losses.guards
+        assessment.problems += losses.problems
+        assessment.warnings += losses.warnings
+    if plan.scheduled_revokes:
+        guards, problems = _assess_scheduled_revokes(connection, access, plan, desired, planning)
+        assessment.guards += guards
+        assessment.problems += problems
+    if desired.assertions:
+        findings = check_assertions(connection, desired, access)
+        assessment.problems += findings.problems
+        assessment.warnings += findings.warnings
+    return assessment
+
+
+def _assess_losses(
+    connection: Connection, access: PlannedAccess, plan: Plan, desired: DesiredState, planning: Planning
+) -> _Losses:
+    """Evaluate the guards, even for an approved plan, so that check mode can show what the approval overrides."""
+    problems = find_lockout(access)
+    authentication: Mapping[str, AuthenticationChange] = {}
+    if any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes):
+        authentication = _compare_authentication(connection, access.before.state, access.after.state)
+        problems += check_admin_authentication(authentication, access.before.state)
+
+    if any(change.lost for change in access.changes):
+        guard = AccessLossGuard(access, plan, desired, *read_role_usage(connection))
+    else:
+        guard = AccessLossGuard(access, plan, desired, {}, {})
+    marks = guard.get_marks()
+    guards = []
+    if planning.enforces_expiry:
+        # The desired state comes from the state store, so it says nothing about which roles the manifest declares.
+        marks = RoleMarks(connected_here=marks.connected_here, connected=marks.connected)
+    else:
+        guards = [*guard.find_guards(), *find_omitted_logins(plan)]
+    return _Losses(guards, problems, guard.list_warnings(), marks, authentication)
+
+
+def _compare_authentication(
+    connection: Connection, before: Snapshot, after: Snapshot
+) -> Mapping[str, AuthenticationChange]:
+    """Return the logins that will match different ``pg_hba.conf`` lines because their memberships change."""
+    logins = []
+    for role in before.roles.values():
+        if role.login and after.role_oid(role.name) is not None:
+            logins.append(role.name)
+    return find_authentication_changes(read_hba_rules(connection), before, after, logins)
+
+
+def _summarize_impact(
+    access: PlannedAccess, losses: _Losses, changes: Sequence[Change], selection: Selection
+) -> Impact:
+    access_changes = access.changes
+    authentication = losses.authentication
+    if selection is Selection.DATABASE_ONLY:
+        # The first database's plan lists the role attributes and memberships.
+        access_changes = [change for change in access_changes if change.key[0] in KINDS]
+        authentication = {}
+    own_changes = select_changes(changes, selection)
+    return assess_impact(own_changes, (access.before, access.after), access_changes, losses.marks, authentication)
+
+
+def _assess_scheduled_revokes(
+    connection: Connection, access: PlannedAccess, plan: Plan, desired: DesiredState, planning: Planning
+) -> tuple[list[Problem], list[Problem]]:
+    """Return the guards and the problems for the access that new or shortened expiries will revoke.
+
+    This is the only opportunity, because a recorded expiry is later enforced without them.
+    """
+    before = access.after.state
+    scheduled = Plan(plan.scheduled_revokes)
+    after = apply_role_changes(before, scheduled.changes)
+    access_at_expiry = PlannedAccess(before, Decision(scheduled, (), after, None, desired))
+    losses = _assess_losses(connection, access_at_expiry, scheduled, desired, planning)
+
+    guards = []
+    for guard in losses.guards:
+        guards.append(_at_expiry(guard, "Check the date, then approve the plan with the plan option."))
+    problems = []
+    for problem in (*check_protected_roles(scheduled.changes, (), before, after), *losses.problems):
+        problems.append(_at_expiry(problem, "Remove until, or connect as another role."))
+    return guards, problems
+
+
+def _at_expiry(problem: Problem, hint: str) -> Problem:
+    return replace(problem, message=f"once the new expiry passes, {problem.message}", hint=hint, brief=None)

@@ -1,0 +1,178 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Decide whether a plan may run: find its problems, check its approval, and evaluate the guards."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from ...catalog.temporary_access import read_used_roles
+from ...common.driver import Connection
+from ...common.failure import as_failure
+from ...common.problem_summary import summarize_problems
+from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
+from ...common.redaction import Redactor
+from ...db.database import Database
+from ...model.options import Mode, Options
+from ...model.snapshot import Snapshot
+from ...planner.checks.guards.limits import (
+    check_max_revokes,
+    check_member_removals,
+    find_adopted_roles,
+    find_joining_roles,
+    find_unlisted_members,
+)
+from ...planner.checks.permissions.hints import add_declarations
+from ...planner.checks.permissions.privileges import check_argument_types
+from ...planner.checks.store import find_publication_guards
+from ...planner.diff.warnings import few
+from ...planner.sql.locks import Locks, count_locks, find_lock_problems, find_lock_warnings
+from ...result.difftext import write_diff
+from ...result.outcome import Findings, Outcome
+from ...summary.events import WOULD_FAIL, list_findings
+from ...summary.lines import Action
+from ..other_databases import check_trial_apply
+from ..progress import Progress
+from ..proposal import Proposal
+from .approval import check_approval
+from .assessment import Assessment
+from .server_checks import check_encoding, check_setting_values
+from .warnings import warn_about_plan, warn_about_removed_users
+
+
+def validate_plan(
+    db: Database, proposal: Proposal, assessment: Assessment, outcome: Outcome, options: Options, progress: Progress
+) -> Outcome:
+    """Return the outcome with its findings and the warnings about running it.
+
+    Raises:
+        Failure: The plan contains a secret, so it cannot even be shown.
+    """
+    has_findings = proposal.decision.problems or assessment.problems or assessment.guards
+    if not (outcome.changed or outcome.plan.changes or outcome.impact.lines or has_findings or options.report):
+        return outcome
+    if outcome.changed or options.report:
+        _check_for_secrets(outcome, db.journal.redactor)
+
+    locks = count_locks(outcome.statements, proposal.plan.changes, outcome.snapshot)
+    problems = _find_problems(db.connection, proposal, assessment, outcome, locks, options)
+    if options.mode is Mode.APPLY:
+        problems = problems or check_approval(outcome, options)
+        errors = problems
+    else:
+        errors = [problem for problem in problems if problem.code != INSUFFICIENT_PRIVILEGE]
+    findings = Findings(problems=tuple(problems), errors=tuple(errors))
+    if errors:
+        return replace(outcome, findings=findings)
+
+    progress.start("guard")
+    warnings = list(outcome.warnings)
+    warnings += find_lock_warnings(locks, outcome.server.lock_table)
+    warnings += warn_about_plan(db.connection, outcome)
+    guards, overridden = _evaluate_guards(db.connection, assessment, outcome, options)
+    outcome = replace(outcome, findings=replace(findings, guards=tuple(guards)), warnings=tuple(warnings))
+    if options.mode is Mode.APPLY:
+        return outcome
+    return _announce_findings(outcome, overridden, options)
+
+
+def _check_for_secrets(outcome: Outcome, redactor: Redactor) -> None:
+    """Raise Failure if the plan's text contains a secret.
+
+    The mask would hide that part from whoever approves the plan, and a password can be chosen to equal a statement.
+    The failure does confirm a correct guess: see "Password guesses" in docs/security.md.
+    """
+    texts = list(outcome.sql)
+    for side in write_diff(outcome.plan, outcome.server.database, redactor.leaks, outcome.snapshot):
+        texts += side.values()
+    texts += outcome.warnings
+    if redactor.leaks("\0".join(texts)):
+        hint = "Remove it from comments and settings, or choose another password."
+        raise as_failure([Problem(message="the plan contains one of the task's passwords or keys", hint=hint)])
+
+
+def _find_problems(
+    connection: Connection,
+    proposal: Proposal,
+    assessment: Assessment,
+    outcome: Outcome,
+    locks: Mapping[str | None, Locks],
+    options: Options,
+) -> list[Problem]:
+    """Return everything that makes the plan invalid or would make one of its statements fail."""
+    snapshot = outcome.snapshot
+    decision = proposal.decision
+    problems = [*decision.problems, *assessment.problems]
+    if options.mode is Mode.TRIAL_APPLY:
+        problems += check_trial_apply(outcome.statements)
+    problems += find_lock_problems(locks, snapshot.server.lock_table)
+    if decision.authority is not None:
+        problems += check_argument_types(outcome.statements, snapshot, decision.authority)
+    encoding_problems = check_encoding(connection, outcome.statements)
+    problems += encoding_problems or check_setting_values(connection, proposal.plan.changes, snapshot)
+    if not problems:
+        return []
+    return add_declarations(problems, outcome.plan.managed, outcome.desired, options.planning.policy, snapshot)
+
+
+def _evaluate_guards(
+    connection: Connection, assessment: Assessment, outcome: Outcome, options: Options
+) -> tuple[list[Problem], list[Problem]]:
+    """Return the guards that stop the plan, and those that its approval overrides."""
+    approved = options.guards.requires_approval
+    overridable = list(assessment.guards)
+    # An approved apply skips the remaining guards, because nothing would show them.
+    is_relevant = not approved or options.mode is not Mode.APPLY
+    if is_relevant and not options.planning.enforces_expiry:
+        overridable += _check_directory_users(connection, outcome, options.guards.max_member_removals)
+        overridable += find_publication_guards(outcome.plan)
+
+    absolute = list(check_max_revokes(outcome.plan, options.guards.max_revokes))
+    if outcome.changed and outcome.server.in_recovery:
+        message = "the plan has changes, but the server is a standby"
+        absolute.append(Problem(message=message, hint="Connect to the primary.", code="read_only_server"))
+
+    if approved or options.planning.enforces_expiry:
+        return absolute, overridable
+    return [*overridable, *absolute], []
+
+
+def _check_directory_users(connection: Connection, outcome: Outcome, max_removals: int | None) -> list[Problem]:
+    """Return the guards against a member list that is probably wrong, such as the result of a bad LDAP search."""
+    plan, snapshot, desired = outcome.plan, outcome.snapshot, outcome.desired
+    guards = list(check_member_removals(plan, snapshot, desired, max_removals))
+    guards += find_unlisted_members(plan, desired)
+    joining = find_joining_roles(plan, snapshot, desired)
+    if joining:
+        roles_in_use = read_used_roles(connection, [role.oid for role in joining])
+        guards += find_adopted_roles(joining, roles_in_use, snapshot)
+    return guards
+
+
+def _announce_findings(outcome: Outcome, overridden: Sequence[Problem], options: Options) -> Outcome:
+    """Add the summary lines and warnings with which check mode predicts that an apply would fail."""
+    findings = outcome.findings
+    failures = [*_summarize_missing_privileges(findings.problems, outcome.snapshot), *findings.guards]
+    lines = list_findings(Action.FAILURE, WOULD_FAIL, failures)
+    lines += list_findings(Action.GUARD, "Approval overrides a guard:", overridden)
+
+    warnings = list(outcome.warnings)
+    warnings += few([f"an apply would fail here: {problem.text}" for problem in failures], "reasons")
+    warnings += warn_about_removed_users(outcome, options.planning.policy.mode)
+    return replace(outcome, findings=replace(findings, lines=tuple(lines)), warnings=tuple(warnings))
+
+
+def _summarize_missing_privileges(problems: Sequence[Problem], snapshot: Snapshot) -> list[Problem]:
+    """Combine the login's missing privileges into one problem. A reviewer's read-only login gets only a count."""
+    if not problems:
+        return []
+    login = snapshot.roles[snapshot.server.current_user]
+    if login.superuser or login.createrole:
+        return [Problem(message=" ".join(summarize_problems(problems, snapshot.server.database)))]
+    message = f"{login.name} lacks the privileges for {len(problems)} changes. Apply the plan with an admin login"
+    return [Problem(message=message)]

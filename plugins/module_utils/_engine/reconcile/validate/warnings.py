@@ -1,0 +1,67 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Warn about the side effects of running a valid plan."""
+
+from __future__ import annotations
+
+from ...catalog.objects import has_user_objects
+from ...common.driver import Connection
+from ...db.commit_status import has_synchronous_standby
+from ...model.changes import Plan, select_sent_passwords
+from ...model.snapshot import Snapshot
+from ...planner.diff.warnings import empty_handed
+from ...result.outcome import Outcome
+
+
+def warn_about_plan(connection: Connection, outcome: Outcome) -> list[str]:
+    """Return warnings about password logging, a suspicious choice of database, and a commit that would block."""
+    warnings = warn_about_passwords(outcome.plan, outcome.snapshot)
+
+    database = outcome.server.database
+    schema = empty_handed(outcome.desired, outcome.plan.changes, outcome.snapshot)
+    if schema is not None and (database == "postgres" or has_user_objects(connection)):
+        warnings.append(
+            f'the plan creates schema "{schema}" in database "{database}", where no wildcard entry matches any object. '
+            "Check that this is the right database"
+        )
+
+    if outcome.changed and outcome.server.synchronous and not has_synchronous_standby(connection):
+        warnings.append("synchronous_standby_names is set but no synchronous standby is connected, so COMMIT will wait")
+    return warnings
+
+
+def warn_about_passwords(plan: Plan, snapshot: Snapshot) -> list[str]:
+    """Return warnings if a plan changes the admin login's password, or if the server could log a verifier."""
+    changes = select_sent_passwords(plan.changes)
+    if not changes:
+        return []
+    warnings = []
+    login = snapshot.ref(snapshot.server.session_user)
+    if any(change.role.oid == login.oid for change in changes):
+        warnings.append(f'the plan changes the password of "{login.name}", so the next run must use the new password')
+    if not snapshot.passwords.sealing:
+        warnings.append(
+            "PL/pgSQL is not available in this database, so password statements are sent unencrypted and the server "
+            "log may contain their verifiers"
+        )
+    if snapshot.passwords.logs:
+        settings = " and ".join(snapshot.passwords.logs)
+        warnings.append(f"{settings} may record the password verifiers, which only a superuser can prevent")
+    return warnings
+
+
+def warn_about_removed_users(outcome: Outcome, reconciliation_mode: str) -> list[str]:
+    """Announce the part of a plan that an apply commits even if a guard stops the rest. See ``DisableRemovedUsers``."""
+    guard_codes = {guard.code for guard in outcome.findings.guards}
+    if reconciliation_mode == "additive" or guard_codes != {"unsafe_plan"}:
+        return []
+    logins = {role.name for role in outcome.snapshot.roles.values() if role.login}
+    removed = outcome.desired.removed_users - outcome.desired.unrecorded_users
+    disabled = sorted(removed & logins)
+    if not disabled:
+        return []
+    return [f"an apply would still disable the logins of removed directory users: {', '.join(disabled)}"]

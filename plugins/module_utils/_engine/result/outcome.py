@@ -1,0 +1,100 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The outcome of one transaction, from which results, summaries, scripts and reports are rendered."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from ..common.problems import Problem
+from ..explain.model import Explanation
+from ..explain.overview import AccessOverview
+from ..model.changes import Plan
+from ..model.desired_state import DesiredState, TemporaryMembership
+from ..model.records import Records
+from ..model.snapshot import Server, Snapshot
+from ..model.statement import Statement
+from ..summary.impact import Impact
+from ..summary.lines import EventLine
+from ..usage.report import UsageReport
+
+
+@dataclass(frozen=True)
+class Findings:
+    """The result of validating a plan.
+
+    Attributes:
+        problems: Why the admin login cannot run the plan, including missing privileges and a missing approval.
+        errors: The problems that fail the task. In check mode, missing privileges do not, because a reviewer with a
+            read-only login still needs the plan.
+        guards: The guards that stop the plan. They are evaluated only if there are no errors.
+        lines: In check mode, the summary lines that announce the findings.
+    """
+
+    problems: tuple[Problem, ...] = ()
+    errors: tuple[Problem, ...] = ()
+    guards: tuple[Problem, ...] = ()
+    lines: tuple[EventLine, ...] = ()
+
+    @property
+    def blocking(self) -> bool:
+        """Whether the plan must not run."""
+        return bool(self.problems or self.guards)
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """What one transaction did or would do. A rejected plan has an outcome too.
+
+    Attributes:
+        snapshot: The database before the plan.
+        plan: The changes, preceded by those that earlier attempts have committed in other databases.
+        sql: The statements for ``plan``, with passwords masked.
+        statements: The last attempt's part of ``sql``, with the changes behind each statement.
+        digest: The plan digest.
+        impact: The plan's effect on access.
+        findings: What stops the plan, if anything.
+        desired: The desired state.
+        after: The snapshot with the plan's roles and schemas.
+        records: The state store's records before the plan.
+        temporary_access: The temporary memberships that remain after the plan.
+        usage: The usage evidence, if a backlog, a report or a usage snapshot needs it.
+        explanations: The answers to ``explain``, if requested.
+        overview: The access of all roles, if a report is requested.
+        unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
+        warnings: Warnings for the result, without the database's address.
+        timings: The seconds spent in each phase.
+    """
+
+    snapshot: Snapshot
+    plan: Plan
+    sql: tuple[str, ...] = ()
+    statements: tuple[Statement, ...] = ()
+    digest: str = ""
+    impact: Impact = field(default_factory=Impact)
+    findings: Findings = field(default_factory=Findings)
+    desired: DesiredState = field(default_factory=DesiredState)
+    after: Snapshot | None = None
+    records: Records = field(default_factory=Records)
+    temporary_access: tuple[TemporaryMembership, ...] = ()
+    usage: UsageReport | None = None
+    explanations: tuple[Explanation, ...] | None = None
+    overview: AccessOverview | None = None
+    unrevoked: tuple[Problem, ...] = ()
+    warnings: tuple[str, ...] = ()
+    timings: Mapping[str, float] = field(default_factory=dict)
+
+    @property
+    def server(self) -> Server:
+        """The server and the connected database."""
+        return self.snapshot.server
+
+    @property
+    def changed(self) -> bool:
+        """Whether the plan has statements or state changes."""
+        return bool(self.sql or self.plan.state_changes)

@@ -1,0 +1,345 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Compose plan scripts and undo scripts for psql.
+
+Everything except the SQL itself is in comments, with control characters escaped. Otherwise, a line break in a name
+would end the comment, and psql would run the rest of the name. Inside SQL quotes, psql interprets nothing.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import re
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from itertools import groupby
+
+from ..common.driver import sql
+from ..common.grouping import select
+from ..common.problems import Problem, escape_invisible
+from ..db.settings import ConnectionSettings
+from ..model.changes import ReassignOwned, select_sent_passwords
+from ..model.options import Planning
+from ..model.quoting import compose, quote, to_text
+from ..model.scripts import Script
+from ..model.session_settings import (
+    PIN_SEARCH_PATH,
+    TRY_ADVISORY_LOCK,
+    compose_pinned_settings,
+    compose_set_role,
+    compose_timeouts,
+)
+from ..model.snapshot import Snapshot
+from ..model.state_changes import OpenTemporaryAccess, SetExpiry, StateChange
+from ..model.statement import Statement
+from ..planner.undo.compose import DROP_ROLES, Undo
+from .reasons import list_reasons
+from .state_changes import describe_state_changes
+
+#: The collection's version. It must match galaxy.yml, which managed hosts do not have.
+VERSION = "1.0.0"
+
+#: The maximum number of problems that a script lists.
+MAX_PROBLEMS = 20
+
+#: The error codes that stop a plan although it is complete.
+_COMPLETE_PLAN_CODES = (
+    "insufficient_privilege",
+    "unsafe_plan",
+    "plan_too_large",
+    "not_approved",
+    "read_only_server",
+    "self_protection",
+    "too_many_locks",
+)
+
+#: Selects the connected database as a connection string in double quotes, which psql's \connect removes.
+_SELECT_HOME = (
+    r"SELECT format('%I', format('dbname=''%s''', regexp_replace(current_database(), '([''\\])', '\\\1', 'g'))) AS home"
+)
+
+
+@dataclass(frozen=True)
+class ScriptContext:
+    """Where and how a script's plan was made.
+
+    Attributes:
+        snapshot: The database before the plan.
+        digest: The plan digest.
+        planning: The options with which it was planned.
+        settings: The role and timeouts, which the script sets too.
+        address: ``<database>@<host>:<port>``, or an empty string if it is unknown.
+        sql_ascii: Whether the database has the encoding SQL_ASCII.
+    """
+
+    snapshot: Snapshot
+    digest: str
+    planning: Planning = field(default_factory=Planning)
+    settings: ConnectionSettings = field(default_factory=ConnectionSettings)
+    address: str = ""
+    sql_ascii: bool = False
+
+    @property
+    def set_encoding(self) -> str:
+        """The psql command that sets the client encoding."""
+        if self.sql_ascii:
+            return r"\encoding SQL_ASCII"
+        return r"\encoding UTF8"
+
+
+def make_plan_script(
+    context: ScriptContext,
+    statements: Sequence[Statement],
+    problems: Sequence[Problem] = (),
+    state_changes: Sequence[StateChange] = (),
+) -> Script:
+    """Return a plan as a script. If running it by hand would be unsafe, its statements are commented out.
+
+    Args:
+        context: Where and how the plan was made.
+        statements: The plan's statements.
+        problems: Why an apply would stop before the first statement.
+        state_changes: The plan's changes to the state store, which the script only lists.
+    """
+    lines = _compose_header(context, "Plan")
+    lines += _comment(f"An apply would fail ({problem.code}): {problem.text}" for problem in problems[:MAX_PROBLEMS])
+    if len(problems) > MAX_PROBLEMS:
+        lines.append(f"-- and {len(problems) - MAX_PROBLEMS} more")
+    expiry_sql = context.planning.assumed.sql
+    lines += _comment(f"An apply first revokes expired access: {text}" for text in expiry_sql)
+    state_lines = describe_state_changes(state_changes)
+    lines += _comment(f"Only an apply makes this change to the state store: {text}" for text in state_lines)
+
+    hazard = _find_hazard(statements, problems, state_changes)
+    if hazard is not None:
+        lines += _comment([f"{hazard}, so the statements are commented out."])
+
+    if not statements and (problems or state_lines or expiry_sql):
+        lines.append("-- There are no statements.")
+    elif not statements:
+        lines.append("-- There is nothing to do.")
+    elif hazard is not None:
+        lines += ["", *_compose_commented_out(statements)]
+    else:
+        lines += _compose_transactions(context, statements)
+    return Script(context.snapshot.server.database, ".sql", _join_lines(lines))
+
+
+def make_undo_script(context: ScriptContext, undo: Undo, leaks: Callable[[str], bool] = lambda _text: False) -> Script:
+    """Return the statements that undo a plan as a script.
+
+    Args:
+        context: Where and how the plan was made.
+        undo: The statements, and what they cannot restore.
+        leaks: Returns whether a string contains a secret. Unlike a plan, an undo script has the old comments and
+            settings, in which a password may have been stored. Such lines are omitted.
+    """
+    lines = _compose_header(context, "Undo plan")
+    if undo.limitations:
+        lines += ["--", "-- This script does not restore everything:"]
+        lines += _comment(f"- {text}" for text in undo.limitations)
+    body = _compose_undo_blocks(context, undo, leaks)
+    lines += body
+    for number, line in enumerate(lines):
+        if line.startswith("--") and leaks(line):
+            lines[number] = "-- (omitted because it contains a secret)"
+
+    database = context.snapshot.server.database
+    # Each plan has its own file, so that check mode cannot overwrite the undo script of an earlier apply.
+    short_digest = context.digest.partition(":")[2][:12]
+    checksum = hashlib.sha256(json.dumps([database, *body]).encode()).hexdigest()
+    return Script(database, f"-undo-{short_digest}.sql", _join_lines(lines), checksum)
+
+
+def _compose_undo_blocks(context: ScriptContext, undo: Undo, leaks: Callable[[str], bool]) -> list[str]:
+    if not undo.blocks:
+        return ["-- There is nothing to undo."]
+    lines = _compose_begin(context)
+    previous_title = None
+    for title, statements in undo.blocks:
+        if title != previous_title:
+            if title == DROP_ROLES:
+                # A role that has since acquired objects cannot be dropped, which must not roll back the rest.
+                lines += ["", "COMMIT;", *_compose_begin(context)]
+            lines += ["", *_comment([title])]
+            previous_title = title
+        for statement in statements:
+            if leaks(statement.text):
+                lines.append("-- A statement is omitted here because it contains a secret.")
+            else:
+                lines.append(_compose_statement(statement))
+    return [*lines, "", "COMMIT;"]
+
+
+def _find_hazard(
+    statements: Sequence[Statement], problems: Sequence[Problem], state_changes: Sequence[StateChange]
+) -> str | None:
+    """Return why the plan must not be run by hand, or None."""
+    if any(problem.code not in _COMPLETE_PLAN_CODES for problem in problems):
+        return "The plan is incomplete"
+    for statement in statements:
+        for change in select(statement.changes, ReassignOwned):
+            if change.escalation:
+                return f"A script cannot check the code that {change.new_owner.name} would get from {change.role.name}"
+    if any(isinstance(change, (SetExpiry, OpenTemporaryAccess)) for change in state_changes):
+        return "A script cannot record the plan's expiries"
+    return None
+
+
+def _compose_commented_out(statements: Sequence[Statement]) -> list[str]:
+    lines = []
+    for line in _compose_body(statements):
+        if line:
+            line = f"-- {line}"
+        lines.append(line)
+    return lines
+
+
+def _compose_transactions(context: ScriptContext, statements: Sequence[Statement]) -> list[str]:
+    """Compose one transaction for each database, with the commands that connect to it."""
+    lines = []
+    several_databases = len({statement.database for statement in statements}) > 1
+    if several_databases:
+        lines += ["", *_compose_gset(_SELECT_HOME)]
+    for database, part in groupby(statements, lambda statement: statement.database):
+        if database is not None:
+            lines += ["", *_comment([f"In database {database}, committed before the rest."])]
+            lines += _compose_connect(context, database)
+        elif several_databases:
+            lines += ["", r"\connect -reuse-previous=on :home", context.set_encoding]
+        lines += _compose_begin(context, database)
+        lines += _compose_body(part)
+        lines += ["", "COMMIT;"]
+    return lines
+
+
+def _comment(texts: Iterable[str]) -> list[str]:
+    return [f"-- {escape_invisible(text)}".rstrip() for text in texts]
+
+
+def _join_lines(lines: Iterable[str]) -> str:
+    return "\n".join(lines) + "\n"
+
+
+def _compose_header(context: ScriptContext, title: str) -> list[str]:
+    server = context.snapshot.server
+    login = f"login: {context.snapshot.ref(server.session_user).name}"
+    if context.settings.session_role:
+        login += f", session_role: {context.settings.session_role}"
+    options = f"reconciliation_mode: {context.planning.policy.mode}"
+    if context.planning.policy.adopt_schema_owners:
+        options += ", adopt_schema_owners: true"
+    description = [
+        "",
+        f"{title} {context.digest}",
+        f"collection: pg_access.reconcile {VERSION}",
+        f"database: {server.database}",
+        f"server: {context.address or 'unknown'}, PostgreSQL {server.version}",
+        f"cluster: {server.system_identifier or 'unknown'}",
+        login,
+        options,
+        "",
+        "Run this script as the login above: psql -X -f FILE",
+        "To run it against a copy with another name or in another cluster, add -v elsewhere=1.",
+        "Statements that name the database still refer to the original name.",
+        "A WARNING from GRANT or REVOKE means that the statement had no effect.",
+    ]
+    return [
+        "-- Written by pg_access.reconcile.pg_role_reconcile for psql.",
+        # A .psqlrc file may have changed these.
+        r"\set ON_ERROR_STOP on",
+        r"\set ON_ERROR_ROLLBACK off",
+        r"\set AUTOCOMMIT on",
+        r"\set SINGLELINE off",
+        context.set_encoding,
+        *_comment(description),
+    ]
+
+
+def _compose_gset(query: str) -> list[str]:
+    """Set a psql variable from a query, which runs with standard settings."""
+    return [
+        "BEGIN READ ONLY;",
+        f"{PIN_SEARCH_PATH};",
+        "SET LOCAL standard_conforming_strings = on;",
+        rf"{query} \gset",
+        "COMMIT;",
+    ]
+
+
+def _compose_connect(context: ScriptContext, database: str) -> list[str]:
+    """Connect to another database as the same login. A variable passes any name safely, including line breaks."""
+    conninfo_value = re.sub(r"(['\\])", r"\\\1", database)
+    # \connect removes double quotes, but does not understand Unicode escapes.
+    argument = sql.Identifier(f"dbname='{conninfo_value}'").as_string(None)
+    query = to_text(compose("SELECT {} AS other", sql.Literal(argument)))
+    return [*_compose_gset(query), r"\connect -reuse-previous=on :other", context.set_encoding]
+
+
+def _compose_begin(context: ScriptContext, database: str | None = None) -> list[str]:
+    """Begin a transaction, and check that psql is connected to ``database`` or, by default, to the managed one."""
+    server = context.snapshot.server
+    settings = context.settings
+    lines = ["", "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;"]
+    for statement in compose_pinned_settings(server.version, sql_ascii=context.sql_ascii):
+        if statement.startswith("SELECT"):
+            lines.append(rf"{statement} \gset")
+        else:
+            lines.append(f"{statement};")
+
+    lines += [r"\if :{?elsewhere}", r"\else"]
+    database_check = _compose_assertion("database", "current_database()", database or server.database)
+    lines.append(rf"{database_check} \gset")
+    if server.system_identifier:
+        cluster_check = _compose_assertion("cluster", "system_identifier::text", server.system_identifier)
+        lines.append(rf"{cluster_check} FROM pg_control_system() \gset")
+    lines.append(r"\endif")
+
+    lines += [
+        f"{compose_set_role(settings.session_role)};",
+        rf"{TRY_ADVISORY_LOCK} AS got_lock \gset",
+        r"\if :got_lock",
+        r"\else",
+        r"\warn 'Another session holds the reconciliation advisory lock, so this script may conflict with it.'",
+        r"\endif",
+    ]
+    for statement in compose_timeouts(settings.statement_timeout, settings.lock_wait):
+        lines.append(f"{statement};")
+    return lines
+
+
+def _compose_assertion(subject: str, expression: str, expected: str) -> str:
+    """Compose a query that fails unless an expression has the expected value.
+
+    Plain SQL cannot raise an error, so the query casts the error message to an integer.
+    """
+    message = f"this script is for {subject} {expected}, and this is "
+    query = f"SELECT CASE WHEN {expression} = {{}} THEN 1 ELSE ({{}} || {expression})::integer END AS right_{subject}"
+    return to_text(compose(query, sql.Literal(expected), sql.Literal(message)))
+
+
+def _compose_body(statements: Iterable[Statement]) -> list[str]:
+    """Compose statements, each preceded by its reasons unless they are the same as before."""
+    lines = []
+    previous_reasons: tuple[str, ...] = ()
+    for statement in statements:
+        reasons = list_reasons(statement.changes)
+        if reasons and reasons != previous_reasons:
+            lines += ["", *_comment(reasons)]
+            previous_reasons = reasons
+        lines.append(_compose_statement(statement))
+    return lines
+
+
+def _compose_statement(statement: Statement) -> str:
+    passwords = select_sent_passwords(statement.changes)
+    if not passwords:
+        return f"{statement.text};"
+    # The script has no passwords. If the DBA uncomments this, psql prompts for one and sends only its verifier.
+    (line,) = _comment([rf"\password {to_text(quote(passwords[0].role))}"])
+    return line

@@ -1,0 +1,102 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Validate a task's arguments. The controller does this first, so that invalid input never reaches a host."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from typing import Any
+
+from ..common.problems import Problem
+from ..common.secrets import KEY_VARIABLE
+from ..validation.options import Options
+from ..validation.report import Report
+from ..validation.unknown_options import report_unknown_options
+from ..validation.validator import Validator
+from .specs.reconcile import MANIFEST_OPTIONS
+from .specs.shared import CONNECTION_NAMES
+
+#: The minimum length of a fingerprint key, in bytes. A shorter one could be guessed.
+MIN_KEY_LENGTH = 16
+
+#: Free-form options, which have validators of their own.
+_VALIDATED_SEPARATELY = frozenset({*MANIFEST_OPTIONS, "passwords", "plan"})
+
+#: Extra variables and AWX surveys supply Booleans as strings.
+_BOOLEANS = {"true": True, "yes": True, "on": True, "1": True, "false": False, "no": False, "off": False, "0": False}
+
+
+def remove_unset(arguments: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the arguments without null values and empty connection options, which AWX passes for unused fields."""
+    remaining = {}
+    for name, value in arguments.items():
+        is_unset = value is None or (value == "" and name in CONNECTION_NAMES)
+        if not is_unset:
+            remaining[name] = value
+    return remaining
+
+
+def read_params(arguments: Mapping[str, Any], spec: Options) -> tuple[dict[str, Any], list[Problem]]:
+    """Validate and convert a task's arguments.
+
+    Returns:
+        The value of every option in ``spec``, with defaults for omitted and invalid ones, and all problems.
+    """
+    report = Report()
+    known_names = list(spec)
+    for option in spec.values():
+        known_names += option.get("aliases", ())
+    report_unknown_options(report, arguments, known_names)
+
+    given = {}
+    for name, value in arguments.items():
+        if name not in known_names or name in _VALIDATED_SEPARATELY:
+            continue
+        if name in spec and spec[name]["type"] == "bool":
+            value = _BOOLEANS.get(str(value).lower(), value)
+        given[name] = value
+    simple_options = {name: option for name, option in spec.items() if name not in _VALIDATED_SEPARATELY}
+    fields = Validator(report).read_fields(given, {"options": simple_options})
+
+    params = {}
+    for name, option in spec.items():
+        value = None
+        if name in _VALIDATED_SEPARATELY:
+            value = arguments.get(name)
+        elif fields is not None:
+            value = fields[name]
+        params[name] = _convert(value, option)
+    return params, report.problems
+
+
+def _convert(value: Any, option: Mapping[str, Any]) -> Any:
+    if value is None:
+        return option.get("default")
+    if isinstance(value, tuple):
+        return [item.value for item in value]
+    if option["type"] == "path":
+        return os.path.expanduser(os.path.expandvars(value))
+    return value
+
+
+def read_fingerprint_key(option: str | None, environment: Mapping[str, str]) -> tuple[bytes | None, list[Problem]]:
+    """Return the key from the ``fingerprint_key`` option or the environment, and its problems. Empty means no key."""
+    text = option
+    path = "fingerprint_key"
+    if not text:
+        text = environment.get(KEY_VARIABLE)
+        path = KEY_VARIABLE
+    if not text:
+        return None, []
+    try:
+        key = text.encode("utf-8")
+    except UnicodeEncodeError:
+        return None, [Problem(path=path, message="is not valid Unicode text")]
+    if len(key) < MIN_KEY_LENGTH:
+        return None, [Problem(path=path, message=f"is shorter than {MIN_KEY_LENGTH} bytes")]
+    return key, []

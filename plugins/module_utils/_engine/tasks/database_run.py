@@ -1,0 +1,142 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The transactions of a task in one database."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager
+from datetime import datetime
+from typing import Any
+
+from ..catalog.cluster import read_identity
+from ..common.failure import Failure, as_failure
+from ..common.problems import Problem, add_line_numbers
+from ..db.database import Database
+from ..expiry.due import DueRecord
+from ..model.options import AssumedChanges, Mode, Options
+from ..model.policy import Policy
+from ..reconcile.expire import ExpiryPass
+from ..reconcile.goals import Goal
+from ..reconcile.inspect.objects import check_cluster
+from ..reconcile.retries import reconcile_with_retries
+from ..reconcile.temporary_access import check_retained_access
+from ..result.outcome import Outcome
+from ..result.return_values import list_warnings
+from ..store.store import Store
+from .task import Task
+
+
+class DatabaseRun:
+    """Runs a task's transactions in one database, and remembers their outcomes.
+
+    Args:
+        task: The task.
+        name: The database, or an empty string for the one that the connection options name.
+        options: The options of the main transaction.
+
+    Attributes:
+        policy: The database's policy.
+        options: As above.
+        cutoff: The server time against which every expiry is compared. The first connection sets it.
+        preliminary: The transactions before the main one: expiries, and disabling removed directory users.
+        main: The main transaction, once it is committed or, in check mode, planned.
+        problems: Why the task fails after it has done everything else that it can.
+        result: The return values, once the main transaction has been rendered.
+    """
+
+    def __init__(self, task: Task, name: str, options: Options) -> None:
+        self._task = task
+        self._name = name
+        self.policy: Policy = task.request.policies[name]
+        self.options = options
+        self.cutoff: datetime | None = None
+        self.preliminary: list[Outcome] = []
+        self.main: Outcome | None = None
+        self.problems: list[Problem] = []
+        self.result: dict[str, Any] | None = None
+
+    @contextmanager
+    def connect(self) -> Iterator[tuple[Database, Store]]:
+        """Connect, check the cluster's identity, and provide the database and the state store.
+
+        Raises:
+            Failure: As the block does, with the manifest's line numbers added.
+        """
+        params = self._task.params
+        with self._task.connect(self._name) as db:
+            try:
+                with db.read_only():
+                    identity = read_identity(db.connection)
+                check_cluster(identity.system_identifier, self.options.guards.expected_system_identifier)
+                if self.cutoff is None:
+                    self.cutoff = identity.clock
+                with closing(Store(db, identity, params["state_db"], params["state_owner"])) as store:
+                    yield db, store
+            except Failure as failure:
+                raise failure.with_lines(self.policy.line_numbers) from None
+
+    def get_cutoff(self) -> datetime:
+        """Return ``cutoff``, after ``connect`` has been called at least once."""
+        if self.cutoff is None:
+            raise RuntimeError("the cutoff time requires a connection")
+        return self.cutoff
+
+    def revoke(self, db: Database, store: Store, due: Sequence[DueRecord]) -> None:
+        """Revoke the access behind some records, in transactions of their own.
+
+        Raises:
+            Failure: The server or the store cannot be used. ``preliminary`` includes everything committed before.
+        """
+        expiry = ExpiryPass()
+        try:
+            expiry.revoke(db, store, due, self.options)
+        finally:
+            self.problems += expiry.problems
+            for outcome in expiry.outcomes:
+                self.add_preliminary(db, outcome)
+        for outcome in expiry.outcomes:
+            self.problems += check_retained_access(db, outcome)
+
+    def add_preliminary(self, db: Database, outcome: Outcome) -> None:
+        """Remember a transaction that precedes the main one, and report its warnings."""
+        self.preliminary.append(outcome)
+        self._report_warnings(db, outcome)
+
+    def run_main(self, db: Database, store: Store, goal: Goal, options: Options) -> Outcome:
+        """Run the main transaction. In check mode, its plan assumes that the preliminary ones are committed.
+
+        Raises:
+            Failure: The plan was rejected or failed.
+        """
+        if options.mode is not Mode.APPLY:
+            options = options.assuming(assume_committed(self.preliminary))
+        outcome = reconcile_with_retries(db, store, goal, options)
+        self.main = outcome
+        self.problems += outcome.unrevoked
+        try:
+            self.problems += check_retained_access(db, outcome)
+        except Failure as failure:
+            # The plan is committed, and the result has to say so.
+            self.problems += failure.as_problems()
+
+        if self.problems and options.mode is not Mode.APPLY:
+            db.warn(f"an apply would fail here: {as_failure(self.problems).text}")
+        self._report_warnings(db, outcome)
+        return outcome
+
+    def _report_warnings(self, db: Database, outcome: Outcome) -> None:
+        for text in list_warnings(outcome):
+            db.warn(add_line_numbers(text, self.policy.line_numbers))
+
+
+def assume_committed(outcomes: Sequence[Outcome]) -> AssumedChanges:
+    """Return the changes of planned transactions, for later plans to build on in check mode."""
+    assumed = AssumedChanges()
+    for outcome in outcomes:
+        assumed += AssumedChanges(outcome.plan.changes, outcome.plan.state_changes, outcome.sql)
+    return assumed

@@ -1,0 +1,47 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Turn any error into a failed result that contains no secrets."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from ..common.failure import Failure, as_failure, internal_failure
+from ..common.problems import MAX_TEXT_LENGTH, ManifestInvalid, Problem, truncate_text
+from ..common.redaction import Redactor
+from ..db.signals import Interrupted
+
+
+@contextmanager
+def errors_as_failures() -> Iterator[None]:
+    """Raise every error from the block as ``Failure``.
+
+    A bug becomes ``internal_error`` with only its type and location, because a traceback could contain a secret.
+    """
+    try:
+        yield
+    except Failure:
+        raise
+    except Interrupted as interrupted:
+        raise interrupted.failure from None
+    except ManifestInvalid as invalid:
+        raise as_failure(invalid.problems, code=invalid.code) from None
+    except RecursionError:
+        raise as_failure([Problem(message="the task's options are nested too deeply")]) from None
+    except Exception as bug:
+        raise internal_failure(bug, "") from None
+
+
+def describe_failure(failure: Failure, redactor: Redactor) -> dict[str, Any]:
+    """Return the result of a failed task. It is ``changed`` if the failure reports committed statements."""
+    if failure.sqlstate is not None:
+        # The server may quote what it was sent.
+        failure = failure.masked(redactor.mask_secrets)
+    message = truncate_text(failure.text, MAX_TEXT_LENGTH)
+    return {"changed": bool(failure.sql), "failed": True, "msg": message, **failure.as_result()}

@@ -1,0 +1,163 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""What the controller sends to a module, and what it gets back. Both travel as JSON."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+from ..model.policy import Policy
+from ..model.policy_json import dump_policy, load_policy
+from ..model.scripts import Script
+
+#: The module arguments that hold the request and, separately, its secrets.
+REQUEST_ARGUMENT = "_request"
+SECRETS_ARGUMENT = "_secrets"
+
+#: The key of a module's result that holds the content for ``output_dir``. The controller removes it.
+OUTPUT_KEY = "_output"
+
+
+@dataclass(frozen=True)
+class Request:
+    """A compiled task.
+
+    Attributes:
+        arguments: The task's arguments, except for the manifests, the role passwords and the controller's paths.
+        check_mode: Whether the task runs in check mode.
+        diff: Whether to return a diff.
+        policies: The policy for each database. An empty name stands for the database of the connection options.
+        secrets: The secrets that the controller found in the passwords and the manifests.
+        public_names: The names in the manifests, which are not masked even if they contain a secret.
+        report: Whether to return the scripts and the report data for ``output_dir``.
+        saved_undo: The checksums of the undo scripts that the controller has saved.
+    """
+
+    arguments: Mapping[str, Any] = field(repr=False)
+    check_mode: bool = False
+    diff: bool = False
+    policies: Mapping[str, Policy] = field(default_factory=dict)
+    secrets: tuple[str, ...] = field(default=(), repr=False)
+    public_names: tuple[str, ...] = ()
+    report: bool = False
+    saved_undo: tuple[str, ...] = ()
+
+    def to_module_arguments(self) -> dict[str, str]:
+        """Return the arguments for the module.
+
+        They are JSON strings, so that Ansible neither converts their values nor rejects names that are not UTF-8.
+        """
+        policies = {}
+        passwords = {}
+        for database, policy in self.policies.items():
+            policies[database], passwords[database] = dump_policy(policy)
+        request = {
+            "check_mode": self.check_mode,
+            "diff": self.diff,
+            "policies": policies,
+            "public_names": self.public_names,
+            "report": self.report,
+            "saved_undo": self.saved_undo,
+        }
+        # The arguments include login_password and fingerprint_key.
+        secrets = {"arguments": self.arguments, "passwords": passwords, "secrets": self.secrets}
+        return {REQUEST_ARGUMENT: json.dumps(request), SECRETS_ARGUMENT: json.dumps(secrets)}
+
+    @classmethod
+    def from_module_arguments(cls, arguments: Mapping[str, str]) -> Request:
+        """Return the request that ``to_module_arguments`` encoded."""
+        request = json.loads(arguments[REQUEST_ARGUMENT])
+        secrets = json.loads(arguments[SECRETS_ARGUMENT])
+        policies = {}
+        for database, data in request["policies"].items():
+            policies[database] = load_policy(data, secrets["passwords"][database])
+        return cls(
+            arguments=secrets["arguments"],
+            check_mode=request["check_mode"],
+            diff=request["diff"],
+            policies=policies,
+            secrets=tuple(secrets["secrets"]),
+            public_names=tuple(request["public_names"]),
+            report=request["report"],
+            saved_undo=tuple(request["saved_undo"]),
+        )
+
+
+@dataclass(frozen=True)
+class ReportData:
+    """The content of one database's HTML report and review files.
+
+    Attributes:
+        database: The name of the database.
+        address: ``<database>@<host>:<port>``, with which warnings begin.
+        content: The return value of ``build_report``.
+    """
+
+    database: str
+    address: str
+    content: Mapping[str, Any]
+
+
+@dataclass(frozen=True)
+class Output:
+    """The content for ``output_dir``.
+
+    Attributes:
+        scripts: The scripts to write, in order. A later one replaces an earlier one with the same name.
+        reports: The data for each database that was planned successfully.
+        unsaved_undo: The undo scripts that the controller has to save before their plans can be applied.
+    """
+
+    scripts: list[Script] = field(default_factory=list)
+    reports: list[ReportData] = field(default_factory=list)
+    unsaved_undo: list[Script] = field(default_factory=list)
+
+
+@dataclass(frozen=True)
+class Response:
+    """What a module returns.
+
+    Attributes:
+        result: The task's result, with secrets masked.
+        output: The content for ``output_dir``. None if it was not requested, or if the module crashed.
+    """
+
+    result: dict[str, Any]
+    output: Output | None = None
+
+    def to_module_result(self) -> dict[str, Any]:
+        """Return the result, with the output under ``OUTPUT_KEY``."""
+        if self.output is None:
+            return self.result
+        result = dict(self.result)
+        output = {
+            # The controller may discard this response and call the module again, so Ansible must not see them yet.
+            "warnings": result.pop("warnings", []),
+            "scripts": [asdict(script) for script in self.output.scripts],
+            "reports": [vars(report) for report in self.output.reports],
+            "unsaved_undo": [asdict(script) for script in self.output.unsaved_undo],
+        }
+        return {**result, OUTPUT_KEY: json.dumps(output)}
+
+    @classmethod
+    def from_module_result(cls, module_result: Mapping[str, Any]) -> Response:
+        """Return the response that ``to_module_result`` encoded."""
+        result = dict(module_result)
+        if OUTPUT_KEY not in result:
+            return cls(result)
+        data = json.loads(result.pop(OUTPUT_KEY))
+        if data["warnings"]:
+            result["warnings"] = [*result.get("warnings", ()), *data["warnings"]]
+        output = Output(
+            scripts=[Script(**script) for script in data["scripts"]],
+            reports=[ReportData(**report) for report in data["reports"]],
+            unsaved_undo=[Script(**script) for script in data["unsaved_undo"]],
+        )
+        return cls(result, output)

@@ -1,0 +1,275 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The base class of the action plugins. All of the collection's calls to private Ansible APIs are in this file."""
+
+from __future__ import annotations
+
+import getpass
+import importlib.util
+import json
+import os
+import select
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any, ClassVar
+
+from ansible import constants
+from ansible.errors import AnsibleActionFail
+from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
+
+from ..module_utils._engine.tasks.argument_secrets import find_maskable_secrets
+from ..module_utils._engine.tasks.protocol import Request, Response
+from ._controller.task import ControllerTask, Executor, Invocation
+from ._loading.file_reader import read_manifest_files
+
+try:
+    from ansible.module_utils.secrets import register_secrets
+except ImportError:  # Before ansible-core 2.22, the controller masks nothing.
+    register_secrets = None
+
+_COLLECTION = Path(__file__).absolute().parents[2]
+_WORKER = Path(__file__).absolute().with_name("_worker.py")
+
+
+class CollectionAction(ActionBase):  # type: ignore[misc]
+    """Reads the task's files, runs its three steps, and prints its summary.
+
+    Attributes:
+        CONTROLLER: The controller's part of the task.
+        FILE_OPTIONS: The options that name output files. These are written on the controller.
+    """
+
+    CONTROLLER: ClassVar[type[ControllerTask]]
+    FILE_OPTIONS: ClassVar[tuple[str, ...]] = ()
+
+    _supports_check_mode = True
+    _supports_async = True
+
+    def run(self, tmp: Any = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task, and return its result."""
+        variables = task_vars or {}
+        super().run(tmp, variables)
+        host = str(variables.get("inventory_hostname", "localhost"))
+        arguments = self.prepare_arguments(dict(self._task.args), variables, host)
+        arguments = json.loads(json.dumps(self._resolve_files(arguments), default=_to_text))
+
+        environment = self._get_environment()
+        executor = self._choose_executor(variables, environment, host)
+        invocation = Invocation(arguments, self.check_mode, bool(self._task.diff), host, environment)
+        result: dict[str, Any] = {}
+        try:
+            result = self.CONTROLLER(invocation).run(executor)
+        finally:
+            # This matters most after an exception, which Ansible prints.
+            if register_secrets is not None:
+                register_secrets(list(find_maskable_secrets(arguments, result)))
+            if not self.is_async:
+                self._remove_tmp_path(self._connection._shell.tmpdir)
+
+        if "summary" in result:
+            self._print_summary(result, host)
+            self.finish(result, host)
+        return result
+
+    def prepare_arguments(self, arguments: dict[str, Any], variables: Mapping[str, Any], host: str) -> dict[str, Any]:
+        """Return the task's arguments, completed from its variables.
+
+        Raises:
+            AnsibleActionFail: The task cannot start.
+        """
+        return arguments
+
+    def finish(self, result: dict[str, Any], host: str) -> None:
+        """Complete a result that has a summary."""
+
+    @property
+    def check_mode(self) -> bool:
+        """Whether the task runs in check mode."""
+        return bool(self._task.check_mode)
+
+    @property
+    def is_async(self) -> bool:
+        """Whether the task uses ``async``, in which case this plugin never sees the module's result."""
+        return bool(self._task.async_val)
+
+    @property
+    def location(self) -> str:
+        """The file name and line number of the task."""
+        return os.path.basename(str(self._task.get_path()))
+
+    def resolve_path(self, path: str) -> str:
+        """Return the absolute form of a path on the controller. A relative one starts at the playbook's directory."""
+        return str(self._loader.path_dwim(path))
+
+    def _resolve_files(self, arguments: dict[str, Any]) -> dict[str, Any]:
+        """Replace manifest paths with the content of their files, and make output paths absolute."""
+        if arguments.get("manifest") is not None:
+            arguments["manifest"] = self._read_manifest(arguments["manifest"])
+        if isinstance(arguments.get("databases"), dict):
+            manifests = arguments["databases"].items()
+            arguments["databases"] = {name: self._read_manifest(manifest) for name, manifest in manifests}
+        for name in self.FILE_OPTIONS:
+            if not arguments.get(name):
+                continue
+            if self.is_async:
+                raise AnsibleActionFail(f"a task with async cannot write files\nHint: Remove async or {name}.")
+            if isinstance(arguments[name], str):
+                arguments[name] = self.resolve_path(arguments[name])
+        return arguments
+
+    def _read_manifest(self, manifest: Any) -> list[Any]:
+        return load_manifest_files(manifest, self._loader, self._task.get_search_path())
+
+    def _get_environment(self) -> dict[str, str]:
+        """Return the controller's environment, with the task's ``environment`` keyword applied."""
+        task_environment: dict[str, Any] = {}
+        self._compute_environment_string(task_environment)
+        environment = dict(os.environ)
+        for name, value in task_environment.items():
+            environment[name] = str(value)
+        return environment
+
+    def _choose_executor(self, variables: dict[str, Any], environment: Mapping[str, str], host: str) -> Executor:
+        reason = self._find_reason_for_module(variables)
+        if reason is None:
+            Display().v("The engine runs on the controller", host=host)
+            return _WorkerExecutor(self.CONTROLLER.TASK, self._loader.get_basedir(), environment)
+        Display().v(f"The engine runs as a module ({reason})", host=host)
+        return _ModuleExecutor(self, variables)
+
+    def _find_reason_for_module(self, variables: dict[str, Any]) -> str | None:
+        """Return why the task cannot use the faster local worker, or None if it can."""
+        if self.is_async:
+            return "async"
+        if self._connection.transport != "local":
+            return f"connection {self._connection.transport}"
+        if self._connection.become and self.get_become_option("become_user") != getpass.getuser():
+            return f"become_user {self.get_become_option('become_user')}"
+
+        host_variables = variables.get("ansible_delegated_vars", {}).get(self._task.delegate_to, variables)
+        python = self._templar.template(host_variables.get("ansible_python_interpreter") or "auto")
+        if not python.startswith("auto"):
+            return None if _is_this_interpreter(python) else f"interpreter {python}"
+        if importlib.util.find_spec("psycopg") is None:
+            return "this Python has no psycopg"
+        return None
+
+    def _print_summary(self, result: dict[str, Any], host: str) -> None:
+        if host not in constants.LOCALHOST:
+            _name_inventory_host(result, host)
+        if self._task.no_log:
+            return
+        Display().display("\n".join(result["summary"]))
+        # Ansible shows a diff only if the task has changed something.
+        for diff in result.get("diff", ()):
+            if "suppressed" in diff:
+                Display().display(diff["suppressed"])
+
+
+def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) -> list[Any]:
+    """Return the result of ``read_manifest_files``, using Ansible's DataLoader to find and decrypt the files."""
+
+    def find(path: str) -> str:
+        return str(loader.path_dwim_relative_stack(search_path, "files", path))
+
+    def read(path: str) -> bytes:
+        # The loader's own reader expands $VARIABLES, so it could open a file other than the one that was checked.
+        content, _was_plaintext = loader._decrypt_if_vault_data(Path(path).read_bytes())
+        return bytes(content)
+
+    # The collection's playbooks resolve paths against PWD.
+    roots = [*search_path, loader.get_basedir(), os.environ.get("PWD", "")]
+    return read_manifest_files(manifest, find, read, roots)
+
+
+class _ModuleExecutor:
+    """Executes requests with the task's module, over the task's connection."""
+
+    is_local = False
+
+    def __init__(self, action: CollectionAction, variables: dict[str, Any]) -> None:
+        self._action = action
+        self._variables = variables
+
+    def execute(self, request: Request, undo_directory: str | None = None) -> Response:
+        action = self._action
+        wrap_async = action.is_async and not action._connection.has_native_async
+        arguments = request.to_module_arguments()
+        result = action._execute_module(module_args=arguments, task_vars=self._variables, wrap_async=wrap_async)
+        return Response.from_module_result(result)
+
+
+class _WorkerExecutor:
+    """Executes requests in a subprocess on the controller.
+
+    This skips packaging the module, which takes longer than most runs. A crash in libpq ends only the subprocess.
+    """
+
+    is_local = True
+
+    def __init__(self, task: str, directory: str, environment: Mapping[str, str]) -> None:
+        self._task = task
+        self._directory = directory
+        # Relative entries would import from the playbook's directory.
+        python_path = filter(os.path.isabs, environment.get("PYTHONPATH", "").split(os.pathsep))
+        self._environment = {**environment, "PYTHONPATH": os.pathsep.join(python_path)}
+
+    def execute(self, request: Request, undo_directory: str | None = None) -> Response:
+        message = {"task": self._task, "arguments": request.to_module_arguments(), "undo_directory": undo_directory}
+        command = [sys.executable, str(_WORKER), str(_COLLECTION)]
+        with subprocess.Popen(
+            command, cwd=self._directory, env=self._environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        ) as worker:
+            answer = _converse(worker, json.dumps(message))
+        if not answer:
+            raise AnsibleActionFail(
+                f"the worker process exited with status {worker.returncode} and no result\n"
+                "Hint: Run with --check to see whether the plan was applied."
+            )
+        return Response.from_module_result(json.loads(answer))
+
+
+def _converse(worker: Any, message: str) -> bytes:
+    """Send a line to the worker, and return its output. Standard input stays open for as long as Ansible is running."""
+    parent = os.getppid()
+    worker.stdin.write(message.encode() + b"\n")
+    worker.stdin.flush()
+    while not select.select([worker.stdout], [], [], 1)[0]:
+        # If Ansible is killed, this process is adopted by another parent. Closing the pipe makes the worker roll back.
+        if os.getppid() != parent:
+            worker.stdin.close()
+            break
+    return bytes(worker.stdout.read())
+
+
+def _is_this_interpreter(python: str) -> bool:
+    # Comparing real paths is not enough: a virtual environment links to an interpreter that lacks its packages.
+    same_directory = os.path.dirname(python) == os.path.dirname(sys.executable)
+    return same_directory and os.path.realpath(python) == os.path.realpath(sys.executable)
+
+
+def _to_text(value: Any) -> str:
+    """Convert a value that JSON does not support: a date or, before ansible-core 2.19, a vaulted string."""
+    if hasattr(value, "isoformat"):
+        return str(value.isoformat())
+    return str(value)
+
+
+def _name_inventory_host(result: dict[str, Any], host: str) -> None:
+    """Begin the summary of each database with the inventory host, which the module does not know."""
+    databases = result.get("databases")
+    if databases is None:
+        if result["summary"]:
+            result["summary"] = [f"[{host}] {result['summary'][0]}", *result["summary"][1:]]
+        return
+    result["summary"] = []
+    for database in databases.values():
+        _name_inventory_host(database, host)
+        result["summary"] += database["summary"]

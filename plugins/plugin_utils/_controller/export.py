@@ -1,0 +1,48 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The controller's part of ``pg_role_export``."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ...module_utils._engine.common.failure import Failure
+from ...module_utils._engine.common.problems import Problem
+from ...module_utils._engine.common.text_checks import is_evaluated
+from ...module_utils._engine.tasks.failures import errors_as_failures
+from ...module_utils._engine.tasks.protocol import Response
+from ...module_utils._engine.tasks.specs.export import EXPORT_MODULE_OPTIONS
+from .._rendering.export import write_export
+from .task import ControllerTask
+
+
+class ExportController(ControllerTask):
+    """Validates the patterns, and writes the exported manifest to ``dest``."""
+
+    SPEC = EXPORT_MODULE_OPTIONS
+    TASK = "export.ExportTask"
+
+    def check_params(self) -> list[Problem]:
+        problems = []
+        for index, pattern in enumerate(self.params["ignore_roles"] or ()):
+            # The manifest repeats these patterns, and a playbook may have read them from a database.
+            if is_evaluated(pattern):
+                message = "would be evaluated as a template"
+                hint = "Write [{] for { and [#] for #."
+                problems.append(Problem(path=f"ignore_roles[{index}]", message=message, hint=hint))
+        return problems
+
+    def render(self, response: Response) -> dict[str, Any]:
+        result = response.result
+        if result.get("failed") or not self.params["dest"]:
+            return result
+        invocation = self.invocation
+        try:
+            with errors_as_failures():
+                return write_export(result, self.params["dest"], check_mode=invocation.check_mode, diff=invocation.diff)
+        except Failure as failure:
+            return self.fail(failure)

@@ -1,0 +1,115 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The controller's part of ``pg_role_reconcile``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from ...module_utils._engine.common.failure import Failure
+from ...module_utils._engine.common.formatting import describe_value
+from ...module_utils._engine.common.problems import Problem, escape_invisible
+from ...module_utils._engine.model.policy import Policy
+from ...module_utils._engine.tasks.arguments import read_fingerprint_key
+from ...module_utils._engine.tasks.failures import errors_as_failures
+from ...module_utils._engine.tasks.protocol import Output, ReportData, Request, Response
+from ...module_utils._engine.tasks.specs.reconcile import RECONCILE_OPTIONS
+from .._loading.compile import compile_policies
+from .._rendering.output_directory import OutputDirectory
+from .._rendering.reports import write_reports
+from .task import ControllerTask, Executor
+from .undo_handshake import apply_with_undo_scripts
+
+
+class ReconcileController(ControllerTask):
+    """Compiles the manifests, and writes the scripts and reports to ``output_dir``."""
+
+    SPEC = RECONCILE_OPTIONS
+    TASK = "reconcile.ReconcileTask"
+
+    _directory: OutputDirectory | None = None
+
+    def check_params(self) -> list[Problem]:
+        params = self.params
+        _key, problems = read_fingerprint_key(params["fingerprint_key"], {})
+        if params["plan"] is not None and not isinstance(params["plan"], Mapping):
+            message = f"must be a path or a dict, not {describe_value(params['plan'])}"
+            problems.append(Problem(path="plan", message=message))
+        for name in ("output_dir", "expected_system_identifier"):
+            if params[name] == "":
+                problems.append(Problem(path=name, message="is empty", hint="Set it, or remove the option."))
+        if params["lend"] is not None and params["lend"]["hours"] and params["reconciliation_mode"] == "expired_only":
+            message = "cannot grant temporary access in the mode expired_only"
+            problems.append(Problem(path="lend", message=message, hint="Remove reconciliation_mode."))
+        if params["lend"] is not None and params["databases"] is not None:
+            problems.append(Problem(path="lend", message="needs one database", hint="Use manifest and login_db."))
+        return problems
+
+    def compile_manifests(self) -> Mapping[str, Policy]:
+        has_manifest = "manifest" in self.arguments or "databases" in self.arguments
+        if not has_manifest and self.params["reconciliation_mode"] == "expired_only":
+            return compile_policies({**self.arguments, "manifest": {}}, self.secrets)
+        return compile_policies(self.arguments, self.secrets)
+
+    def complete_request(self, request: Request) -> Request:
+        if not self.params["output_dir"]:
+            return request
+        self._directory = OutputDirectory.create(self.params["output_dir"], self.invocation.host)
+        return replace(request, report=True)
+
+    def execute(self, request: Request, executor: Executor) -> Response:
+        if self._directory is None or request.check_mode:
+            return executor.execute(request)
+        if executor.is_local:
+            return executor.execute(request, self._directory.path)
+        return apply_with_undo_scripts(request, executor, self._directory, self._warn_in)
+
+    def render(self, response: Response) -> dict[str, Any]:
+        result = response.result
+        if self._directory is None or response.output is None:
+            return result
+        try:
+            with errors_as_failures():
+                self._write_output(result, response.output, self._directory)
+        except Failure as failure:
+            committed = result["changed"] and not self.invocation.check_mode
+            if not (committed or result.get("failed")):
+                return self.fail(failure)
+            # The result must still report what was applied, or why the task failed in the first place.
+            self._warn_in(result, failure.message)
+        return result
+
+    def _write_output(self, result: dict[str, Any], output: Output, directory: OutputDirectory) -> None:
+        for script in output.scripts:
+            directory.write_script(script)
+        # A module that failed after its commit has returned the undo script, so any other one is obsolete.
+        directory.discard_provisional(output.scripts)
+        for report in output.reports:
+            self._write_report(result, report, directory)
+
+    def _write_report(self, result: dict[str, Any], report: ReportData, directory: OutputDirectory) -> None:
+        written = write_reports(directory.path, report.database, report.content)
+        for warning in written.warnings:
+            self._warn_in(result, f"{report.address}: {warning}")
+        lines = [self.redactor.mask_leaks(line) for line in written.summary]
+        if "databases" not in result:
+            result["summary"] += lines
+            return
+        result["databases"][report.database]["summary"] += lines
+        join_summaries(result)
+
+    def _warn_in(self, result: dict[str, Any], text: str) -> None:
+        result.setdefault("warnings", []).append(escape_invisible(self.redactor.mask_leaks(text)))
+
+
+def join_summaries(result: dict[str, Any]) -> None:
+    """Rebuild the top-level summary of a result with several databases from their summaries."""
+    result["summary"] = []
+    for database in result["databases"].values():
+        result["summary"] += database["summary"]

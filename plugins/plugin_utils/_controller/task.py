@@ -1,0 +1,157 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The three steps of every task: compile on the controller, execute near PostgreSQL, and render on the controller.
+
+Nothing here imports Ansible or psycopg.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, ClassVar, Protocol
+
+from ...module_utils._engine.common.failure import Failure
+from ...module_utils._engine.common.problems import ManifestInvalid, Problem
+from ...module_utils._engine.common.redaction import Redactor
+from ...module_utils._engine.common.secrets import Secrets
+from ...module_utils._engine.model.policy import Policy
+from ...module_utils._engine.tasks.argument_secrets import find_login_secrets, find_names, find_secrets
+from ...module_utils._engine.tasks.arguments import read_params, remove_unset
+from ...module_utils._engine.tasks.failures import describe_failure, errors_as_failures
+from ...module_utils._engine.tasks.protocol import Request, Response
+from ...module_utils._engine.validation.options import Options
+
+#: The options that the controller consumes, and that a host never sees.
+_CONTROLLER_OPTIONS = ("manifest", "databases", "passwords", "output_dir")
+
+
+class Executor(Protocol):
+    """Runs the step that talks to PostgreSQL.
+
+    Attributes:
+        is_local: Whether that step runs on the controller as the same user, and can therefore write to ``output_dir``.
+    """
+
+    is_local: bool
+
+    def execute(self, request: Request, undo_directory: str | None = None) -> Response:
+        """Execute a request. Only a local executor may be given a directory in which to save undo scripts."""
+
+
+@dataclass(frozen=True)
+class Invocation:
+    """A task as the playbook states it.
+
+    Attributes:
+        arguments: The arguments as JSON data, with the content of manifest files in place of their paths.
+        check_mode: Whether the task runs in check mode.
+        diff: Whether to return a diff.
+        host: The inventory host.
+        environment: The controller's environment, whose secrets are masked in error messages.
+    """
+
+    arguments: Mapping[str, Any] = field(repr=False)
+    check_mode: bool = False
+    diff: bool = False
+    host: str = "localhost"
+    environment: Mapping[str, str] = field(default_factory=dict, repr=False)
+
+
+class ControllerTask:
+    """The controller's part of a task. Subclasses set ``SPEC`` and ``TASK``, and override the steps that they need.
+
+    Attributes:
+        invocation: The task.
+        arguments: Its arguments, without unset ones.
+        params: The validated value of each option, available from the compile step on.
+        secrets: The secrets in the arguments and the manifests.
+        redactor: Masks those secrets.
+    """
+
+    #: The module's options.
+    SPEC: ClassVar[Options]
+    #: The part that talks to PostgreSQL, as ``<module in _engine/tasks>.<class>``. It is a name, because the controller
+    #: should not spend time importing psycopg and the planner.
+    TASK: ClassVar[str]
+
+    def __init__(self, invocation: Invocation) -> None:
+        self.invocation = invocation
+        self.arguments = remove_unset(invocation.arguments)
+        self.params: dict[str, Any] = {}
+        self.secrets = Secrets()
+        self.secrets.add_all(find_secrets(self.arguments, invocation.environment))
+        self.secrets.own = find_login_secrets(self.arguments, invocation.environment)
+        self.redactor = Redactor(
+            self.secrets, lambda: [self.arguments.get("manifest"), self.arguments.get("databases")]
+        )
+        self.redactor.allow(lambda: find_names(self.arguments))
+
+    def run(self, executor: Executor) -> dict[str, Any]:
+        """Run all three steps, and return the task's result. Invalid input fails before the executor is called."""
+        try:
+            with errors_as_failures():
+                request = self._compile()
+        except Failure as failure:
+            return self.fail(failure)
+        response = self.execute(request, executor)
+        return self.render(response)
+
+    def check_params(self) -> list[Problem]:
+        """Return the problems in ``params`` that the option spec cannot express."""
+        return []
+
+    def compile_manifests(self) -> Mapping[str, Policy]:
+        """Return the policy of each database.
+
+        Raises:
+            ManifestInvalid: With every problem in the manifests.
+        """
+        return {}
+
+    def complete_request(self, request: Request) -> Request:
+        """Return the request to execute, once the input is known to be valid.
+
+        Raises:
+            Failure: The task cannot start.
+        """
+        return request
+
+    def execute(self, request: Request, executor: Executor) -> Response:
+        """Run the step that talks to PostgreSQL."""
+        return executor.execute(request)
+
+    def render(self, response: Response) -> dict[str, Any]:
+        """Write the task's files, and return its result."""
+        return response.result
+
+    def fail(self, failure: Failure) -> dict[str, Any]:
+        """Return the result for a failure on the controller."""
+        return self.redactor.mask_result(describe_failure(failure, self.redactor))
+
+    def _compile(self) -> Request:
+        self.params, problems = read_params(self.arguments, self.SPEC)
+        problems += self.check_params()
+        try:
+            policies = self.compile_manifests()
+        except ManifestInvalid as invalid:
+            raise ManifestInvalid([*invalid.problems, *problems]) from None
+        if problems:
+            raise ManifestInvalid(problems)
+
+        arguments = {name: value for name, value in self.arguments.items() if name not in _CONTROLLER_OPTIONS}
+        # The host finds the secrets of the admin login by itself. Those in the controller's environment stay here.
+        manifest_secrets = self.secrets.texts() - self.secrets.own
+        request = Request(
+            arguments=arguments,
+            check_mode=self.invocation.check_mode,
+            diff=self.invocation.diff,
+            policies=policies,
+            secrets=tuple(sorted(manifest_secrets)),
+            public_names=tuple(sorted(set(find_names(self.arguments)))),
+        )
+        return self.complete_request(request)

@@ -1,0 +1,78 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Get the undo scripts onto the controller's disk before a module on another host commits their plans.
+
+A module cannot call back to the controller. So the controller first runs it in check mode, saves the undo scripts, and
+then runs it again with their checksums. The module refuses any plan whose undo script is not among them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from typing import Any
+
+from ...module_utils._engine.common.failure import Failure
+from ...module_utils._engine.model.scripts import Script
+from ...module_utils._engine.tasks.protocol import Request, Response
+from .._rendering.output_directory import OutputDirectory
+from .task import Executor
+
+#: How often to try to apply a plan that keeps changing.
+MAX_ATTEMPTS = 3
+
+
+def apply_with_undo_scripts(
+    request: Request, executor: Executor, directory: OutputDirectory, warn_in: Callable[[dict[str, Any], str], None]
+) -> Response:
+    """Execute a request that applies a plan, after saving the plan's undo scripts.
+
+    The apply is attempted even if check mode fails or a script cannot be saved, because it must revoke expired access
+    in any case. It then fails before its main plan.
+
+    Args:
+        request: The request, which must not be in check mode.
+        executor: Runs the module.
+        directory: Where to save the scripts. The caller discards those that turn out to be unnecessary.
+        warn_in: Adds a warning to a result.
+
+    Returns:
+        The response of the last attempt.
+    """
+    check = executor.execute(replace(request, check_mode=True, diff=False, arguments=_without_trial_apply(request)))
+    scripts = check.output.scripts if check.output is not None else []
+
+    for _attempt in range(MAX_ATTEMPTS):
+        checksums, failure = _save_undo_scripts(scripts, directory)
+        request = replace(request, saved_undo=(*request.saved_undo, *checksums))
+        response = executor.execute(request)
+        if failure is not None:
+            warn_in(response.result, failure.message)
+            break
+        # Another attempt would not report what this one has committed, such as an expiry or an earlier database.
+        if response.output is None or not response.output.unsaved_undo or response.result["changed"]:
+            break
+        scripts = response.output.unsaved_undo
+    return response
+
+
+def _without_trial_apply(request: Request) -> dict[str, Any]:
+    return {name: value for name, value in request.arguments.items() if name != "trial_apply"}
+
+
+def _save_undo_scripts(scripts: Iterable[Script], directory: OutputDirectory) -> tuple[list[str], Failure | None]:
+    """Return the checksums of the saved undo scripts. If one cannot be saved, return none, and the reason."""
+    checksums = []
+    for script in scripts:
+        if script.undo_checksum is None:
+            continue
+        try:
+            directory.write_provisionally(script)
+        except Failure as failure:
+            return [], failure
+        checksums.append(script.undo_checksum)
+    return checksums, None

@@ -1,0 +1,47 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Execute one request in the local worker: a line of JSON on standard input, and the result on standard output."""
+
+from __future__ import annotations
+
+import gc
+import importlib
+import json
+import os
+import signal
+import sys
+import threading
+
+from ..module_utils._engine.tasks import protocol
+from ._rendering.output_directory import OutputDirectory
+
+
+def main() -> None:
+    """Read ``task``, ``arguments`` and ``undo_directory`` from the action plugin, and print the module's result."""
+    message = json.loads(sys.stdin.buffer.readline())
+    threading.Thread(target=_watch_caller, daemon=True).start()
+
+    # Only the requested task is imported, as in a module.
+    module_name, class_name = message["task"].split(".")
+    task_module = importlib.import_module(f"{protocol.__package__}.{module_name}")
+    task_class = getattr(task_module, class_name)
+    # Imported objects live until the process exits, so the garbage collector need not scan them.
+    gc.freeze()
+    gc.enable()
+
+    undo_log = None
+    if message["undo_directory"] is not None:
+        undo_log = OutputDirectory(message["undo_directory"])
+    request = protocol.Request.from_module_arguments(message["arguments"])
+    response = task_class(request, undo_log).run()
+    print(json.dumps(response.to_module_result()), flush=True)
+
+
+def _watch_caller() -> None:
+    """Interrupt the task if the action plugin closes standard input, which means that the job was canceled."""
+    if not os.read(0, 1):
+        os.kill(os.getpid(), signal.SIGTERM)

@@ -1,0 +1,91 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Write an exported manifest to ``dest``."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from typing import Any
+
+from ...module_utils._engine.common.failure import MAX_RESULT_SIZE, as_failure
+from ...module_utils._engine.common.problems import Problem
+from ...module_utils._engine.common.read_file import read_whole
+from .files import expand_database, find_fault, write
+
+#: An export has no passwords, but someone may have added one to the existing file.
+_PASSWORD = re.compile(rb"passw", re.IGNORECASE)
+
+
+def write_export(result: dict[str, Any], dest: str, *, check_mode: bool, diff: bool) -> dict[str, Any]:
+    """Write the manifest if it differs from the file, except in check mode.
+
+    Args:
+        result: The module's successful result.
+        dest: The absolute path of the file, in which ``{database}`` stands for the name of the database.
+        check_mode: Whether to only report the change.
+        diff: Whether to include a diff.
+
+    Returns:
+        The result with ``changed``, ``dest`` and ``diff``. If it is too large, the manifest is only in the file.
+
+    Raises:
+        Failure: The file could not be read or written. It is unchanged.
+    """
+    path = expand_database(dest, result["server"]["database"])
+    fault = find_fault(path)
+    if fault is not None:
+        raise as_failure([Problem(path="dest", message=f"{path!r} {fault}")])
+    before = _read_existing_file(path)
+    after = result["yaml"]
+    changed = before != after.encode("utf-8")
+
+    if not changed:
+        status = "is up to date"
+    elif check_mode:
+        status = "would be written"
+    else:
+        write("dest", path, after)
+        status = "was written"
+
+    result = dict(result, dest=path, changed=changed, summary=[f"{path} {status}", *result["summary"]])
+    if diff:
+        shown = _show_in_diff(before) if changed else after
+        result["diff"] = [{"before": shown, "after": after, "before_header": path, "after_header": path}]
+    return limit_size(result)
+
+
+def limit_size(result: dict[str, Any]) -> dict[str, Any]:
+    """Return a result that AWX will not drop: if necessary, without the manifest and with fewer omissions."""
+    if len(json.dumps(result)) <= MAX_RESULT_SIZE:
+        return result
+    warning = f"the manifest is too large for a task result, so it is available only in {result['dest']}"
+    result = dict(result, manifest={}, yaml="", diff=[], truncated=True)
+    result["warnings"] = [*result.get("warnings", ()), warning]
+    omissions = result["not_exported"] = list(result["not_exported"])
+    while omissions and len(json.dumps(result)) > MAX_RESULT_SIZE:
+        del omissions[len(omissions) // 2 :]
+    return result
+
+
+def _read_existing_file(path: str) -> bytes | None:
+    if not os.path.lexists(path):
+        return None
+    try:
+        return read_whole(path)[0]
+    except (OSError, ValueError) as error:
+        reason = getattr(error, "strerror", None) or type(error).__name__
+        raise as_failure([Problem(path="dest", message=f'could not read file "{path}": {reason}')]) from None
+
+
+def _show_in_diff(content: bytes | None) -> str:
+    if content is None:
+        return ""
+    if _PASSWORD.search(content):
+        return "(not shown, because the file may contain a password)\n"
+    return content.decode("utf-8", "replace")

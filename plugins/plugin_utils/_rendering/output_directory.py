@@ -1,0 +1,88 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The directory ``output_dir/<inventory host>``, and the psql scripts in it."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator
+from contextlib import closing, contextmanager, suppress
+
+from ...module_utils._engine.common.failure import as_failure
+from ...module_utils._engine.common.problems import Problem
+from ...module_utils._engine.model.scripts import Script
+from .files import Draft, escape_file_name, write
+
+
+class OutputDirectory:
+    """Holds the files of one inventory host. It is also the ``UndoLog`` of a task that runs on the controller.
+
+    Attributes:
+        path: The absolute path of the directory.
+    """
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+        self._provisional: set[str] = set()
+
+    @classmethod
+    def create(cls, output_dir: str, host: str) -> OutputDirectory:
+        """Create the directory for a host if necessary, with mode 0700.
+
+        Raises:
+            Failure: The directory could not be created, or is not writable.
+        """
+        path = os.path.join(os.path.abspath(output_dir), escape_file_name(host))
+        try:
+            # makedirs applies the mode only to the last component.
+            os.makedirs(output_dir, mode=0o700, exist_ok=True)
+            os.makedirs(path, mode=0o700, exist_ok=True)
+        except (OSError, ValueError) as error:
+            reason = getattr(error, "strerror", None) or error
+            message = f'could not create directory "{path}": {reason}'
+            raise as_failure([Problem(path="output_dir", message=message)]) from None
+        if not os.access(path, os.W_OK | os.X_OK):
+            raise as_failure([Problem(path="output_dir", message=f'directory "{path}" is not writable')])
+        return cls(path)
+
+    def write_script(self, script: Script) -> None:
+        """Create or replace a script.
+
+        Raises:
+            Failure: The file could not be written.
+        """
+        write("output_dir", self._get_path(script), script.text)
+
+    @contextmanager
+    def saving(self, script: Script) -> Iterator[None]:
+        """Write a temporary file before the block, and give it the script's name only if the block succeeds."""
+        with closing(Draft("output_dir", self._get_path(script), script.text)) as draft:
+            yield
+            draft.place()
+
+    def write_provisionally(self, script: Script) -> None:
+        """Write an undo script whose plan may never be applied. See ``discard_provisional``.
+
+        Raises:
+            Failure: The file could not be written.
+        """
+        path = self._get_path(script)
+        existed = os.path.lexists(path)
+        self.write_script(script)
+        if not existed:
+            self._provisional.add(path)
+
+    def discard_provisional(self, final_scripts: Iterable[Script]) -> None:
+        """Delete the files that ``write_provisionally`` created, except those of the final scripts."""
+        final_paths = {self._get_path(script) for script in final_scripts}
+        for path in self._provisional - final_paths:
+            with suppress(OSError):
+                os.unlink(path)
+        self._provisional.clear()
+
+    def _get_path(self, script: Script) -> str:
+        return os.path.join(self.path, escape_file_name(script.database) + script.suffix)

@@ -13,7 +13,7 @@ from typing import Any
 
 from ..common.failure import MAX_RESULT_SIZE
 from ..common.grouping import select
-from ..common.timestamps import format_timestamp, from_microseconds
+from ..common.timestamps import format_timestamp
 from ..explain.items import build_items
 from ..model.changes import Change, CreateSchema, Grant, Revoke
 from ..model.desired_state import TemporaryMembership
@@ -180,7 +180,7 @@ def _find_next_expiry(outcome: Outcome) -> str | None:
 def _find_usage_since(outcome: Outcome) -> str | None:
     snapshots = select(outcome.plan.state_changes, RecordUsage)
     if snapshots:
-        return format_timestamp(from_microseconds(snapshots[0].snapshot.since))
+        return format_timestamp(snapshots[0].snapshot.since)
     if outcome.usage is None:
         return None
     return outcome.usage.since

@@ -70,7 +70,9 @@ def get_reassign_statement(result: Any) -> str:
 def test_code_that_others_can_run_is_not_transferred_to_a_superuser(db: Database, code: str, named: str) -> None:
     db.sql(ROLES)
     run_as_old(db, HARMLESS, code)
-    result = db.fails(retire("postgres"), "drop_blocked", '"postgres", which is a superuser', named, "another heir")
+    result = db.fails(
+        retire("postgres"), "drop_blocked", '"postgres", which is a superuser', named, "a different new owner"
+    )
     assert named in get_reassign_statement(result)
 
 

@@ -197,7 +197,7 @@ def test_all_missing_rights_for_a_drop_are_reported_at_once(old: Database, heir:
 
 def test_dropping_a_role_needs_createrole(old: Database) -> None:
     old.sql("CREATE ROLE adm LOGIN")
-    failed = old.fails(retire(), "insufficient_privilege", "no CREATEROLE", login_user="adm")
+    failed = old.fails(retire(), "insufficient_privilege", "without CREATEROLE", login_user="adm")
     old.sql(*(problem["hint"] for problem in failed.problems))
     assert old.converge(retire(), login_user="adm").sql == ['DROP ROLE "old"']
 
@@ -223,7 +223,7 @@ def test_grants_that_drop_owned_cannot_revoke_are_reported(old: Database) -> Non
     options = old.create_admin("old", "new")
     old.sql("GRANT old TO adm" + (" WITH INHERIT TRUE" if old.version >= 16 else ""), "CREATE ROLE o")
     old.sql("CREATE TABLE public.t (a int); ALTER TABLE public.t OWNER TO o; GRANT SELECT ON public.t TO old")
-    failed = old.fails(retire(drop_owned=True), "insufficient_privilege", "table public.t", "objects of o", **options)
+    failed = old.fails(retire(drop_owned=True), "insufficient_privilege", "table public.t", 'objects of "o"', **options)
     old.sql(failed.problems[0]["hint"].split(";")[0])
     old.converge(retire(drop_owned=True), **options)
 
@@ -247,7 +247,9 @@ def test_admin_login_and_first_superuser_are_never_dropped(db: Database, who: st
     db.sql("CREATE ROLE boss LOGIN SUPERUSER; CREATE ROLE acting SUPERUSER; CREATE ROLE stale")
     role = {"login": "boss", "session_role": "acting", "bootstrap": "postgres"}[who]
     want = {"roles": [], "retirements": [{"role": "stale"}, {"role": role, "drop_owned": True}]}
-    failed = db.fails(want, "self_protection", role, "never dropped", login_user="boss", session_role="acting")
+    failed = db.fails(
+        want, "self_protection", role, "cannot be dropped because it is", login_user="boss", session_role="acting"
+    )
     assert [problem["path"] for problem in failed.problems] == ["retirements[1]"]
 
 

@@ -324,7 +324,7 @@ def test_retirement_that_locks_the_login_out_is_refused(db: Database, setup: str
     result = db.fails(
         "retirements: [{role: old, drop_owned: true}]", "self_protection", login_user="adm", session_role="boss"
     )
-    assert "could not" in result.msg
+    assert "could no longer" in result.msg
     assert "statement" not in result
 
 

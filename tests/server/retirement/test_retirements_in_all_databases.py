@@ -265,7 +265,7 @@ def test_inaccessible_databases_are_reported(db: Database, others: Others) -> No
     )
     result = db.fails(MANIFEST, "drop_blocked", **admin)
     for suffix in ("_closed", "_denied", "_full"):
-        assert [p for p in result.problems if f"database {db.name}{suffix}" in f"{p['object']} {p['message']}"], suffix
+        assert [p for p in result.problems if f'database "{db.name}{suffix}"' in p["message"]], suffix
     assert "permission denied for database" in result.text
     assert "too many connections for database" in result.text
     assert get_owner(sessions[3]) == "old"

@@ -75,7 +75,7 @@ def test_list_with_gaps_takes_nothing_away(db: Database, left: int, message: str
     names = [f"p{number}" for number in range(40)]
     assert not db.reconcile(people(*names)).failed
     refused = db.fails(people(*names[:left]), "plan_too_large", message, check_too=False)
-    assert "editor would lose" in refused.text
+    assert 'role "editor" would lose' in refused.text
     assert not db.reconcile(people(*names[:31])).failed
     assert not db.reconcile(people(*names[:left]), approve=True).failed
 

@@ -210,7 +210,7 @@ planner/diff/filters.py:
     with: target.objects[0].name == database
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_on_an_object_that_databases_share_undeclared_grantees_stay
   - fault: The override keeps what a rule takes away by name
-    in: override
+    in: suppress_revokes
     replace: and not change.explicit and
     with: and
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_the_override_keeps_only_undeclared_revokes_whose_grantee_carries_it
@@ -231,7 +231,7 @@ planner/diff/privileges/bound_entries.py:
 
 planner/diff/privileges/future_objects.py:
   - fault: Tables that members of the owner create are closed to readers
-    in: Creators
+    in: CreatorFinder
     replace: found = find_inheriting(self._state, owners)
     with: found = owners
     tests: tests/server/manifest/test_semantics.py::test_a_star_also_means_later_objects_of_everybody_who_creates_there
@@ -271,7 +271,7 @@ planner/diff/roles/membership_cycles.py:
 
 planner/diff/privileges/columns.py:
   - fault: Who loses a privilege on a table loses the declared one on its columns as well
-    in: keep_columns
+    in: preserve_column_privileges
     replace: ', *_compose_regrants(changes, revokes, state)'
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_columns_that_stay_are_granted_again_after_a_revoke_on_the_table
@@ -316,14 +316,14 @@ planner/diff/schemas.py:
 
 planner/diff/databases.py:
   - fault: A file for one database is applied to another one
-    in: find_wrong_databases
+    in: check_databases
     replace: entry.connected and name != state.server.database
     with: entry.connected and name not in owners
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_scope.py::test_a_file_for_one_database_is_refused_in_another
 
 planner/diff/warnings.py:
   - fault: Nobody is warned of the one table that goes with a retired role
-    in: swept_away
+    in: warn_about_drop_owned
     replace: if change.destroyed_count
     with: if change.destroyed_count > 1
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_warning_names_a_single_destroyed_table

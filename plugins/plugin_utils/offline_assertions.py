@@ -51,8 +51,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     Lookups,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import (
-    fill_schema_patterns,
-    scope_of,
+    compute_scope,
+    expand_schema_patterns,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
@@ -75,8 +75,8 @@ def evaluate_assertions(files: Mapping[str, str]) -> list[str]:
     if declared.report.problems:
         raise ManifestInvalid(declared.report.problems)
     state, lookups = _imagine(policy)
-    policy = fill_schema_patterns(policy, state)
-    decision = make_plan(policy, state, scope_of(policy, _DATABASE), lookups, PolicyOptions())
+    policy = expand_schema_patterns(policy, state)
+    decision = make_plan(policy, state, compute_scope(policy, _DATABASE), lookups, PolicyOptions())
     if decision.problems:
         raise ManifestInvalid(decision.problems)
     violations = find_violations(policy, PlannedAccess(state, decision).after, ObjectLinks())

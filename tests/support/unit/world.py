@@ -52,8 +52,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import (
     Scope,
-    fill_schema_patterns,
-    scope_of,
+    compute_scope,
+    expand_schema_patterns,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
@@ -222,10 +222,10 @@ class World:
     def policy(self, raw: dict[str, Any]) -> DesiredState:
         """Return the manifest's policy. If it omits ``schemas``, all existing schemas are managed."""
         schemas = [{"name": name} for name in self._schemas if not is_system_schema(name)]
-        return fill_schema_patterns(read_policy({"schemas": schemas, **raw}), self.state)
+        return expand_schema_patterns(read_policy({"schemas": schemas, **raw}), self.state)
 
     def scope(self, policy: Policy) -> Scope:
-        return scope_of(policy, "app")
+        return compute_scope(policy, "app")
 
     def outcome(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Decision:
         """Plan the manifest, and return the plan together with its problems."""

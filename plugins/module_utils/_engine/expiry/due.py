@@ -22,7 +22,7 @@ from ..model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, GrantEntry
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
 from ..model.snapshot import Role, Snapshot
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
-from ..planner.diff.temporary_access import apply_loans
+from ..planner.diff.temporary_access import resolve_temporary_memberships
 
 #: The source location that messages show for a recorded expiry.
 SOURCE = "recorded expiry"
@@ -142,7 +142,7 @@ def make_revocation_policy(ids: Collection[str], snapshot: Snapshot, records: Re
         expired_memberships=frozenset(memberships),
         grants=tuple(_make_revocation_entries(privileges)),
     )
-    return apply_loans(desired, snapshot, records.open_temporary_access, ids)
+    return resolve_temporary_memberships(desired, snapshot, records.open_temporary_access, ids)
 
 
 def _make_expired_role(role: Role) -> DesiredRole:

@@ -27,9 +27,9 @@ from ..model.policy import DesiredRole
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange
-from ..planner.diff.privileges.bound_entries import BoundRules, Lookups, bind
-from ..planner.diff.privileges.objects import find_columns_without_acl, split_by_rules
-from ..planner.diff.roles.memberships import remove_row
+from ..planner.diff.privileges.bound_entries import BoundEntries, Lookups, bind_entries
+from ..planner.diff.privileges.objects import find_columns_without_acl, split_by_entries
+from ..planner.diff.roles.memberships import make_removal
 
 
 class ExpiryChange(NamedTuple):
@@ -236,7 +236,7 @@ class _RoleComparison:
         revocations: list[Change] = []
         for row in self._rows_by_member.get(oid, ()):
             if group is None or group == self._before.ref(row.group).name:
-                revocations.append(remove_row(row, self._before, entry_expired=True))
+                revocations.append(make_removal(row, self._before, entry_expired=True))
         return revocations
 
 
@@ -283,7 +283,7 @@ class _PrivilegeComparison:
         if not grantees:
             return
         snapshot = self._after
-        rules, _problems = bind(self._desired, snapshot, lookups)
+        rules, _problems = bind_entries(self._desired, snapshot, lookups)
         columns = find_columns_without_acl(snapshot, rules, lookups)
         for group in (*list_shared_groups(snapshot), *snapshot.groups, *columns):
             for privilege in self._list_privileges(group, rules, grantees):
@@ -304,21 +304,21 @@ class _PrivilegeComparison:
         return oids
 
     def _list_privileges(
-        self, group: ObjectGroup, rules: BoundRules, grantees: set[int]
+        self, group: ObjectGroup, rules: BoundEntries, grantees: set[int]
     ) -> Iterator[_GrantedPrivilege]:
         """Yield the privileges that the manifest grants to these grantees on a group's objects."""
         schema = None
         if group.schema is not None:
             schema = self._after.schemas[group.schema].name
-        for part in split_by_rules(group, schema, rules):
+        for part in split_by_entries(group, schema, rules):
             # Patterns do not match extension objects, and an owner's privileges are never revoked.
             wanted_by_grantee = part.named if group.extension else part.grantees
             concerned = (wanted_by_grantee.keys() & grantees) - {group.owner}
             for grantee in sorted(concerned):
                 wanted = wanted_by_grantee[grantee]
                 objects = part.objects or group.members.objects()
-                for name in sorted(wanted.given | wanted.needed):
-                    declared = name in wanted.given
+                for name in sorted(wanted.granted | wanted.implied):
+                    declared = name in wanted.granted
                     yield _GrantedPrivilege(group, schema, objects, grantee, name, declared, wanted.rules[name])
 
     def _compare_privilege(self, privilege: _GrantedPrivilege) -> Iterator[ExpiryChange]:

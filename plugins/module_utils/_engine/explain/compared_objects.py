@@ -20,7 +20,7 @@ from ..model.changes import CreateSchema, Plan, Revoke
 from ..model.snapshot import Object, Snapshot
 from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision
-from ..planner.diff.roles.retirements import Leaving
+from ..planner.diff.roles.retirements import RetiringRoles
 from ..planner.projection.acls import (
     AclChange,
     AclProjector,
@@ -105,7 +105,7 @@ class _Comparer:
         plan = decision.plan
         authority = decision.authority or Authority(decision.after)
         self._projector = AclProjector(plan.changes, decision.after, authority)
-        self._dropped_owners = Leaving.of(plan.changes).destroyed
+        self._dropped_owners = RetiringRoles.from_changes(plan.changes).destroyed
         self.omitted_revokes = _list_omitted_revokes(plan)
         self._omitted_by_id = {id(item.revoke): item for item in self.omitted_revokes}
 

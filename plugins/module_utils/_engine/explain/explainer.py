@@ -25,7 +25,7 @@ from ..model.snapshot import PUBLIC_REF, Object, Snapshot
 from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Grantees, Lookups
-from ..planner.diff.roles.retirements import Leaving
+from ..planner.diff.roles.retirements import RetiringRoles
 from .chains import OPTIONS, ChainFinder, ChainLimit, Edge, compare_chains, get_last_edge, list_edges
 from .collector import ExplanationCollector
 from .compared_objects import ComparedObjects
@@ -90,7 +90,7 @@ class _SubjectIndex:
 
 def compare_roles(names: Iterable[str], before: Snapshot, decision: Decision) -> list[ComparedRole]:
     """Return the named roles without duplicates, omitting those that exist on neither side of the plan."""
-    dropped = Leaving.of(decision.plan.changes).roles
+    dropped = RetiringRoles.from_changes(decision.plan.changes).roles
     roles: dict[str, ComparedRole] = {}
     for name in names:
         if name.lower() == PUBLIC:

@@ -73,7 +73,7 @@ def explain_access(
     if problems or any(problem.code != INSUFFICIENT_PRIVILEGE for problem in decision.problems):
         return (), problems
 
-    explainer = Explainer(decision.policy, before, decision, lookups)
+    explainer = Explainer(decision.desired, before, decision, lookups)
     if access is None:
         access = PlannedAccess(before, decision)
     explanations = []

@@ -17,9 +17,9 @@ from ..model.changes import AlterSchemaOwner, DropRole, Plan, RemoveMember, Revo
 from ..model.desired_state import DesiredState
 from ..model.memberships import DATABASE_OWNER
 from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
-from ..planner.diff.privileges.bound_entries import BoundRules, Grantees, Lookups, Wanted, bind
+from ..planner.diff.privileges.bound_entries import BoundEntries, DesiredPrivileges, Grantees, Lookups, bind_entries
 from ..planner.diff.privileges.defaults import bind_defaults, find_allowed
-from ..planner.diff.privileges.objects import split_by_rules
+from ..planner.diff.privileges.objects import split_by_entries
 from .chains import Edge
 from .compared_objects import ComparedObjects, OmittedRevoke
 from .model import (
@@ -36,7 +36,7 @@ from .model import (
     UNMANAGED,
 )
 
-_NOTHING_WANTED = Wanted()
+_NOTHING_WANTED = DesiredPrivileges()
 
 #: The maximum number of manifest entries that one reason names.
 _MAX_LOCATIONS = 3
@@ -62,7 +62,7 @@ class ReasonFinder:
     def __init__(self, policy: DesiredState, after: Snapshot, plan: Plan, lookups: Lookups) -> None:
         self._policy = policy
         self._after = after
-        self._grants: BoundRules = bind(policy, after, lookups)[0]
+        self._grants: BoundEntries = bind_entries(policy, after, lookups)[0]
         self._defaults = bind_defaults(policy, after)[0]
 
         # The locations of the entries that cause changes, by role OID and by schema name.
@@ -96,7 +96,7 @@ class ReasonFinder:
         owner = compared.old_owner if compared.new_owner is None else compared.new_owner
         members = ObjectList.of(compared.objects)
         group = ObjectGroup(compared.kind, None, owner or 0, Acl(), members, compared.extension, column)
-        for objects, by_any_entry, by_name, _exclusive in split_by_rules(group, compared.schema, self._grants):
+        for objects, by_any_entry, by_name, _exclusive in split_by_entries(group, compared.schema, self._grants):
             # Wildcards do not cover the members of an extension.
             declared = by_name if compared.extension else by_any_entry
             yield objects or compared.objects, declared
@@ -106,7 +106,7 @@ class ReasonFinder:
     ) -> Reason:
         """Return why an ACL entry exists after the plan. ``declared`` comes from ``split_by_entries``."""
         wanted = declared.get(entry.grantee, _NOTHING_WANTED)
-        if entry.privilege in wanted.given | wanted.needed:
+        if entry.privilege in wanted.granted | wanted.implied:
             return Reason(DECLARED, _join_locations(wanted.sources((entry.privilege,))))
         for omitted in compared.omitted_revokes:
             if _revokes(omitted.revoke, entry, column):

@@ -22,7 +22,7 @@ from ..common.privileges import is_system_schema
 from ..model.policy import Policy
 from ..model.records import Records
 from ..model.snapshot import DefaultAcl, Schema, Snapshot
-from ..planner.diff.privileges.future_objects import Creators
+from ..planner.diff.privileges.future_objects import CreatorFinder
 from ..result.grant_entries import MANIFEST_TYPES, GrantEntries
 from .defaults import DefaultPrivilegeExporter, SchemaDefaults
 from .grants import GrantExporter
@@ -79,7 +79,7 @@ class _ManifestBuilder:
         self._roles = RoleFilter(state, selection)
         self._grant_exporter = GrantExporter(state, extras, self._roles)
         self._default_exporter = DefaultPrivilegeExporter(state, self._roles)
-        self._implicit_creators = Creators(Policy(), state)
+        self._implicit_creators = CreatorFinder(Policy(), state)
         self._default_acls = group_by(state.default_acls, lambda row: row.schema)
 
         self._grants = GrantEntries()

@@ -17,7 +17,7 @@ from ..common.grouping import group_by
 from ..common.names import describe_object
 from ..common.privileges import is_predefined
 from ..model.snapshot import Membership, Role, Snapshot
-from ..planner.diff.roles.memberships import comes_with_group
+from ..planner.diff.roles.memberships import is_creator_row
 from .model import Omission
 from .role_filter import RoleFilter
 
@@ -49,7 +49,7 @@ def export_memberships(state: Snapshot, roles: RoleFilter) -> tuple[list[_Entry]
 
         explicit = rows
         if member.createrole:
-            explicit = [row for row in rows if not comes_with_group(row, rows)]
+            explicit = [row for row in rows if not is_creator_row(row, rows)]
         if explicit:
             members[group.name].append(_build_member(member, explicit))
         if len(explicit) < len(rows):

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from ..common.privileges import COVERS, KINDS, PUBLIC_OID
 from ..model.snapshot import PUBLIC_REF, Object, ObjectGroup
-from ..planner.diff.privileges.objects import find_usual
+from ..planner.diff.privileges.objects import get_initial_public_privileges
 from ..result.grant_entries import MANIFEST_TYPES
 from .defaults import SCHEMA_KINDS, SchemaDefaults
 from .initial_acls import Privileges, get_non_owner_privileges, get_privileges
@@ -266,7 +266,7 @@ class SchemaExporter:
             return
 
         # Whether PUBLIC has CREATE on schema public depends on the version that created the database.
-        public_default = find_usual(self._context.state, schema, self._name) - {"CREATE"}
+        public_default = get_initial_public_privileges(self._context.state, schema, self._name) - {"CREATE"}
         self._writer.add_absent(schema, PUBLIC_OID, public_default - held_by_public.keys())
         for grantee, held in sorted(held_by_grantee.items()):
             if grantee == PUBLIC_OID:

@@ -19,7 +19,7 @@ from .decision import Differences
 from .diff.roles.membership_cycles import prevent_cycles
 from .diff.roles.membership_grantors import choose_grantors
 from .diff.scope import Scope
-from .diff.warnings import few, may_be_crowded
+from .diff.warnings import limit_warnings, may_have_large_acl
 
 
 def check_changes(
@@ -33,16 +33,18 @@ def check_changes(
         scope: The managed schemas.
         options: Supplies the reconciliation mode.
     """
-    members = choose_grantors(differences.members, differences.with_roles, differences.leaving.roles)
+    members = choose_grantors(differences.members, differences.with_roles, differences.retiring.roles)
     members, cycles = prevent_cycles(members, differences.with_roles)
-    differences = replace(differences, members=tuple(members), wrong_members=(*differences.wrong_members, *cycles))
+    differences = replace(
+        differences, members=tuple(members), membership_problems=(*differences.membership_problems, *cycles)
+    )
 
     warnings: list[str] = []
-    if may_be_crowded(differences.privileges, differences.after):
+    if may_have_large_acl(differences.privileges, differences.after):
         sizes = check_acl_sizes(differences.privileges, differences.after)
-        warnings += few(sizes.warnings, "objects with many grantees")
-        wrong_objects = (*differences.wrong_objects, *sizes.problems)
-        differences = replace(differences, privileges=tuple(sizes.changes), wrong_objects=wrong_objects)
+        warnings += limit_warnings(sizes.warnings, "objects with many grantees")
+        object_problems = (*differences.object_problems, *sizes.problems)
+        differences = replace(differences, privileges=tuple(sizes.changes), object_problems=object_problems)
 
     if differences.nothing_to_check:
         checked = CheckedChanges((), differences.problems)
@@ -52,5 +54,5 @@ def check_changes(
 
     if differences.after.triggers:
         remaining_triggers = warn_about_remaining_triggers(differences.after, scope, checked.changes)
-        warnings += few(remaining_triggers, "trigger functions whose owners lack TRIGGER")
+        warnings += limit_warnings(remaining_triggers, "trigger functions whose owners lack TRIGGER")
     return checked._replace(warnings=tuple(warnings))

@@ -15,8 +15,8 @@ from ..model.changes import AlterRole, Change, Plan, Revoke, RevokeDefault, Role
 from ..model.desired_state import DesiredState
 from ..model.snapshot import Snapshot
 from .checks.permissions.authority import Authority
-from .diff.privileges.objects import Bucket
-from .diff.roles.retirements import Leaving
+from .diff.privileges.objects import ObjectSet
+from .diff.roles.retirements import RetiringRoles
 
 
 @dataclass(frozen=True)
@@ -26,28 +26,28 @@ class Differences:
     ``policy``: with what its lines mean for later objects.
     ``before``: the state, in check mode with the roles that other runs declare. ``with_roles``: the same with the
     plan's roles. ``after``: the same with the plan's schemas, and without what the plan destroys. ``onward``: objects
-    on which others than the owner granted something. ``wrong_roles``, ``wrong_members``, ``wrong_objects``: problems in
+    on which others than the owner granted something. ``role_problems``, ``membership_problems``, ``object_problems``: problems in
     the manifest by what they are about.
     """
 
-    policy: DesiredState
+    desired: DesiredState
     before: Snapshot
     with_roles: Snapshot
     after: Snapshot
-    leaving: Leaving
+    retiring: RetiringRoles
     roles: tuple[Change, ...]
     members: tuple[Change, ...]
     schemas: tuple[Change, ...]
     privileges: tuple[Change, ...]
     retired: tuple[RoleChange, ...]
-    onward: tuple[Bucket, ...]
+    with_other_grantors: tuple[ObjectSet, ...]
     suppressed: tuple[Revoke | RevokeDefault, ...]
     skipped: tuple[SkippedChange, ...]
-    held_drops: tuple[SkippedChange, ...]
+    skipped_drops: tuple[SkippedChange, ...]
     warnings: tuple[str, ...]
-    wrong_roles: tuple[Problem, ...]
-    wrong_members: tuple[Problem, ...]
-    wrong_objects: tuple[Problem, ...]
+    role_problems: tuple[Problem, ...]
+    membership_problems: tuple[Problem, ...]
+    object_problems: tuple[Problem, ...]
 
     @property
     def nothing_to_check(self) -> bool:
@@ -59,7 +59,7 @@ class Differences:
     @property
     def problems(self) -> tuple[Problem, ...]:
         """All problems in the manifest."""
-        return (*self.wrong_roles, *self.wrong_members, *self.wrong_objects)
+        return (*self.role_problems, *self.membership_problems, *self.object_problems)
 
 
 @dataclass(frozen=True)
@@ -75,5 +75,5 @@ class Decision:
     problems: tuple[Problem, ...]
     after: Snapshot
     authority: Authority | None
-    policy: DesiredState
+    desired: DesiredState
     unrevoked: tuple[Problem, ...] = ()

@@ -25,23 +25,23 @@ from .check_changes import check_changes
 from .checks.passwords import check_passwords
 from .decision import Decision, Differences
 from .diff import warnings as warn
-from .diff.databases import find_wrong_databases
-from .diff.filters import Context, apply_filters, override, wait_for_owner
+from .diff.databases import check_databases
+from .diff.filters import FilterContext, apply_filters, suppress_revokes, wait_for_owner
 from .diff.privileges.acl_changes import apply_change
-from .diff.privileges.bound_entries import Lookups, bind
+from .diff.privileges.bound_entries import Lookups, bind_entries
 from .diff.privileges.columns import merge_columns
 from .diff.privileges.defaults import default_changes
-from .diff.privileges.future_objects import Creators, add_later_rules, list_future_rules
+from .diff.privileges.future_objects import CreatorFinder, add_later_rules, list_future_rules
 from .diff.privileges.objects import privilege_changes
 from .diff.privileges.unmanaged import find_unmanaged_privileges
 from .diff.roles.attributes import apply_role_changes, find_missing_roles, find_refused_names, find_role_changes
-from .diff.roles.memberships import check_options, compare_memberships, with_membership_changes
+from .diff.roles.memberships import apply_membership_changes, check_options, compare_memberships
 from .diff.roles.passwords import find_password_changes
-from .diff.roles.retirements import Leaving, explain_missing, find_retirement_changes, leave_out_destroyed
+from .diff.roles.retirements import RetiringRoles, exclude_dropped_objects, explain_missing, find_retirement_changes
 from .diff.roles.settings import find_wrong_settings
 from .diff.schemas import apply_schema_changes, find_schema_changes
 from .diff.scope import Scope
-from .diff.warnings import few
+from .diff.warnings import limit_warnings
 
 
 def make_plan(
@@ -59,8 +59,8 @@ def make_plan(
     changes: tuple[Change, ...] = ()
     problems, authority = differences.problems, None
     unended: tuple[Problem, ...] = ()
-    warnings = few(differences.warnings, "objects with an owner for whom state: absent does nothing")
-    if not differences.nothing_to_check or after.triggers or warn.may_be_crowded((), after):
+    warnings = limit_warnings(differences.warnings, "objects with an owner for whom state: absent does nothing")
+    if not differences.nothing_to_check or after.triggers or warn.may_have_large_acl((), after):
         changes, problems, authority, others = check_changes(differences, policy, scope, options)
         if problems and (options.mode == EXPIRY_MODE or policy.directory_groups):
             # What this login cannot take does not hold up what it can take.
@@ -80,16 +80,16 @@ def make_plan(
                 changes, problems, authority, others = check_changes(possible, policy, scope, options)
         warnings += others
     warnings += [
-        *few(warn.login_lost(changes), "roles lose LOGIN"),
-        *few(warn.without_password(changes, policy), "new roles get no password"),
+        *limit_warnings(warn.login_lost(changes), "roles lose LOGIN"),
+        *limit_warnings(warn.without_password(changes, policy), "new roles get no password"),
         *warn.self_appointed(policy, after),
         *warn.left_to_superusers(changes, state),
-        *few(warn.access_raised(changes), "roles gain what the manifest does not say"),
-        *few(warn.expiring(policy, state), "roles with a password_valid_until that is over or near"),
-        *warn.swept_away(changes),
+        *limit_warnings(warn.access_raised(changes), "roles gain what the manifest does not say"),
+        *limit_warnings(warn.expiring(policy, state), "roles with a password_valid_until that is over or near"),
+        *warn.warn_about_drop_owned(changes),
         *warn.code_handed_over(changes),
-        *warn.held_retirements(differences.held_drops),
-        *few(differences.policy.warnings, "lines do nothing"),
+        *warn.held_retirements(differences.skipped_drops),
+        *limit_warnings(differences.desired.warnings, "lines do nothing"),
     ]
     plan = Plan(
         changes=changes,
@@ -99,7 +99,7 @@ def make_plan(
         managed=scope.summary(),
         unneeded_overrides=_find_unneeded_overrides(policy, differences),
     )
-    return Decision(plan, problems, after, authority, differences.policy, unended)
+    return Decision(plan, problems, after, authority, differences.desired, unended)
 
 
 def find_differences(
@@ -111,93 +111,100 @@ def find_differences(
     passwords: PasswordOptions,
 ) -> Differences:
     """Compare the policy with the state, and separate what the run must leave alone."""
-    wrong_roles = [
+    role_problems = [
         *find_missing_roles(policy, state),
         *find_refused_names(policy, state),
         *find_wrong_settings(policy, state),
-        *find_wrong_databases(policy, state),
+        *check_databases(policy, state),
     ]
 
     # Roles: attributes, settings, comments and passwords.
     wanted: list[Change] = list(find_role_changes(policy, state))
     created = [change.role for change in wanted if isinstance(change, CreateRole)]
     wanted += find_password_changes(policy, state, passwords, created)
-    roles, withheld = apply_filters(wanted, Context(policy, state, options))
-    wrong_roles += check_passwords(roles, policy, state, passwords)
+    roles, withheld = apply_filters(wanted, FilterContext(policy, state, options))
+    role_problems += check_passwords(roles, policy, state, passwords)
     with_roles = apply_role_changes(state, roles)
 
     # Roles to drop. They come last in the plan, but what ends with them needs no changes of its own.
     retirements = find_retirement_changes(policy, with_roles)
-    drops, held_drops = apply_filters(select(retirements, DropRole), Context(policy, with_roles, options))
-    withheld += held_drops
+    drops, skipped_drops = apply_filters(select(retirements, DropRole), FilterContext(policy, with_roles, options))
+    withheld += skipped_drops
     dropped = {change.role for change in drops if isinstance(change, DropRole)}
     retired = [change for change in retirements if change.role in dropped]
-    leaving = Leaving.of(retired)
+    leaving = RetiringRoles.from_changes(retired)
 
     # Memberships.
-    wrong_members = check_options(policy, with_roles)
-    members, skipped = apply_filters(compare_memberships(policy, with_roles), Context(policy, with_roles, options))
+    membership_problems = check_options(policy, with_roles)
+    members, skipped = apply_filters(
+        compare_memberships(policy, with_roles), FilterContext(policy, with_roles, options)
+    )
     withheld += [item for item in skipped if not _ends_with_role(item.change, leaving)]
 
     # Schemas.
-    schemas, moves = apply_filters(find_schema_changes(policy, with_roles), Context(policy, with_roles, options))
+    schemas, moves = apply_filters(find_schema_changes(policy, with_roles), FilterContext(policy, with_roles, options))
     withheld += moves
     with_schemas = apply_schema_changes(with_roles, schemas)
-    after, destroyed = leave_out_destroyed(policy, with_schemas, leaving)
+    after, destroyed = exclude_dropped_objects(policy, with_schemas, leaving)
 
     # Privileges and default privileges.
-    context = Context(policy, after, options, leaving.roles)
-    with_members = with_membership_changes(after, members)
+    context = FilterContext(policy, after, options, leaving.roles)
+    with_members = apply_membership_changes(after, members)
     if list_future_rules(policy):
         with_creators = _grant_on_schemas(policy, with_members, scope, lookups, leaving, context)
-        policy = add_later_rules(policy, Creators(policy, with_creators, leaving))
-    rules, missing = bind(policy, after, lookups)
-    missing = explain_missing(missing, lambda: bind(policy, with_schemas, lookups)[1], after, leaving)
+        policy = add_later_rules(policy, CreatorFinder(policy, with_creators, leaving))
+    rules, missing = bind_entries(policy, after, lookups)
+    missing = explain_missing(missing, lambda: bind_entries(policy, with_schemas, lookups)[1], after, leaving)
     objects, onward, warnings, idle = privilege_changes(
         policy, after, scope, rules, lookups, leaving, only_adds=options.mode == "additive"
     )
     policy = replace(policy, warnings=(*policy.warnings, *idle))
     defaults, refused = default_changes(policy, after, scope)
     refused = explain_missing(refused, lambda: default_changes(policy, with_schemas, scope)[1], after, leaving)
-    privileges, skipped = apply_filters([*objects, *defaults], Context(policy, after, options, leaving.roles))
+    privileges, skipped = apply_filters([*objects, *defaults], FilterContext(policy, after, options, leaving.roles))
     withheld += [item for item in skipped if not _ends_with_role(item.change, leaving)]
     privileges, waiting = wait_for_owner(privileges, moves)
     withheld += waiting
     withheld += find_unmanaged_privileges(policy, after, scope, rules, leaving)
-    privileges, suppressed = override(privileges, policy)
+    privileges, suppressed = suppress_revokes(privileges, policy)
     return Differences(
-        policy=policy,
+        desired=policy,
         before=state,
         with_roles=with_roles,
         after=after,
-        leaving=leaving,
+        retiring=leaving,
         roles=tuple(roles),
         members=tuple(members),
         schemas=tuple(schemas),
         privileges=tuple(privileges),
         retired=tuple(retired),
-        onward=tuple(onward),
+        with_other_grantors=tuple(onward),
         suppressed=tuple(suppressed),
         skipped=tuple(withheld),
-        held_drops=tuple(held_drops),
+        skipped_drops=tuple(skipped_drops),
         warnings=tuple(warnings),
-        wrong_roles=tuple(wrong_roles),
-        wrong_members=tuple(wrong_members),
-        wrong_objects=(*destroyed, *missing, *refused),
+        role_problems=tuple(role_problems),
+        membership_problems=tuple(membership_problems),
+        object_problems=(*destroyed, *missing, *refused),
     )
 
 
 def _grant_on_schemas(
-    policy: DesiredState, state: Snapshot, scope: Scope, lookups: Lookups, leaving: Leaving, context: Context
+    policy: DesiredState,
+    state: Snapshot,
+    scope: Scope,
+    lookups: Lookups,
+    leaving: RetiringRoles,
+    context: FilterContext,
 ) -> Snapshot:
     """Return the state with the privileges that the plan leaves on schemas: they say who can create objects there."""
     policy = replace(
         policy, grants=tuple(rule for rule in policy.grants if rule.kind == "schema"), default_privileges=()
     )
-    rules, _missing = bind(policy, state, lookups)
+    rules, _missing = bind_entries(policy, state, lookups)
     only_adds = context.options.mode == "additive"
     found = privilege_changes(policy, state, scope, rules, lookups, leaving, only_adds=only_adds, only_schemas=True)
-    changes, _suppressed = override(apply_filters(found.changes, context)[0], policy)
+    changes, _suppressed = suppress_revokes(apply_filters(found.changes, context)[0], policy)
     acls = {schema.oid: dict(schema.acl.entries) for schema in state.schemas.values()}
     for change in changes:
         if isinstance(change, (Grant, Revoke)):
@@ -206,11 +213,11 @@ def _grant_on_schemas(
     return state.with_schemas([replace(state.schemas[oid], acl=Acl(entries)) for oid, entries in acls.items()])
 
 
-def _ends_with_role(change: Change, leaving: Leaving) -> bool:
+def _ends_with_role(change: Change, leaving: RetiringRoles) -> bool:
     """Return whether DROP ROLE or DROP OWNED makes a change that would otherwise only be reported."""
     if isinstance(change, RemoveMember):
         return bool({change.group.oid, change.member.oid} & leaving.roles)
-    return isinstance(change, (Revoke, RevokeDefault)) and change.grantee.oid in leaving.swept
+    return isinstance(change, (Revoke, RevokeDefault)) and change.grantee.oid in leaving.with_drop_owned
 
 
 def _find_unneeded_overrides(policy: DesiredState, differences: Differences) -> tuple[str, ...]:

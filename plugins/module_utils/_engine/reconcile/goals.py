@@ -25,11 +25,11 @@ from ..model.records import ROLE, Records
 from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
 from ..planner.decision import Decision
-from ..planner.diff.expiries import apply_ends
-from ..planner.diff.roles.directory_users import leave_out_expired, manage_people, plan_directory_users
-from ..planner.diff.roles.passwords import declared
-from ..planner.diff.scope import fill_schema_patterns
-from ..planner.diff.temporary_access import apply_loans, close_revoked
+from ..planner.diff.expiries import resolve_expiries
+from ..planner.diff.roles.directory_users import exclude_expired_users, plan_directory_users, resolve_directory_users
+from ..planner.diff.roles.passwords import get_declared_passwords
+from ..planner.diff.scope import expand_schema_patterns
+from ..planner.diff.temporary_access import close_revoked, resolve_temporary_memberships
 from .inspect.objects import Inspection
 
 
@@ -65,7 +65,7 @@ class ApplyManifest(Goal):
 
     def __init__(self, policy: Policy, cutoff: datetime) -> None:
         if policy.directory_groups:
-            policy = leave_out_expired(policy, cutoff)
+            policy = exclude_expired_users(policy, cutoff)
         self.policy = policy
         self._cutoff = cutoff
 
@@ -73,18 +73,18 @@ class ApplyManifest(Goal):
         policy = self.policy
         if policy.directory_groups or policy.allows_temporary_access or planning.records_usage:
             return True
-        if planning.passwords.keyed and declared(policy):
+        if planning.passwords.keyed and get_declared_passwords(policy):
             return True
         return any(until > self._cutoff for until in policy.expiries)
 
     def resolve(self, db: Database, snapshot: Snapshot, records: Records) -> DesiredState:
-        desired = fill_schema_patterns(self.policy, snapshot)
+        desired = expand_schema_patterns(self.policy, snapshot)
         expired_roles = _find_expired_undeclared(desired, snapshot, records)
-        desired = apply_ends(desired, snapshot, self._cutoff, expired_roles)
+        desired = resolve_expiries(desired, snapshot, self._cutoff, expired_roles)
         _refuse_grant_options(desired)
         if desired.directory_groups:
-            desired = manage_people(desired, snapshot, records.directory_users)
-        return apply_loans(desired, snapshot, records.open_temporary_access)
+            desired = resolve_directory_users(desired, snapshot, records.directory_users)
+        return resolve_temporary_memberships(desired, snapshot, records.open_temporary_access)
 
     def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
         plan = decision.plan
@@ -96,7 +96,7 @@ class ApplyManifest(Goal):
         scheduled: list[Change] = []
         skipped: list[SkippedChange] = []
         expiry_changes = plan_expiries(
-            decision.policy, inspection.snapshot, decision.after, inspection.lookups, records
+            decision.desired, inspection.snapshot, decision.after, inspection.lookups, records
         )
         for change in expiry_changes:
             if change.revokes and mode == "additive":
@@ -105,7 +105,7 @@ class ApplyManifest(Goal):
                 state_changes += change.state_changes
                 scheduled += change.revokes
         state_changes += close_revoked(plan.changes, records.open_temporary_access)
-        state_changes += plan_directory_users(decision.policy, decision.after, plan.changes, records.directory_users)
+        state_changes += plan_directory_users(decision.desired, decision.after, plan.changes, records.directory_users)
         warnings = list(plan.warnings)
         if skipped:
             warnings.append("additive mode does not add or shorten an expiry on existing access (see skipped_changes)")

@@ -32,7 +32,7 @@ from ..model.policy import Policy
 from ..model.snapshot import RoleRef, Snapshot
 from ..model.statement import Statement
 from ..planner.checks.other_databases import exclude_shared_objects, find_databases_to_clean, plan_database_cleanup
-from ..planner.diff.roles.retirements import candidates
+from ..planner.diff.roles.retirements import find_retired_roles
 from .apply.reassigned_code import verify_reassigned_code
 from .apply.sessions import watch_plan
 from .progress import Progress
@@ -49,7 +49,7 @@ def read_other_databases(db: Database, policy: Policy, snapshot: Snapshot) -> Sn
     """
     readable: dict[str, Snapshot] = {}
     unreadable: dict[str, str] = {}
-    for database, roles in find_databases_to_clean(policy, snapshot, candidates(policy, snapshot)).items():
+    for database, roles in find_databases_to_clean(policy, snapshot, find_retired_roles(policy, snapshot)).items():
         try:
             with _transaction_in(db, database, read_only=True) as other:
                 readable[database] = _read_dependencies(other.connection, database, roles, policy)
@@ -108,7 +108,7 @@ def _run_and_verify(
     policy = proposal.inspection.desired
     inspected = proposal.inspection.snapshot
     all_changes = proposal.plan.changes
-    roles = find_databases_to_clean(policy, inspected, candidates(policy, inspected))[database]
+    roles = find_databases_to_clean(policy, inspected, find_retired_roles(policy, inspected))[database]
 
     # The inspection used an earlier transaction, so the plan may be out of date.
     current = _read_dependencies(other.connection, database, roles, policy)

@@ -23,8 +23,8 @@ from ..planner.checks.permissions.expiries import check_expiry_permissions
 from ..planner.checks.store import check_store_use
 from ..planner.decision import Decision
 from ..planner.diff.roles.passwords import plan_fingerprints
-from ..planner.diff.superuser_code import find_superuser_code, granted_relations, superuser_code_warnings
-from ..planner.diff.temporary_access import list_lasting
+from ..planner.diff.superuser_code import find_granted_relations, find_superuser_code, warn_about_superuser_code
+from ..planner.diff.temporary_access import list_active_memberships
 from ..planner.plan import make_plan
 from ..planner.sql.digest import compute_digest
 from ..planner.sql.order import compose_statements
@@ -97,8 +97,8 @@ def _warn_about_superuser_code(db: Database, inspection: Inspection, decision: D
     changes = decision.plan.changes
     superuser_code = find_superuser_code(inspection.desired, decision.after, inspection.scope, changes)
     if superuser_code:
-        superuser_code = read_risky_users(db.connection, superuser_code, granted_relations(changes))
-    return list(superuser_code_warnings(superuser_code, decision.after))
+        superuser_code = read_risky_users(db.connection, superuser_code, find_granted_relations(changes))
+    return list(warn_about_superuser_code(superuser_code, decision.after))
 
 
 def _warn_about_server(snapshot: Snapshot) -> list[str]:
@@ -147,7 +147,7 @@ def compose_outcome(
         desired=inspection.desired,
         after=proposal.decision.after,
         records=inspection.records,
-        temporary_access=list_lasting(inspection.desired, proposal.decision.plan),
+        temporary_access=list_active_memberships(inspection.desired, proposal.decision.plan),
         usage=usage,
         explanations=assessment.explanations,
         overview=assessment.overview,

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 
 from ..common.failure import Failure
 from ..model.changes import Change
-from ..planner.diff.warnings import swept_away
+from ..planner.diff.warnings import warn_about_drop_owned
 
 
 @dataclass
@@ -59,7 +59,7 @@ class Progress:
             self.databases.append(database)
         self.changes += changes
         self.sql += sql
-        self.warnings += swept_away(changes)
+        self.warnings += warn_about_drop_owned(changes)
         self.warnings += warnings
 
     def add_commits_to(self, failure: Failure) -> Failure:

@@ -28,7 +28,7 @@ from ..model.records import Records, TemporaryAccess
 from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseTemporaryAccess, OpenTemporaryAccess
 from ..planner.decision import Decision
-from ..planner.diff.temporary_access import judge_request
+from ..planner.diff.temporary_access import validate_request
 from ..result.outcome import Outcome
 from .goals import Goal
 from .inspect.objects import Inspection
@@ -62,7 +62,7 @@ class GrantTemporaryAccess(Goal):
         history = _find_history(records, request)
         renewal = any(_is_active(record) for record in history)
         first = _find_series_start(history, snapshot.server.clock)
-        problems = list(judge_request(request, self._manifest, snapshot, renewal, first, owned, lasting))
+        problems = list(validate_request(request, self._manifest, snapshot, renewal, first, owned, lasting))
         problems += _check_revocability(connection, snapshot, reached)
         store_problem = records.status.read_problem or records.status.write_problem
         if store_problem is not None:

@@ -19,7 +19,7 @@ from ..model.changes import Change, CreateSchema, Grant, Revoke
 from ..model.desired_state import TemporaryMembership
 from ..model.records import StoreStatus
 from ..model.state_changes import RecordUsage, SetExpiry
-from ..planner.diff.warnings import few
+from ..planner.diff.warnings import limit_warnings
 from ..summary.events import list_other_losses
 from ..summary.lines import PlanLine
 from ..summary.output import make_item
@@ -92,7 +92,7 @@ def list_warnings(outcome: Outcome) -> list[str]:
             f"role {name} has no undeclared privileges left in this database. If no other database needs it, remove "
             "its privilege_reconciliation: additive"
         )
-    return [*outcome.warnings, *few(unneeded, "roles have no undeclared privileges left in this database")]
+    return [*outcome.warnings, *limit_warnings(unneeded, "roles have no undeclared privileges left in this database")]
 
 
 def list_all_state_changes(outcomes: Iterable[Outcome]) -> list[dict[str, object]]:

@@ -25,7 +25,7 @@ from ...model.acl_lookup import AclLookup
 from ...model.changes import Change, Grant, Revoke, Target
 from ...model.snapshot import Snapshot
 from ..diff.privileges.acl_changes import apply_change
-from ..diff.warnings import CROWDED
+from ..diff.warnings import LARGE_ACL_GRANTEES
 from .permissions.privileges import describe_target
 
 #: The object types whose ACLs are stored in such a catalog.
@@ -88,7 +88,7 @@ def check_acl_sizes(changes: Sequence[Change], state: Snapshot) -> AclSizeCheck:
         if large.grows and large.grantees > _MAX_GRANTEES:
             message = f"{large.label} would have {large.grantees} grantees, and PostgreSQL allows about 2,400"
             problems.append(Problem(object=large.label, message=message, hint=_HINT, code="not_supported"))
-        elif large.grantees >= CROWDED:
+        elif large.grantees >= LARGE_ACL_GRANTEES:
             warnings.append(f"{large.label} has {large.grantees} grantees, and PostgreSQL allows about 2,400. {_HINT}")
         # Dependent privileges must be regranted before a grant option is revoked, so grant chains keep their order.
         if large.grows and not large.has_grant_chains:
@@ -142,7 +142,7 @@ def _find_large_acls(changes: Sequence[Change], state: Snapshot) -> list[_LargeA
 def _measure_changed_acl(key: _AclKey, acl: Acl, changes: Sequence[Grant | Revoke]) -> _LargeAcl | None:
     entries = dict(acl.entries)
     new_grantees = {change.grantee.oid for change in changes if isinstance(change, Grant)}
-    if len(acl.grantees()) + len(new_grantees) < CROWDED:
+    if len(acl.grantees()) + len(new_grantees) < LARGE_ACL_GRANTEES:
         return None
     target = changes[0].target
     has_grant_chains = any(entry.grantor != target.owner.oid for entry in entries)
@@ -155,10 +155,10 @@ def _measure_changed_acl(key: _AclKey, acl: Acl, changes: Sequence[Grant | Revok
 def _list_unchanged_large_acls(state: Snapshot, changed_oids: Mapping[str | None, Set[int]]) -> Iterator[_LargeAcl]:
     for group in (*state.groups, *state.named):
         # Counting entries is cheaper than counting grantees.
-        if group.kind not in _LIMITED_KINDS or len(group.acl.entries) < CROWDED:
+        if group.kind not in _LIMITED_KINDS or len(group.acl.entries) < LARGE_ACL_GRANTEES:
             continue
         grantees = len(group.acl.grantees())
-        if grantees < CROWDED:
+        if grantees < LARGE_ACL_GRANTEES:
             continue
         changed = changed_oids.get(group.column, frozenset())
         unchanged = tuple(item for item in group.members.objects() if item.oid not in changed)

@@ -34,7 +34,7 @@ from ...model.dependencies import (
 )
 from ...model.snapshot import Membership, RoleRef, Snapshot
 from ...model.terminations import plan_terminations
-from ..diff.roles.retirements import Leaving
+from ..diff.roles.retirements import RetiringRoles
 from .permissions.hints import compose
 from .remaining_acls import RemainingEntry, list_remaining_entries
 
@@ -69,7 +69,7 @@ def assume_expired(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
         return state
     dependencies = state.role_dependencies
     kept = set()
-    for remaining in list_remaining_entries(changes, dependencies, Leaving()):
+    for remaining in list_remaining_entries(changes, dependencies, RetiringRoles()):
         kept.add((remaining.object, remaining.entry))
 
     # The objects of a group can lose different entries, so each gets a group of its own.
@@ -105,7 +105,7 @@ class _BlockerFinder:
 
     def __init__(self, changes: Sequence[Change], state: Snapshot) -> None:
         self._state = state
-        self._leaving = Leaving.of(changes)
+        self._retiring = RetiringRoles.from_changes(changes)
         self._dependencies = group_by_role(state.role_dependencies.dependencies)
         self._transferred_schemas = {("pg_namespace", change.oid, 0) for change in select(changes, AlterSchemaOwner)}
 
@@ -118,10 +118,10 @@ class _BlockerFinder:
         # By role: the objects on which it keeps privileges, and the entries that it granted on other roles' objects.
         self._accessible_objects: dict[int, set[ObjectAddress]] = defaultdict(set)
         self._granted_entries: dict[int, list[RemainingEntry]] = defaultdict(list)
-        for remaining in list_remaining_entries(changes, state.role_dependencies, self._leaving):
+        for remaining in list_remaining_entries(changes, state.role_dependencies, self._retiring):
             grantee = remaining.entry.grantee
             is_from_owner = remaining.entry.grantor == remaining.owner
-            removed_by_drop_owned = is_from_owner and grantee in self._leaving.swept
+            removed_by_drop_owned = is_from_owner and grantee in self._retiring.with_drop_owned
             if grantee != remaining.owner and not removed_by_drop_owned:
                 self._accessible_objects[grantee].add(remaining.object)
             if not is_from_owner:
@@ -139,11 +139,11 @@ class _BlockerFinder:
         yield from self._check_connected_database(drop)
         yield from self._check_other_databases(drop)
         yield from self._check_granted_privileges(drop)
-        new_owner = self._leaving.new_owners.get(role.oid)
+        new_owner = self._retiring.new_owners.get(role.oid)
         if new_owner is not None:
             yield from self._check_superuser_objects(drop, new_owner)
             yield from self._check_subscriptions(drop, new_owner)
-        elif role.oid in self._leaving.swept:
+        elif role.oid in self._retiring.with_drop_owned:
             yield from self._check_dependent_objects(drop)
         yield from self._check_sessions(drop)
 
@@ -158,7 +158,7 @@ class _BlockerFinder:
         if not labels:
             return
 
-        drop_owned_is_futile = role.oid in self._leaving.swept and _DROP_OWNED in options
+        drop_owned_is_futile = role.oid in self._retiring.with_drop_owned and _DROP_OWNED in options
         if drop_owned_is_futile:
             options.remove(_DROP_OWNED)
         hints = []
@@ -180,7 +180,7 @@ class _BlockerFinder:
                 if self._remains(dependency, address):
                     yield f"{relationship} {label}", _get_option(dependency)
 
-        if role.oid not in self._leaving.swept:
+        if role.oid not in self._retiring.with_drop_owned:
             for row in self._granted_memberships[role.oid]:
                 member = self._state.ref(row.member).name
                 group = self._state.ref(row.group).name
@@ -191,9 +191,9 @@ class _BlockerFinder:
         role = dependency.role
         if dependency.deptype == ACL:
             return address in self._accessible_objects[role]
-        if role in self._leaving.new_owners and (dependency.is_reassigned or dependency.deptype == INITIAL_ACL):
+        if role in self._retiring.new_owners and (dependency.is_reassigned or dependency.deptype == INITIAL_ACL):
             return False
-        if role in self._leaving.swept and dependency.is_dropped:
+        if role in self._retiring.with_drop_owned and dependency.is_dropped:
             return False
         return dependency.deptype != OWNER or address not in self._transferred_schemas
 
@@ -242,7 +242,7 @@ class _BlockerFinder:
 
     def _list_objects_at_risk(self, role: RoleRef) -> list[str]:
         """Describe the objects that ``drop_owned`` would drop and that the plan does not already drop."""
-        if role.oid in self._leaving.new_owners:
+        if role.oid in self._retiring.new_owners:
             return []
         local: list[str] = []
         remote_counts: dict[str, int] = defaultdict(int)
@@ -251,7 +251,7 @@ class _BlockerFinder:
                 continue
             if dependency.database != self._state.server.database:
                 remote_counts[str(dependency.database)] += dependency.count
-            elif role.oid not in self._leaving.swept:
+            elif role.oid not in self._retiring.with_drop_owned:
                 local += [label for address, label in dependency.describe() if address not in self._transferred_schemas]
 
         descriptions = local[:MAX_LISTED_NAMES]

@@ -21,9 +21,9 @@ from ...model.desired_state import DesiredState
 from ...model.options import PolicyOptions
 from ...model.snapshot import RoleRef, Snapshot
 from ..decision import Differences
-from ..diff.filters import Context, names_ignored_role
-from ..diff.privileges.columns import keep_columns, merge_columns
-from ..diff.warnings import few
+from ..diff.filters import FilterContext, names_ignored_role
+from ..diff.privileges.columns import merge_columns, preserve_column_privileges
+from ..diff.warnings import limit_warnings
 from .drop_blockers import find_drop_blockers
 from .guards.self_protection import check_admin_settings, check_protected_roles
 from .new_owners import annotate_reassignments, check_new_owners
@@ -63,22 +63,24 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     authority = Authority(with_roles, first=differences.before)
     problems = _check_role_changes(differences, options.mode, authority)
 
-    problems += differences.wrong_members
-    problems += _check_ignored_roles(differences.members, Context(policy, with_roles, options))
+    problems += differences.membership_problems
+    problems += _check_ignored_roles(differences.members, FilterContext(policy, with_roles, options))
     memberships = authorize_members(differences.members, with_roles, authority)
     problems += memberships.problems
 
     schemas, denied = authorize_schemas(differences.schemas, with_roles, memberships.authority)
     problems += denied
-    problems += differences.wrong_objects
+    problems += differences.object_problems
 
     authority = memberships.authority.with_changes(differences.privileges, after)
-    privileges, unresolved = resolve_grant_chains(differences.privileges, differences.onward, after, authority)
+    privileges, unresolved = resolve_grant_chains(
+        differences.privileges, differences.with_other_grantors, after, authority
+    )
     if unresolved:
         problems += unresolved
     else:
-        problems += _check_ignored_roles(privileges, Context(policy, after, options))
-    privileges, denied = authorize_privileges(keep_columns(privileges, after), after, authority)
+        problems += _check_ignored_roles(privileges, FilterContext(policy, after, options))
+    privileges, denied = authorize_privileges(preserve_column_privileges(privileges, after), after, authority)
     problems += denied
     defaults = authorize_defaults(privileges, after, authority)
     problems += defaults.problems
@@ -103,7 +105,7 @@ def _check_role_changes(differences: Differences, mode: str, authority: Authorit
     # Self-protection comes first, because it determines the error code and other problems can result from it.
     problems = check_protected_roles(differences.roles, skipped, differences.before, differences.with_roles, drops)
     protected_roles = {problem.role for problem in problems}
-    problems += differences.wrong_roles
+    problems += differences.role_problems
     for problem in check_roles(differences.roles, differences.before, authority):
         if problem.role not in protected_roles:
             problems.append(problem)
@@ -127,7 +129,7 @@ def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot) -> 
             f'role "{admin.name}" cannot change default privileges of role "{owner.name}", '
             "so privileges on its future objects are granted only by the next run"
         )
-    return few(warnings, "roles whose default privileges cannot be changed")
+    return limit_warnings(warnings, "roles whose default privileges cannot be changed")
 
 
 def _find_invalid_names(changes: Iterable[Change]) -> list[Problem]:
@@ -163,7 +165,7 @@ def _collect_names(changes: Iterable[Change]) -> set[str]:
     return names
 
 
-def _check_ignored_roles(changes: Iterable[Change], context: Context) -> list[Problem]:
+def _check_ignored_roles(changes: Iterable[Change], context: FilterContext) -> list[Problem]:
     """Return a problem for each prerequisite change whose statement would have to name an ignored role."""
     problems: dict[tuple[str, str], Problem] = {}
     for change in changes:

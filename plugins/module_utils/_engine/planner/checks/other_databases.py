@@ -22,7 +22,7 @@ from ...model.changes import AddMember, Change, DropOwned, DropRole, Grant, Reas
 from ...model.dependencies import RoleDependencies, find_destroyed_objects, group_by_role
 from ...model.policy import Policy
 from ...model.snapshot import RoleRef, Snapshot
-from ..diff.roles.retirements import Leaving
+from ..diff.roles.retirements import RetiringRoles
 from .drop_blockers import find_drop_blockers
 from .new_owners import attach_code
 from .permissions.authority import Authority
@@ -86,7 +86,7 @@ def plan_database_cleanup(database: str, other: Snapshot, changes: Sequence[Chan
         if reassignment.database is None and owns_objects:
             cleanup.append(attach_code(replace(reassignment, database=database), other, changes))
 
-    new_owners = Leaving.of(changes).new_owners
+    new_owners = RetiringRoles.from_changes(changes).new_owners
     for drop in select(changes, DropOwned):
         role = drop.role
         if drop.database is None and dependencies[role.oid]:

@@ -16,7 +16,7 @@ from ...model.changes import Change, SetPassword, select_sent_passwords
 from ...model.options import PasswordOptions
 from ...model.policy import Policy
 from ...model.snapshot import Snapshot
-from ..diff.roles.passwords import declared
+from ..diff.roles.passwords import get_declared_passwords
 
 #: A task option that generates a key. It works in any play, because playbook_dir is always defined.
 _KEY_EXAMPLE = (
@@ -34,7 +34,7 @@ def check_fingerprint_key(policy: Policy, options: PasswordOptions, *, readable:
     """
     if options.keyed or readable or options.update not in ("on_change", "on_drift"):
         return None
-    passwords = declared(policy)
+    passwords = get_declared_passwords(policy)
     if not passwords:
         return None
 
@@ -66,7 +66,7 @@ def check_passwords(
             missing_key = replace(missing_key, code=INSUFFICIENT_PRIVILEGE)
         problems.append(missing_key)
 
-    passwords = declared(policy)
+    passwords = get_declared_passwords(policy)
     for change in select_sent_passwords(changes):
         password = passwords[change.role.name]
         if password.encryption == "server" and not password.verifier:

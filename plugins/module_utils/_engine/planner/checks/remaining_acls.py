@@ -17,7 +17,7 @@ from ...common.privileges import KINDS
 from ...model.acl import Entry, change_owner
 from ...model.changes import AlterSchemaOwner, Change, Grant, Revoke, RevokeDefault
 from ...model.dependencies import AclGroup, DefaultAclKey, ObjectAddress, RoleDependencies, Row
-from ..diff.roles.retirements import Leaving
+from ..diff.roles.retirements import RetiringRoles
 
 #: The system catalog of each object type.
 _CATALOGS: Mapping[str, str] = {kind.name: kind.catalog for kind in KINDS.values()}
@@ -74,7 +74,7 @@ def find_granted_rows(changes: Sequence[Change]) -> Mapping[tuple[str, int], set
 
 
 def list_remaining_entries(
-    changes: Sequence[Change], dependencies: RoleDependencies, leaving: Leaving
+    changes: Sequence[Change], dependencies: RoleDependencies, retiring: RetiringRoles
 ) -> Iterator[RemainingEntry]:
     """Yield the ACL entries of retired roles that are still present when REASSIGN OWNED and DROP OWNED run.
 
@@ -83,7 +83,7 @@ def list_remaining_entries(
     revoked = RevokedEntries(changes)
     schema_owners = {change.oid: change.owner.oid for change in select(changes, AlterSchemaOwner)}
     for group in dependencies.acls:
-        if _is_dropped(group, leaving):
+        if _is_dropped(group, retiring):
             continue
         for oid, column_number, column in group.objects:
             owner = group.owner
@@ -102,15 +102,15 @@ def list_remaining_entries(
                     yield RemainingEntry((group.catalog, oid, column_number), owner, entry)
 
 
-def _is_dropped(group: AclGroup, leaving: Leaving) -> bool:
+def _is_dropped(group: AclGroup, retiring: RetiringRoles) -> bool:
     """Return whether DROP OWNED drops the objects of a group."""
-    if group.owner not in leaving.swept:
+    if group.owner not in retiring.with_drop_owned:
         return False
     if group.catalog == "pg_default_acl":
         return True  # REASSIGN OWNED does not transfer default privileges.
     if group.catalog in ("pg_database", "pg_tablespace"):
         return False
-    return group.owner not in leaving.new_owners
+    return group.owner not in retiring.new_owners
 
 
 def _list_rows(change: Grant | Revoke | RevokeDefault, grantor: int) -> set[Row]:

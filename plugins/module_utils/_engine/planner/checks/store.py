@@ -19,7 +19,7 @@ from ...model.options import DEFAULT_STATE_DB, EXPIRY_MODE
 from ...model.records import StoreStatus
 from ...model.state_changes import CreateStore, StateChange
 from ..decision import Decision
-from ..diff.roles.passwords import declared
+from ..diff.roles.passwords import get_declared_passwords
 
 
 def check_store_use(
@@ -62,7 +62,7 @@ def check_store_use(
             creation = CreateStore(status.database, status.publications)
             plan = replace(plan, state_changes=(creation, *plan.state_changes))
             warnings += _warn_about_dumps(status)
-        if status.fingerprint_problem is not None and keyed and declared(decision.policy):
+        if status.fingerprint_problem is not None and keyed and get_declared_passwords(decision.desired):
             problems.append(status.fingerprint_problem)
         # Expired access is revoked even if that cannot be recorded. The task then fails afterward.
         elif status.write_problem is not None and plan.state_changes and mode != EXPIRY_MODE:
@@ -76,7 +76,7 @@ def _needs_creation(decision: Decision, mode: str) -> bool:
     if decision.plan.state_changes:
         return True
     # Creating the store as soon as a manifest allows temporary access reveals problems before the first request.
-    return decision.policy.allows_temporary_access and mode != "expired_only"
+    return decision.desired.allows_temporary_access and mode != "expired_only"
 
 
 def _deserves_warning(status: StoreStatus, *, needed: bool, fails_on_problems: bool) -> bool:

@@ -13,7 +13,7 @@ from ...model.policy import Policy
 from ...model.snapshot import Snapshot
 
 
-def find_wrong_databases(policy: Policy, state: Snapshot) -> list[Problem]:
+def check_databases(policy: Policy, state: Snapshot) -> list[Problem]:
     """Return a problem for each manifest of another database, and for each missing database or wrong owner."""
     problems: dict[str, Problem] = {}
     owners = {database.name: state.ref(database.owner).name for database in state.databases.values()}

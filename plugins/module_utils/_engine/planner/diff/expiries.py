@@ -42,7 +42,7 @@ class _Expiries:
         return True
 
 
-def apply_ends(
+def resolve_expiries(
     policy: DesiredState, state: Snapshot, now: datetime, expired_roles: Collection[str] = ()
 ) -> DesiredState:
     """Return the policy with each entry whose ``until`` has passed turned into an ordinary revocation.

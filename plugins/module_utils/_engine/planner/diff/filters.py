@@ -41,7 +41,7 @@ UNMANAGED_PRIVILEGE = "unmanaged_privilege"
 
 
 @dataclass(frozen=True)
-class Context:
+class FilterContext:
     """What the reasons depend on. ``leaving``: the roles that the plan drops, by OID."""
 
     policy: DesiredState
@@ -50,7 +50,7 @@ class Context:
     leaving: Set[int] = frozenset()
 
 
-def find_reason(change: Change, context: Context) -> str | None:
+def find_reason(change: Change, context: FilterContext) -> str | None:
     """Return why the run does not make this change, or None if it makes it. The first reason that applies counts."""
     if context.options.mode == EXPIRY_MODE:
         return _keep_own_login(change, context) if change.entry_expired else "mode"
@@ -66,7 +66,7 @@ def find_reason(change: Change, context: Context) -> str | None:
     return reason or _check_mode(change, context.options)
 
 
-def _keep_own_login(change: Change, context: Context) -> str | None:
+def _keep_own_login(change: Change, context: FilterContext) -> str | None:
     """Return why something stays although its time is over: only the run's own login needs it."""
     roles = {role.oid for role in change.list_named_roles()[:1] if role is not None}
     if isinstance(change, RemoveMember):
@@ -85,7 +85,7 @@ def _check_mode(change: Change, options: PolicyOptions) -> str | None:
     return None
 
 
-def _keep_privileges(change: Revoke | RevokeDefault, context: Context) -> str | None:
+def _keep_privileges(change: Revoke | RevokeDefault, context: FilterContext) -> str | None:
     grantee, policy, state = change.grantee, context.policy, context.state
     if grantee.oid != PUBLIC_OID and grantee.oid not in state.roles:
         return "dangling_grantee"
@@ -129,7 +129,7 @@ def _is_shared(target: Target, database: str) -> bool:
     return target.kind in SHARED_KINDS
 
 
-def _keep_member(change: RemoveMember, context: Context) -> str | None:
+def _keep_member(change: RemoveMember, context: FilterContext) -> str | None:
     if change.claimed:
         if BOOTSTRAP_OID in (change.member.oid, change.group.oid):
             return "predefined"
@@ -143,7 +143,7 @@ def _keep_member(change: RemoveMember, context: Context) -> str | None:
     return "self_protection" if change.member.oid in context.state.running_as else None
 
 
-def _keep_attributes(change: RoleChange, context: Context) -> str | None:
+def _keep_attributes(change: RoleChange, context: FilterContext) -> str | None:
     """Attributes, settings, the comment and the password."""
     if change.external:
         return "external"
@@ -182,7 +182,7 @@ def is_ignored(name: str, policy: Policy, *, leaving: bool = False) -> bool:
     return matches_any(name, patterns) and name not in policy.named_roles and name not in policy.retirements
 
 
-def names_ignored_role(change: Change, context: Context) -> bool:
+def names_ignored_role(change: Change, context: FilterContext) -> bool:
     """Return whether an ignored role would gain or lose something. PUBLIC is no role, and no pattern matches it."""
     policy = context.policy
     if not policy.ignore_roles or (isinstance(change, Revoke) and change.exclusive):
@@ -197,7 +197,7 @@ def names_ignored_role(change: Change, context: Context) -> bool:
     return any(role and role.oid != PUBLIC_OID and is_ignored(role.name, policy) for role in roles)
 
 
-def apply_filters(changes: Iterable[Change], context: Context) -> tuple[list[Change], list[SkippedChange]]:
+def apply_filters(changes: Iterable[Change], context: FilterContext) -> tuple[list[Change], list[SkippedChange]]:
     """Split changes into those that the run makes and those that it does not make, with the reason for each."""
     kept: list[Change] = []
     withheld: list[SkippedChange] = []
@@ -229,7 +229,7 @@ def wait_for_owner(
     return kept, withheld
 
 
-def override(changes: Iterable[Change], policy: Policy) -> tuple[list[Change], list[Revoke | RevokeDefault]]:
+def suppress_revokes(changes: Iterable[Change], policy: Policy) -> tuple[list[Change], list[Revoke | RevokeDefault]]:
     """Take out the undeclared revokes that ``privilege_reconciliation: additive`` of their grantee prevents."""
     additive = {name for name, desired in policy.roles.items() if desired.additive}
     kept: list[Change] = []

@@ -42,7 +42,7 @@ class Scope:
         return dict(sorted(managed.items()))
 
 
-def scope_of(policy: Policy, database: str) -> Scope:
+def compute_scope(policy: Policy, database: str) -> Scope:
     """Return the scope of a policy without patterns for schemas. ``database``: the connected one."""
     managed: dict[str, list[str]] = defaultdict(list)
     shared: dict[tuple[str, str], list[str]] = defaultdict(list)
@@ -73,7 +73,7 @@ def _shorten(sources: list[str], most: int = 3) -> tuple[str, ...]:
 # ---- patterns for schemas -------------------------------------------------------------------------------------------
 
 
-def fill_schema_patterns(policy: Policy, state: Snapshot) -> DesiredState:
+def expand_schema_patterns(policy: Policy, state: Snapshot) -> DesiredState:
     """Return the policy with the schemas that its patterns match instead of the patterns.
 
     Raises Failure if two schemas would make the same role.

@@ -78,7 +78,7 @@ def _without_revoked(
     return {code: roles for code, roles in remaining.items() if roles}
 
 
-def granted_relations(changes: Iterable[Change]) -> Mapping[int, Set[int]]:
+def find_granted_relations(changes: Iterable[Change]) -> Mapping[int, Set[int]]:
     """Return the relations that a plan lets each role read. Roles and relations are OIDs."""
     granted: dict[int, set[int]] = defaultdict(set)
     for change in changes:
@@ -87,7 +87,7 @@ def granted_relations(changes: Iterable[Change]) -> Mapping[int, Set[int]]:
     return granted
 
 
-def superuser_code_warnings(users: Mapping[SuperuserCode, Set[int]], state: Snapshot) -> list[str]:
+def warn_about_superuser_code(users: Mapping[SuperuserCode, Set[int]], state: Snapshot) -> list[str]:
     """Return one warning for each superuser."""
     by_owner: dict[str, list[str]] = defaultdict(list)
     for code, roles in sorted(users.items()):

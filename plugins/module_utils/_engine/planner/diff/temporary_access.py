@@ -32,7 +32,7 @@ from .roles.memberships import RowKey, can_borrow
 _TOO_STRONG = {"pg_execute_server_program", "pg_write_server_files", "pg_read_server_files", "pg_create_subscription"}
 
 
-def apply_loans(
+def resolve_temporary_memberships(
     policy: DesiredState, state: Snapshot, records: Sequence[TemporaryAccess], revoked_ids: Collection[str] = ()
 ) -> DesiredState:
     """Return the policy with the temporary memberships that exist.
@@ -92,7 +92,7 @@ def _is_declared(name: str, policy: Policy) -> bool:
     return name in policy.roles and not policy.roles[name].external
 
 
-def list_lasting(policy: DesiredState, plan: Plan) -> tuple[TemporaryMembership, ...]:
+def list_active_memberships(policy: DesiredState, plan: Plan) -> tuple[TemporaryMembership, ...]:
     """Return the temporary memberships that exist after a plan."""
     lasting = {(loan.group, loan.member): loan for loan in policy.temporary_memberships.values() if not loan.expired}
     for grant in select(plan.state_changes, OpenTemporaryAccess):
@@ -105,7 +105,7 @@ def list_lasting(policy: DesiredState, plan: Plan) -> tuple[TemporaryMembership,
     return tuple(lasting.values())
 
 
-def judge_request(
+def validate_request(
     request: LoanRequest,
     policy: Policy,
     state: Snapshot,

@@ -35,25 +35,27 @@ from ...model.snapshot import Snapshot
 EXPIRY_NOTICE = timedelta(days=14)
 
 #: From this many grantees on, an object is warned of, and revokes on it run before grants.
-CROWDED = 1500
+LARGE_ACL_GRANTEES = 1500
 
 #: How many warnings of one kind are given singly: a result has to stay small.
 MOST = 20
 
 
-def few(texts: Sequence[str], others: str) -> list[str]:
+def limit_warnings(texts: Sequence[str], others: str) -> list[str]:
     """Return the first twenty warnings of one kind, and how many ``others`` there are."""
     rest = len(texts) - MOST
     return [*texts[:MOST], f"{rest} more {others}"] if rest > 0 else list(texts)
 
 
-def may_be_crowded(changes: Sequence[Change], state: Snapshot) -> bool:
+def may_have_large_acl(changes: Sequence[Change], state: Snapshot) -> bool:
     """Return whether an object could have that many grantees. This is quick, and false for most databases."""
     groups = (*state.groups, *state.named)
-    return len(changes) >= CROWDED // 2 or any(len(group.acl.entries) >= CROWDED // 2 for group in groups)
+    return len(changes) >= LARGE_ACL_GRANTEES // 2 or any(
+        len(group.acl.entries) >= LARGE_ACL_GRANTEES // 2 for group in groups
+    )
 
 
-def empty_handed(policy: Policy, changes: Sequence[Change], state: Snapshot) -> str | None:
+def find_suspicious_new_schema(policy: Policy, changes: Sequence[Change], state: Snapshot) -> str | None:
     """Return the first schema that the plan creates although no rule with ``*`` matches anything, as in a wrong
     database.
 
@@ -127,7 +129,7 @@ def expiring(policy: Policy, state: Snapshot) -> list[str]:
     return warnings
 
 
-def swept_away(changes: Iterable[object]) -> list[str]:
+def warn_about_drop_owned(changes: Iterable[object]) -> list[str]:
     """Return warnings about what DROP OWNED deletes beside privileges."""
     warnings: list[str] = []
     for change in changes:
@@ -153,7 +155,7 @@ def self_appointed(policy: Policy, state: Snapshot) -> list[str]:
         declared = group.name in policy.exclusive_groups or group.name in policy.roles
         if declared and member.name not in policy.roles and member.oid not in state.running_as:
             found.setdefault(member.name, []).append(group.name)
-    return few(
+    return limit_warnings(
         [
             f"{member} is not declared and can make itself a member of {join_names(sorted(groups))}, because "
             "it created them"

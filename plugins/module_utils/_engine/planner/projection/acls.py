@@ -21,7 +21,7 @@ from ...model.changes import AlterSchemaOwner, Change, Grant, Revoke
 from ...model.snapshot import Object, ObjectGroup, Snapshot
 from ..checks.permissions.authority import Authority
 from ..diff.privileges.acl_changes import list_entries
-from ..diff.roles.retirements import Leaving
+from ..diff.roles.retirements import RetiringRoles
 
 #: The ACL entries of an object's columns by name, and of the object itself under the key None.
 ObjectEntries = dict[Optional[str], MutableEntries]
@@ -152,8 +152,8 @@ class AclProjector:
     """
 
     def __init__(self, changes: Sequence[Change], after: Snapshot, authority: Authority) -> None:
-        self._leaving = Leaving.of(changes)
-        self._retired = self._leaving.roles | self._leaving.new_owners.keys()
+        self._retiring = RetiringRoles.from_changes(changes)
+        self._retired = self._retiring.roles | self._retiring.new_owners.keys()
         self._current_user = after.server.current_user
         self._authority = authority
 
@@ -181,11 +181,11 @@ class AclProjector:
             else:
                 self._revoke(by_column, owner, change)
 
-        new_owner = self._leaving.owner(owner)
+        new_owner = self._retiring.owner(owner)
         projected: ObjectEntries = {}
         for column, entries in by_column.items():
             reassigned = acl.change_owner(entries, owner, new_owner)
-            projected[column] = acl.drop_roles(reassigned, self._leaving.roles)
+            projected[column] = acl.drop_roles(reassigned, self._retiring.roles)
         return new_owner, projected
 
     def _grant(self, by_column: ObjectEntries, owner: int, change: Grant) -> None:

@@ -21,8 +21,8 @@ from ..checks.permissions.authority import Authority
 from ..decision import Decision
 from ..diff.privileges.defaults import change_layers, read_layers
 from ..diff.roles.attributes import apply_role_changes
-from ..diff.roles.memberships import with_membership_changes
-from ..diff.roles.retirements import Leaving
+from ..diff.roles.memberships import apply_membership_changes
+from ..diff.roles.retirements import RetiringRoles
 from .acls import AclChange, AclProjector, affects_connected_database, group_equivalent_objects, order_as_statements
 
 
@@ -38,7 +38,7 @@ def apply_plan(before: Snapshot, decision: Decision) -> Snapshot:
     """
     plan = decision.plan
     after = decision.after
-    leaving = Leaving.of(plan.changes)
+    retiring = RetiringRoles.from_changes(plan.changes)
     changes = [change for change in order_as_statements(plan.changes) if affects_connected_database(change)]
     projector = AclProjector(plan.changes, after, decision.authority or Authority(after))
     affected, unaffected = _partition_groups(before, changes, projector)
@@ -50,7 +50,7 @@ def apply_plan(before: Snapshot, decision: Decision) -> Snapshot:
     schemas: dict[int, Schema] = {}
     databases: dict[int, Database] = {}
     groups = unaffected
-    for group in _project_groups(start, changes, projector, leaving):
+    for group in _project_groups(start, changes, projector, retiring):
         if group.kind == "schema":
             for item in group.members.objects():
                 schemas[item.oid] = Schema(item.oid, item.name, group.owner, group.acl)
@@ -61,9 +61,9 @@ def apply_plan(before: Snapshot, decision: Decision) -> Snapshot:
             groups.append(group)
 
     return replace(
-        with_membership_changes(after, plan.changes),
-        default_acls=_project_default_acls(after, plan.changes, leaving),
-        roles={oid: role for oid, role in after.roles.items() if oid not in leaving.roles},
+        apply_membership_changes(after, plan.changes),
+        default_acls=_project_default_acls(after, plan.changes, retiring),
+        roles={oid: role for oid, role in after.roles.items() if oid not in retiring.roles},
         schemas=schemas,
         databases=databases,
         groups=tuple(group for group in groups if group.schema is None or group.schema in schemas),
@@ -105,10 +105,10 @@ def _partition_groups(
 
 
 def _project_groups(
-    state: Snapshot, changes: Sequence[AclChange], projector: AclProjector, leaving: Leaving
+    state: Snapshot, changes: Sequence[AclChange], projector: AclProjector, retiring: RetiringRoles
 ) -> Iterator[ObjectGroup]:
     """Yield the state's objects, including schemas and databases, as the plan leaves them."""
-    destroyed_owners = leaving.destroyed
+    destroyed_owners = retiring.destroyed
     for objects in group_equivalent_objects(state, changes, unchanged=True):
         owner, entries_by_column = projector.project(objects, objects.changes)
         if owner in destroyed_owners and objects.group.kind not in SHARED_KINDS:
@@ -119,7 +119,9 @@ def _project_groups(
                 yield replace(objects.group, owner=owner, acl=Acl(entries), members=members, column=column)
 
 
-def _project_default_acls(after: Snapshot, changes: Iterable[Change], leaving: Leaving) -> tuple[DefaultAcl, ...]:
+def _project_default_acls(
+    after: Snapshot, changes: Iterable[Change], retiring: RetiringRoles
+) -> tuple[DefaultAcl, ...]:
     """Return the default privileges that the plan leaves, without those of dropped roles and dropped schemas."""
     layers = read_layers(after)
     for layer, (_old_entries, new_entries) in change_layers(layers, changes, after.server.version).items():
@@ -127,7 +129,7 @@ def _project_default_acls(after: Snapshot, changes: Iterable[Change], leaving: L
 
     default_acls = []
     for (owner, schema_name, kind), acl in layers.items():
-        if owner in leaving.roles:
+        if owner in retiring.roles:
             continue
         schema_oid = None
         if schema_name is not None:
@@ -135,7 +137,7 @@ def _project_default_acls(after: Snapshot, changes: Iterable[Change], leaving: L
             if schema is None:
                 continue
             schema_oid = schema.oid
-        default_acls.append(DefaultAcl(owner, schema_oid, kind, Acl(drop_roles(acl.entries, leaving.roles))))
+        default_acls.append(DefaultAcl(owner, schema_oid, kind, Acl(drop_roles(acl.entries, retiring.roles))))
     return tuple(default_acls)
 
 
@@ -143,7 +145,7 @@ def assume_role_changes(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
     """Return the state with the role attributes and memberships that an expiry plan leaves."""
     if not changes:
         return state
-    return with_membership_changes(apply_role_changes(state, changes), changes)
+    return apply_membership_changes(apply_role_changes(state, changes), changes)
 
 
 def assume_privilege_changes(state: Snapshot, changes: Sequence[Change]) -> Snapshot:

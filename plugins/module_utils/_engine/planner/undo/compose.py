@@ -25,7 +25,7 @@ from ...model.statement import Section, Statement
 from ..checks.permissions.authority import Authority
 from ..checks.permissions.defaults import authorize_defaults
 from ..checks.permissions.schemas import authorize_schemas
-from ..diff.roles.retirements import Leaving
+from ..diff.roles.retirements import RetiringRoles
 from ..sql.order import compose_statements, switch_roles
 from .defaults import restore_defaults
 from .memberships import restore_memberships
@@ -118,7 +118,7 @@ def _describe_irreversible_changes(changes: Sequence[Change]) -> Iterator[str]:
 
 
 def _describe_dropped_schema_owners(plan: Plan) -> Iterator[str]:
-    dropped = Leaving.of(plan.changes).roles
+    dropped = RetiringRoles.from_changes(plan.changes).roles
     for change in select(plan.changes, AlterSchemaOwner):
         if change.before.oid in dropped:
             yield f"schema {change.name} belonged to {change.before.name}, which is dropped"
@@ -135,11 +135,11 @@ def _invert_changes(changes: Iterable[Change]) -> Iterator[Change]:
 
 
 def _restore_schema_owners(plan: Plan, after: Snapshot, authority: Authority) -> tuple[list[Change], list[Problem]]:
-    leaving = Leaving.of(plan.changes)
+    retiring = RetiringRoles.from_changes(plan.changes)
     changes: list[Change] = []
     for change in reversed(select(plan.changes, AlterSchemaOwner)):
-        if change.before.oid not in leaving.roles:
-            current_owner = after.ref(leaving.owner(change.owner.oid))
+        if change.before.oid not in retiring.roles:
+            current_owner = after.ref(retiring.owner(change.owner.oid))
             changes.append(replace(change, owner=change.before, before=current_owner, run_as=None))
     return authorize_schemas(changes, after, authority)
 

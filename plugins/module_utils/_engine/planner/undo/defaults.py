@@ -14,13 +14,13 @@ from ...model.changes import Change, CreateSchema, GrantDefault, Plan, RevokeDef
 from ...model.snapshot import Snapshot
 from ..diff.privileges.acl_changes import group_by_grantee
 from ..diff.privileges.defaults import change_layers, read_layers
-from ..diff.roles.retirements import Leaving
+from ..diff.roles.retirements import RetiringRoles
 
 
 def restore_defaults(plan: Plan, before: Snapshot) -> list[Change]:
     """Return the changes that restore the default privileges in ``before``, except in new schemas."""
     created_schemas = {change.name for change in select(plan.changes, CreateSchema)}
-    dropped = Leaving.of(plan.changes).roles
+    dropped = RetiringRoles.from_changes(plan.changes).roles
     planned = []
     roles = {}  # The state lacks the roles that the plan creates.
     for change in plan.changes:

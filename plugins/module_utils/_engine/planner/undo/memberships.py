@@ -17,8 +17,8 @@ from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
 from ...model.memberships import Memberships, find_admins
 from ...model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
 from ..diff.roles.membership_cycles import prevent_cycles
-from ..diff.roles.membership_grantors import in_order
-from ..diff.roles.memberships import RowKey, find_default_grantor, remove_row, with_membership_changes
+from ..diff.roles.membership_grantors import order_removals
+from ..diff.roles.memberships import RowKey, apply_membership_changes, find_default_grantor, make_removal
 
 
 class MembershipUndo(NamedTuple):
@@ -46,7 +46,7 @@ def restore_memberships(plan: Plan, before: Snapshot, after: Snapshot) -> Member
     if not any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes):
         return MembershipUndo([], [], [])
     dropped = {change.role.oid for change in select(plan.changes, DropRole)}
-    applied = with_membership_changes(after, plan.changes)
+    applied = apply_membership_changes(after, plan.changes)
     wanted, limitations = _find_restorable_rows(before, after, applied, dropped)
     # PostgreSQL adds these for the creator of a role, and removes them when the undo script drops that role.
     automatic = {row.key for row in after.memberships} - {row.key for row in before.memberships}
@@ -61,7 +61,7 @@ def restore_memberships(plan: Plan, before: Snapshot, after: Snapshot) -> Member
 
     # A grantor must regain its own ADMIN OPTION before it can grant the membership to others.
     additions.sort(key=get_grantor_depth)
-    changes, cycles = prevent_cycles([*additions, *in_order(removals, applied)], applied)
+    changes, cycles = prevent_cycles([*additions, *order_removals(removals, applied)], applied)
 
     undo = MembershipUndo([], [], limitations)
     for change in changes:
@@ -88,7 +88,7 @@ def _compare_rows(
         original = wanted.get(key)
         current = current_rows.get(key)
         if original is None:
-            removals.append(remove_row(current_rows[key], after))
+            removals.append(make_removal(current_rows[key], after))
             continue
         if current is None:
             exists = (original.group, original.member) in members
@@ -98,11 +98,11 @@ def _compare_rows(
         surplus = current.options - original.options
         if surplus and current.grantor != original.grantor:
             # Before PostgreSQL 16, REVOKE ADMIN OPTION keeps the new grantor, so the membership must be recreated.
-            removals.append(remove_row(current, after, early=True))
+            removals.append(make_removal(current, after, early=True))
             additions.append(_make_grant(original, _list_all_options(original, after), after, exists=False))
             continue
         for option in sorted(surplus):
-            removals.append(remove_row(original, after, option=option))
+            removals.append(make_removal(original, after, option=option))
         missing = original.options - current.options
         if missing:
             additions.append(_make_grant(original, dict.fromkeys(missing, True), after, exists=True))

@@ -30,7 +30,7 @@ from ..checks.permissions.authority import Authority
 from ..checks.permissions.privileges import authorize_privileges, describe_target
 from ..diff.privileges.acl_changes import make_grants, make_revokes
 from ..diff.privileges.columns import merge_columns
-from ..diff.roles.retirements import Leaving
+from ..diff.roles.retirements import RetiringRoles
 from ..projection.acls import (
     AclProjector,
     EquivalentObjects,
@@ -87,7 +87,7 @@ def restore_privileges(plan: Plan, before: Snapshot, after: Snapshot, authority:
         authority: The authority in effect when the undo script restores privileges.
     """
     projector = AclProjector(plan.changes, after, authority)
-    dropped = Leaving.of(plan.changes).roles
+    dropped = RetiringRoles.from_changes(plan.changes).roles
     by_position: dict[tuple[int, ...], list[Grant | Revoke]] = defaultdict(list)
     limitations: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for objects in group_equivalent_objects(before, order_as_statements(plan.changes)):

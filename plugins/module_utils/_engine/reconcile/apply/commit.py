@@ -28,7 +28,7 @@ from ...model.records import Records
 from ...model.snapshot import RoleRef, Snapshot
 from ...model.state_changes import OpenTemporaryAccess, SetExpiry, SetFingerprint
 from ...model.terminations import plan_terminations
-from ...planner.diff.roles.passwords import compute_fingerprint, declared
+from ...planner.diff.roles.passwords import compute_fingerprint, get_declared_passwords
 from ...result.outcome import Outcome
 from ...store.store import Store
 from ...store.writes import PendingWrite
@@ -96,7 +96,7 @@ def compute_fingerprints(
     """Return the fingerprints that a plan records, by role name. ``role_oids`` must include the new roles."""
     if key is None:
         return {}
-    passwords = declared(policy)
+    passwords = get_declared_passwords(policy)
     fingerprints = {}
     for change in select(plan.state_changes, SetFingerprint):
         role = RoleRef(role_oids[change.role], change.role)

@@ -19,7 +19,7 @@ from ...model.changes import Plan, SetPassword, select_sent_passwords
 from ...model.policy import Password, Policy
 from ...model.quoting import to_text
 from ...model.snapshot import Snapshot
-from ...planner.diff.roles.passwords import declared, is_hashed_by_server
+from ...planner.diff.roles.passwords import get_declared_passwords, is_hashed_by_server
 
 
 def compose_password_statements(
@@ -32,7 +32,7 @@ def compose_password_statements(
     changes = select_sent_passwords(plan.changes)
     if not changes:
         return {}
-    passwords = declared(policy)
+    passwords = get_declared_passwords(policy)
     # Even without encryption, this turns off as much statement logging as the login may.
     (rows,) = fetch(connection, [(PRELUDE, ())])
     key = str(rows[0][0])

@@ -25,7 +25,7 @@ from ...model.snapshot import ObjectGroup, Snapshot
 from ...model.state_changes import DeleteFingerprint
 from ...model.statement import Statement
 from ...planner.checks.permissions.privileges import describe_target
-from ...planner.diff.roles.passwords import verifying
+from ...planner.diff.roles.passwords import make_verification_options
 from ...planner.plan import make_plan
 from ...planner.sql.digest import list_schema_wide_changes
 from ...planner.sql.order import compose_statements
@@ -48,7 +48,7 @@ def verify_plan(db: Database, proposal: Proposal, outcome: Outcome, options: Opt
     if not outcome.statements:
         return
     progress.start("verify")
-    options = options.with_planning(passwords=verifying(options.planning.passwords))
+    options = options.with_planning(passwords=make_verification_options(options.planning.passwords))
     planning = options.planning
     before = outcome.snapshot
     inspection = _inspect_again(db.connection, proposal.plan, outcome, options)

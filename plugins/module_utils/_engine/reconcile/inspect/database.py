@@ -23,7 +23,7 @@ from ...model.records import Records
 from ...model.snapshot import Snapshot
 from ...planner.checks.drop_blockers import assume_expired
 from ...planner.diff.roles.attributes import find_declared_roles
-from ...planner.diff.roles.retirements import candidates, leave_out_other_databases
+from ...planner.diff.roles.retirements import exclude_other_databases, find_retired_roles
 from ...planner.projection.state import assume_privilege_changes, assume_role_changes
 from ...result.server import list_names
 from ...store.store import Store
@@ -69,8 +69,8 @@ def inspect_database(
 
     if options.planning.selection is Selection.DATABASE_ONLY:
         # The plan of the task's first database cleans up after retired roles everywhere.
-        snapshot = leave_out_other_databases(snapshot)
-    elif candidates(desired, snapshot):
+        snapshot = exclude_other_databases(snapshot)
+    elif find_retired_roles(desired, snapshot):
         progress.start("other_databases")
         snapshot = read_other_databases(db, desired, snapshot)
 

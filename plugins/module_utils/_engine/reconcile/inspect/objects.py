@@ -25,9 +25,9 @@ from ...model.policy import Policy
 from ...model.records import Records
 from ...model.snapshot import Setting, Snapshot
 from ...planner.diff.privileges.bound_entries import Lookups
-from ...planner.diff.roles.retirements import candidates
+from ...planner.diff.roles.retirements import find_retired_roles
 from ...planner.diff.roles.settings import list_needed_settings
-from ...planner.diff.scope import Scope, fill_schema_patterns, scope_of
+from ...planner.diff.scope import Scope, compute_scope, expand_schema_patterns
 from .lookups import look_up_names
 
 
@@ -59,7 +59,7 @@ def inspect_policy(connection: Connection, policy: Policy, options: Options) -> 
         Failure: As ``read_roles`` and ``inspect_objects`` do.
     """
     snapshot = read_roles(connection, policy, options)
-    return inspect_objects(connection, fill_schema_patterns(policy, snapshot), snapshot, options)
+    return inspect_objects(connection, expand_schema_patterns(policy, snapshot), snapshot, options)
 
 
 def read_roles(connection: Connection, policy: Policy, options: Options) -> Snapshot:
@@ -101,7 +101,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
     if not wanted_databases <= known_databases:
         snapshot = replace(snapshot, databases=read_cluster(connection, wanted_databases).databases)
 
-    scope = scope_of(desired, snapshot.server.database)
+    scope = compute_scope(desired, snapshot.server.database)
     schema_oids = [schema.oid for schema in snapshot.schemas.values() if schema.name in scope.inspected]
     groups, default_acls, triggers = read_objects(connection, schema_oids)
     named, untrusted = read_schemaless_objects(connection, _list_schemaless_names(desired, snapshot.server.version))
@@ -138,7 +138,7 @@ def _list_schemaless_names(policy: Policy, version: int) -> Mapping[str, Sequenc
 
 def _add_role_dependencies(connection: Connection, desired: DesiredState, snapshot: Snapshot) -> Snapshot:
     """Add the objects and privileges that would prevent dropping the retired roles."""
-    retired = candidates(desired, snapshot)
+    retired = find_retired_roles(desired, snapshot)
     if not retired:
         return snapshot
     losing_objects = []

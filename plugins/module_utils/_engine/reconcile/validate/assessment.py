@@ -109,7 +109,7 @@ def assess_plan(
         assessment.problems += problems
     if options.report and access is not None:
         progress.start("explain")
-        assessment.overview = build_overview(decision.policy, access, decision, inspection.lookups)
+        assessment.overview = build_overview(decision.desired, access, decision, inspection.lookups)
     return assessment
 
 

@@ -30,7 +30,7 @@ from ...planner.checks.guards.limits import (
 from ...planner.checks.permissions.hints import add_declarations
 from ...planner.checks.permissions.privileges import check_argument_types
 from ...planner.checks.store import find_publication_guards
-from ...planner.diff.warnings import few
+from ...planner.diff.warnings import limit_warnings
 from ...planner.sql.locks import Locks, count_locks, find_lock_problems, find_lock_warnings
 from ...result.difftext import write_diff
 from ...result.outcome import Findings, Outcome
@@ -162,7 +162,7 @@ def _announce_findings(outcome: Outcome, overridden: Sequence[Problem], options:
     lines += list_findings(Action.GUARD, "Approval overrides a guard:", overridden)
 
     warnings = list(outcome.warnings)
-    warnings += few([f"an apply would fail here: {problem.text}" for problem in failures], "reasons")
+    warnings += limit_warnings([f"an apply would fail here: {problem.text}" for problem in failures], "reasons")
     warnings += warn_about_removed_users(outcome, options.planning.policy.mode)
     return replace(outcome, findings=replace(findings, lines=tuple(lines)), warnings=tuple(warnings))
 

@@ -13,7 +13,7 @@ from ...common.driver import Connection
 from ...db.commit_status import has_synchronous_standby
 from ...model.changes import Plan, select_sent_passwords
 from ...model.snapshot import Snapshot
-from ...planner.diff.warnings import empty_handed
+from ...planner.diff.warnings import find_suspicious_new_schema
 from ...result.outcome import Outcome
 
 
@@ -22,7 +22,7 @@ def warn_about_plan(connection: Connection, outcome: Outcome) -> list[str]:
     warnings = warn_about_passwords(outcome.plan, outcome.snapshot)
 
     database = outcome.server.database
-    schema = empty_handed(outcome.desired, outcome.plan.changes, outcome.snapshot)
+    schema = find_suspicious_new_schema(outcome.desired, outcome.plan.changes, outcome.snapshot)
     if schema is not None and (database == "postgres" or has_user_objects(connection)):
         warnings.append(
             f'the plan creates schema "{schema}" in database "{database}", where no wildcard entry matches any object. '

@@ -16,7 +16,7 @@ from ....common.privileges import PUBLIC_OID
 from ....model.changes import Change, Grant, TransientUsage
 from ....model.memberships import Memberships
 from ....model.snapshot import RoleRef, Snapshot
-from ...diff.roles.memberships import with_membership_changes
+from ...diff.roles.memberships import apply_membership_changes
 
 #: The predefined roles that have USAGE on every schema (see "Predefined Roles" in the PostgreSQL documentation).
 USE_EVERY_SCHEMA = {name for name, held in PREDEFINED_PRIVILEGES.items() if ("USAGE", ("schema",)) in held}
@@ -43,7 +43,7 @@ class Authority(Memberships):
         usage: Set[tuple[str, int]] = frozenset(),
     ) -> None:
         changes = list(changes)
-        super().__init__(with_membership_changes(state, changes))
+        super().__init__(apply_membership_changes(state, changes))
         self._first = first or state
         self._usage = set(usage)
         for change in changes:

@@ -16,7 +16,7 @@ from ....model.changes import Plan, RemoveMember, Revoke
 from ....model.snapshot import Snapshot
 from ....model.state_changes import SetExpiry
 from ...decision import Decision
-from ...diff.roles.memberships import with_membership_changes
+from ...diff.roles.memberships import apply_membership_changes
 from . import hints
 from .authority import Authority
 from .memberships import authorize_members
@@ -31,7 +31,7 @@ def check_expiry_permissions(decision: Decision) -> Decision:
     plan = decision.plan
     if not select(plan.state_changes, SetExpiry) and not plan.scheduled_revokes:
         return decision
-    state = with_membership_changes(decision.after, plan.changes)
+    state = apply_membership_changes(decision.after, plan.changes)
     authority = Authority(state)
 
     removals = list(dict.fromkeys(select(plan.scheduled_revokes, RemoveMember)))

@@ -34,33 +34,33 @@ from ....model.changes import Change, Grant, Revoke, Target
 from ....model.snapshot import RoleRef, Snapshot
 from ...diff.privileges.acl_changes import apply_change, list_entries, make_grants, make_revokes
 from ...diff.privileges.columns import TableRevokes
-from ...diff.privileges.objects import Bucket
+from ...diff.privileges.objects import ObjectSet
 from .authority import Authority
 from .hints import suggest_membership
 from .privileges import describe_target
 
 
 def resolve_grant_chains(
-    changes: Sequence[Change], buckets: Sequence[Bucket], state: Snapshot, authority: Authority
+    changes: Sequence[Change], object_sets: Sequence[ObjectSet], state: Snapshot, authority: Authority
 ) -> tuple[list[Change], list[Problem]]:
     """Extend privilege changes so that they work on objects with grantors other than the owner.
 
     Args:
         changes: The planned changes. Those on other objects pass through unmodified.
-        buckets: The objects that have such grantors.
+        object_sets: The objects that have such grantors.
         state: The state with the plan's roles and schemas.
         authority: The authority in effect when the changes run.
 
     Returns:
         The changes, and a problem for each privilege that cannot be revoked or that its grantee must not lose.
     """
-    if not buckets:
+    if not object_sets:
         return list(changes), []
     resolved: list[Change] = []
-    by_bucket: dict[object, list[Grant | Revoke]] = defaultdict(list)
+    by_object_set: dict[object, list[Grant | Revoke]] = defaultdict(list)
     for change in changes:
         if isinstance(change, (Grant, Revoke)):
-            by_bucket[_get_bucket_key(change.target)].append(change)
+            by_object_set[_get_object_set_key(change.target)].append(change)
         else:
             resolved.append(change)
 
@@ -69,26 +69,26 @@ def resolve_grant_chains(
     # Tables come first, because a REVOKE on a table also affects its columns.
     for on_columns in (False, True):
         table_revokes = TableRevokes([*changes, *resolved])
-        for bucket in buckets:
-            if bool(bucket.target.columns) != on_columns:
+        for object_set in object_sets:
+            if bool(object_set.target.columns) != on_columns:
                 continue
-            bucket_changes = by_bucket.pop(_get_bucket_key(bucket.target), [])
-            resolver = _ChainResolver(bucket, bucket_changes, table_revokes, acls, state, authority)
+            object_set_changes = by_object_set.pop(_get_object_set_key(object_set.target), [])
+            resolver = _ChainResolver(object_set, object_set_changes, table_revokes, acls, state, authority)
             resolved += resolver.resolve()
             problems += resolver.problems
 
-    for unaffected in by_bucket.values():
+    for unaffected in by_object_set.values():
         resolved += unaffected
     return resolved, problems
 
 
-def _get_bucket_key(target: Target) -> object:
-    """Identify a bucket by its first object, since no object is in two buckets."""
+def _get_object_set_key(target: Target) -> object:
+    """Identify an object set by its first object, since no object is in two object sets."""
     return target.kind, target.columns, target.objects[0].oid
 
 
 class _ChainResolver:
-    """Resolves the grant chains of one bucket, as described in the module's docstring.
+    """Resolves the grant chains of one object set, as described in the module's docstring.
 
     Attributes:
         problems: The problems that ``resolve`` has found.
@@ -96,7 +96,7 @@ class _ChainResolver:
 
     def __init__(
         self,
-        bucket: Bucket,
+        object_set: ObjectSet,
         changes: Sequence[Grant | Revoke],
         table_revokes: TableRevokes,
         acls: AclLookup,
@@ -104,16 +104,16 @@ class _ChainResolver:
         authority: Authority,
     ) -> None:
         self.problems: list[Problem] = []
-        self._bucket = bucket
+        self._object_set = object_set
         self._changes = changes
         self._acls = acls
         self._state = state
         self._authority = authority
-        self._target = bucket.target
-        self._owner = bucket.group.owner
-        self._entries = bucket.group.acl.entries
+        self._target = object_set.target
+        self._owner = object_set.group.owner
+        self._entries = object_set.group.acl.entries
 
-        # These concern only buckets of columns, and are otherwise empty.
+        # These concern only object sets of columns, and are otherwise empty.
         self._tables: list[int] = []
         if self._target.columns:
             self._tables = [item.oid for item in self._target.objects]
@@ -121,7 +121,7 @@ class _ChainResolver:
         self._table_options_after = self._find_table_options(table_revokes)
         self._revoked_with_table = set()
         for entry, grantable in self._entries.items():
-            if table_revokes.reach(entry, grantable, self._tables):
+            if table_revokes.affects(entry, grantable, self._tables):
                 self._revoked_with_table.add(entry)
 
         self._options_before = acl.find_grant_options(self._entries) | self._table_options_before
@@ -132,18 +132,18 @@ class _ChainResolver:
             apply_change(self._planned, change)
 
     def _find_table_options(self, revokes: TableRevokes) -> set[GrantOption]:
-        """Return the grant options that remain on every table of the bucket's columns after these revokes."""
+        """Return the grant options that remain on every table of the object set's columns after these revokes."""
         options_by_table = []
         for table in self._tables:
             entries = self._acls.of(self._target.kind, table).entries
-            revoked = {entry for entry in entries if revokes.reach(entry, True, [table])}
+            revoked = {entry for entry in entries if revokes.affects(entry, True, [table])}
             options_by_table.append(acl.find_grant_options(acl.remove_entries(entries, revoked)))
         if not options_by_table:
             return set()
         return set.intersection(*options_by_table)
 
     def resolve(self) -> list[Change]:
-        """Return the bucket's changes, with the additional ones that they require, in no particular order."""
+        """Return the object set's changes, with the additional ones that they require, in no particular order."""
         revoked, regranted = self._replace_dependents()
         for entry in self._find_early_dependents(revoked):
             revoked.add(entry)
@@ -205,10 +205,10 @@ class _ChainResolver:
 
     def _is_managed(self, entry: Entry) -> bool:
         """Return whether the manifest covers an entry, in which case it must remain unless the plan revokes it."""
-        if self._bucket.managed:
+        if self._object_set.managed:
             return True
-        wanted = self._bucket.wanted.get(entry.grantee)
-        return wanted is not None and entry.privilege in wanted.given | wanted.needed
+        wanted = self._object_set.wanted.get(entry.grantee)
+        return wanted is not None and entry.privilege in wanted.granted | wanted.implied
 
     def _find_early_dependents(self, revoked: Set[Entry]) -> list[Entry]:
         """Return the column entries that cannot wait for the REVOKE on the table.

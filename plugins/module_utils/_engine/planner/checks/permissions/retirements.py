@@ -28,7 +28,7 @@ from ....common.problems import Problem, join_names
 from ....model.changes import Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
 from ....model.dependencies import OWNER, Wrapper, group_by_role
 from ....model.snapshot import Database, RoleRef, Schema, Snapshot
-from ...diff.roles.retirements import Leaving
+from ...diff.roles.retirements import RetiringRoles
 from ..drop_blockers import index_labels, is_never_dropped
 from ..remaining_acls import list_remaining_entries
 from . import hints
@@ -229,8 +229,8 @@ class _RetirementChecker:
     def _list_granted_objects(self, role: RoleRef) -> list[tuple[int, str]]:
         """Return the owner and description of each object on which DROP OWNED has to revoke the role's privileges."""
         granted = set()
-        leaving = Leaving.of(self._changes)
-        for address, owner, entry in list_remaining_entries(self._changes, self._state.role_dependencies, leaving):
+        retiring = RetiringRoles.from_changes(self._changes)
+        for address, owner, entry in list_remaining_entries(self._changes, self._state.role_dependencies, retiring):
             is_from_owner = entry.grantee == role.oid and entry.grantor == owner and owner != role.oid
             # Removing a role from default privileges requires no permission.
             if is_from_owner and address[0] != "pg_default_acl":

@@ -36,7 +36,7 @@ _UNQUALIFIED = re.compile(r'"(?:[^"]|"")*"(?:\[\d*\])*|[^". ]+')
 
 
 @dataclass
-class Wanted:
+class DesiredPrivileges:
     """What rules say about one grantee's privileges.
 
     ``given``: the privileges that it is to have. ``absent``: those that it must not have. ``option``: those that need
@@ -45,10 +45,10 @@ class Wanted:
     privilege. ``without_option``: those whose grant option is revoked even if the object is not managed.
     """
 
-    given: set[str] = field(default_factory=set)
+    granted: set[str] = field(default_factory=set)
     absent: set[str] = field(default_factory=set)
     option: set[str] = field(default_factory=set)
-    needed: set[str] = field(default_factory=set)
+    implied: set[str] = field(default_factory=set)
     ended: set[str] = field(default_factory=set)
     without_option: set[str] = field(default_factory=set)
     rules: dict[str, list[str]] = field(default_factory=dict, compare=False)
@@ -58,7 +58,7 @@ class Wanted:
         return tuple(dict.fromkeys(source for name in sorted(privileges) for source in self.rules.get(name, ())))
 
 
-Grantees = Mapping[int, Wanted]
+Grantees = Mapping[int, DesiredPrivileges]
 
 
 class Line(NamedTuple):
@@ -83,11 +83,11 @@ def combine(lines: Sequence[Line], on_tables: Sequence[Line] = ()) -> Grantees:
     ``on_tables``: for columns, the lines about their tables. A REVOKE on a table applies to its columns, too.
     """
     taking = [line for line in on_tables if not line.present and not line.recorded]
-    found: dict[int, Wanted] = {}
+    found: dict[int, DesiredPrivileges] = {}
     for line in (*lines, *taking):
         for grantee in line.grantees:
-            wanted = found.setdefault(grantee, Wanted())
-            part = wanted.needed if line.needed else wanted.given if line.present else wanted.absent
+            wanted = found.setdefault(grantee, DesiredPrivileges())
+            part = wanted.implied if line.needed else wanted.granted if line.present else wanted.absent
             part = wanted.ended if line.ended else part
             part.update(line.privileges)
             if line.option:
@@ -99,24 +99,24 @@ def combine(lines: Sequence[Line], on_tables: Sequence[Line] = ()) -> Grantees:
             _deny_option(found, line)
     for wanted in found.values():
         # Another line for the same thing keeps it.
-        wanted.ended -= wanted.given | wanted.needed | wanted.absent
+        wanted.ended -= wanted.granted | wanted.implied | wanted.absent
         wanted.absent |= wanted.ended
-        for part in (wanted.given, wanted.option, wanted.needed) if wanted.absent else ():
+        for part in (wanted.granted, wanted.option, wanted.implied) if wanted.absent else ():
             part -= wanted.absent
     return found
 
 
-def _deny_option(found: dict[int, Wanted], line: Line) -> None:
+def _deny_option(found: dict[int, DesiredPrivileges], line: Line) -> None:
     """Record that the grantees of a line must not have the grant option, unless another line grants it."""
     for grantee in line.grantees:
-        wanted = found.setdefault(grantee, Wanted())
+        wanted = found.setdefault(grantee, DesiredPrivileges())
         for privilege in line.privileges - wanted.option:
             wanted.without_option.add(privilege)
             wanted.rules.setdefault(privilege, [line.source])
 
 
 @dataclass(frozen=True)
-class BoundRules:
+class BoundEntries:
     """Lines by what they are about.
 
     ``everywhere``: those about all objects of a place. ``named``: those that name an object. ``matched``: those with a
@@ -164,12 +164,12 @@ class Lookups:
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
 
 
-def privileges_of(rule_privileges: frozenset[str], kind: str, version: int) -> frozenset[str]:
+def expand_privileges(rule_privileges: frozenset[str], kind: str, version: int) -> frozenset[str]:
     """Return a rule's privileges, with ALL expanded for this server version."""
     return KINDS[kind].privileges_on(version) if ALL in rule_privileges else rule_privileges
 
 
-def version_problem(
+def check_server_version(
     privileges: frozenset[str], kind: str, version: int, source: str, *, default: bool = False
 ) -> Problem | None:
     """Return a problem if the server is too old for the kind or for one of the privileges.
@@ -196,7 +196,7 @@ def version_problem(
     )
 
 
-def bind(policy: Policy, state: Snapshot, lookups: Lookups) -> tuple[BoundRules, list[Problem]]:
+def bind_entries(policy: Policy, state: Snapshot, lookups: Lookups) -> tuple[BoundEntries, list[Problem]]:
     """Return the rules for what exists, and a problem for each rule that names something else."""
     binding = _Binding(policy, state, lookups)
     for rule in policy.grants:
@@ -228,7 +228,7 @@ class _Binding:
     def add(self, rule: GrantEntry) -> None:
         """Add a rule."""
         version = self._state.server.version
-        late = version_problem(rule.privileges, rule.kind, version, rule.source)
+        late = check_server_version(rule.privileges, rule.kind, version, rule.source)
         if late:
             self._problems.append(late)
             return
@@ -245,7 +245,7 @@ class _Binding:
                 self._problems.append(objects)
             return
         self._found.add((rule.source, rule.name))
-        given = privileges_of(rule.privileges, rule.kind, version)
+        given = expand_privileges(rule.privileges, rule.kind, version)
         number = self._add_line(
             Line(
                 grantees,
@@ -311,7 +311,7 @@ class _Binding:
                 number = self._add_line(Line((grantee,), frozenset({"USAGE"}), sources[0], needed=True))
                 self._named["schema", "", None][schema].append(number)
 
-    def finish(self) -> tuple[BoundRules, list[Problem]]:
+    def finish(self) -> tuple[BoundEntries, list[Problem]]:
         """Return the rules and the problems."""
         for key, problem in self._missing.items():
             if key not in self._found:
@@ -321,7 +321,7 @@ class _Binding:
             for found in (self._named, self._matched)
         )
         everywhere = {place: tuple(numbers) for place, numbers in self._everywhere.items()}
-        rules = BoundRules(self._lines, everywhere, named, matched, self._columns)
+        rules = BoundEntries(self._lines, everywhere, named, matched, self._columns)
         return rules, list(dict.fromkeys(self._problems))
 
 

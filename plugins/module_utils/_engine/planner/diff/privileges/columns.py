@@ -38,12 +38,12 @@ class TableRevokes:
                     for option in (True,) if change.option_only else (False, True):
                         self._tables[entry, option] |= tables
 
-    def reach(self, entry: Entry, option: bool, tables: Iterable[int]) -> bool:
+    def affects(self, entry: Entry, option: bool, tables: Iterable[int]) -> bool:
         """Return whether an entry loses something on one of these tables. ``option``: it has the grant option."""
         return not self._tables.get((entry, option), set()).isdisjoint(tables)
 
 
-def keep_columns(changes: Sequence[Change], state: Snapshot) -> list[Change]:
+def preserve_column_privileges(changes: Sequence[Change], state: Snapshot) -> list[Change]:
     """Return the changes so that columns keep what a REVOKE on their table would take.
 
     It is granted again after the revokes, and new grants that would be lost wait for them too.
@@ -58,7 +58,7 @@ def _delay_grant(change: Change, revokes: TableRevokes) -> Change:
     if isinstance(change, Grant) and change.target.columns and not change.transient:
         tables = [item.oid for item in change.target.objects]
         entries = list_entries(change)
-        if any(revokes.reach(entry, change.with_grant_option, tables) for entry in entries):
+        if any(revokes.affects(entry, change.with_grant_option, tables) for entry in entries):
             return replace(change, late=True)
     return change
 
@@ -100,7 +100,7 @@ def _find_lost_entries(
             apply_change(kept, change)
     for entry, option in kept.items():
         by_owner = entry._replace(grantor=group.owner)
-        if revokes.reach(entry, option, [table]) and find_missing({by_owner: option}, granted):
+        if revokes.affects(entry, option, [table]) and find_missing({by_owner: option}, granted):
             yield entry, option
 
 

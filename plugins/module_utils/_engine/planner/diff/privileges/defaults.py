@@ -26,7 +26,7 @@ from ....model.snapshot import Snapshot
 from ..roles.attributes import find_declared_roles
 from ..scope import Scope
 from .acl_changes import apply_change
-from .bound_entries import Grantees, Line, combine, privileges_of, version_problem
+from .bound_entries import Grantees, Line, check_server_version, combine, expand_privileges
 from .differences import compare_acl
 
 #: Owner, schema name or None for the global layer, and kind.
@@ -94,7 +94,7 @@ def bind_defaults(policy: Policy, state: Snapshot) -> tuple[BoundDefaults, list[
     required: set[int] = set()
     problems: list[Problem] = []
     for rule in policy.default_privileges:
-        problem = version_problem(rule.privileges, rule.kind, state.server.version, rule.source, default=True)
+        problem = check_server_version(rule.privileges, rule.kind, state.server.version, rule.source, default=True)
         if problem:
             problems.append(problem)
             continue
@@ -114,7 +114,7 @@ def bind_defaults(policy: Policy, state: Snapshot) -> tuple[BoundDefaults, list[
             )
             continue
         layer = (owner, rule.schema, rule.kind)
-        privileges = privileges_of(rule.privileges, rule.kind, state.server.version)
+        privileges = expand_privileges(rule.privileges, rule.kind, state.server.version)
         line = Line((grantee,), privileges, rule.source, rule.present, rule.with_grant_option, ended=rule.expired)
         lines[layer].append(line)
         if rule.allows_existing or not rule.implied:

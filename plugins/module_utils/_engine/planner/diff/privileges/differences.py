@@ -14,9 +14,9 @@ from typing import NamedTuple
 
 from ....common.privileges import PUBLIC_OID
 from ....model.acl import Acl
-from .bound_entries import Grantees, Wanted
+from .bound_entries import DesiredPrivileges, Grantees
 
-_NOTHING = Wanted()
+_NOTHING = DesiredPrivileges()
 _EMPTY: Set[str] = frozenset()
 _NOBODY: Mapping[int, Set[str] | None] = {}
 
@@ -62,18 +62,18 @@ def compare_acl(
     kept_by_public = spared.get(PUBLIC_OID, _EMPTY)
     if managed and kept_by_public is not None and not only_adds:
         everybody &= kept_by_public
-    everybody = ((everybody - exclusive) | public.given | public.needed) - public.absent
+    everybody = ((everybody - exclusive) | public.granted | public.implied) - public.absent
     for grantee in sorted({*grantees, *held_by}):
         wanted, held = grantees.get(grantee, _NOTHING), held_by.get(grantee, {})
-        if wanted.given or wanted.needed:
-            needed = wanted.needed if grantee == PUBLIC_OID else wanted.needed - everybody
+        if wanted.granted or wanted.implied:
+            needed = wanted.implied if grantee == PUBLIC_OID else wanted.implied - everybody
             yield from _find_lacking(grantee, held, wanted, needed, grantee == owner)
         if held and grantee != owner:
-            kept = wanted.given | wanted.needed
+            kept = wanted.granted | wanted.implied
             option = set(wanted.option)
             for layer in allowed:
                 if grantee in layer:
-                    kept |= layer[grantee].given - wanted.absent
+                    kept |= layer[grantee].granted - wanted.absent
                     option |= layer[grantee].option - wanted.absent
             own = spared.get(grantee, _EMPTY)
             surplus = [*_find_surplus(grantee, held, wanted, kept, option, managed, own)]
@@ -90,11 +90,11 @@ def compare_acl(
 def _find_lacking(
     grantee: int,
     held: Mapping[str, Mapping[int, bool]],
-    wanted: Wanted,
+    wanted: DesiredPrivileges,
     needed: Set[str],
     is_owner: bool,
 ) -> Iterator[Difference]:
-    new = (wanted.given | needed) - held.keys()
+    new = (wanted.granted | needed) - held.keys()
     # An owner has every grant option.
     upgraded = {p for p in wanted.option & held.keys() if not is_owner and not any(held[p].values())}
     for privileges, option, upgrade in (
@@ -110,7 +110,7 @@ def _find_lacking(
 def _find_surplus(
     grantee: int,
     held: Mapping[str, Mapping[int, bool]],
-    wanted: Wanted,
+    wanted: DesiredPrivileges,
     kept: Set[str],
     kept_option: Set[str],
     managed: bool,

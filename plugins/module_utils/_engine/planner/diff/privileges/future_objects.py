@@ -16,10 +16,10 @@ from ....model.desired_state import DesiredState
 from ....model.memberships import DATABASE_OWNER, find_inheriting
 from ....model.policy import DefaultPrivilegeEntry, GrantEntry, Policy
 from ....model.snapshot import Snapshot
-from ..roles.retirements import NONE_LEAVING, Leaving, find_owners
+from ..roles.retirements import NO_RETIRING_ROLES, RetiringRoles, find_owners
 
 
-def add_later_rules(policy: DesiredState, creators: Creators) -> DesiredState:
+def add_later_rules(policy: DesiredState, creators: CreatorFinder) -> DesiredState:
     """Return the policy with a default rule for each role that creates objects in the schemas of such lines."""
     rules = [
         made
@@ -68,14 +68,14 @@ def _make_rules(rule: GrantEntry, creator: str) -> Iterator[DefaultPrivilegeEntr
             )
 
 
-class Creators:
+class CreatorFinder:
     """Finds who creates objects in a schema after a plan: who owns it or something in it, may create there, or is a
     member of such a role. An object belongs to the person who made it, not to a group.
 
     ``state`` has the plan's roles, memberships and schemas, with the privileges on schemas after it.
     """
 
-    def __init__(self, policy: Policy, state: Snapshot, leaving: Leaving = NONE_LEAVING) -> None:
+    def __init__(self, policy: Policy, state: Snapshot, leaving: RetiringRoles = NO_RETIRING_ROLES) -> None:
         self._policy = policy
         self._state = state
         self._leaving = leaving

@@ -25,17 +25,17 @@ from ....model.changes import Grant, Revoke, Target
 from ....model.memberships import Memberships
 from ....model.policy import Policy
 from ....model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
-from ..roles.retirements import Leaving, find_owners
+from ..roles.retirements import RetiringRoles, find_owners
 from ..scope import Scope
-from .bound_entries import BoundRules, Grantees, Lookups, Wanted
+from .bound_entries import BoundEntries, DesiredPrivileges, Grantees, Lookups
 from .defaults import bind_defaults, find_allowed
 from .differences import Difference, compare_acl
 
-_NOTHING = Wanted()
+_NOTHING = DesiredPrivileges()
 
 
 @dataclass(frozen=True)
-class Bucket:
+class ObjectSet:
     """Objects with equal ACLs and the same rules. ``managed``: privileges that no rule mentions are revoked."""
 
     group: ObjectGroup
@@ -50,12 +50,12 @@ class Compared(NamedTuple):
     """
 
     changes: list[Grant | Revoke]
-    onward: list[Bucket]
+    onward: list[ObjectSet]
     warnings: list[str]
     idle: list[str]
 
 
-def find_columns_without_acl(state: Snapshot, rules: BoundRules, lookups: Lookups) -> Iterator[ObjectGroup]:
+def find_columns_without_acl(state: Snapshot, rules: BoundEntries, lookups: Lookups) -> Iterator[ObjectGroup]:
     """Return columns that rules mention and that have no ACL yet, in the groups of their tables."""
     if not rules.columns:
         return
@@ -79,9 +79,9 @@ def privilege_changes(
     policy: Policy,
     state: Snapshot,
     scope: Scope,
-    rules: BoundRules,
+    rules: BoundEntries,
     lookups: Lookups,
-    leaving: Leaving,
+    leaving: RetiringRoles,
     *,
     only_adds: bool = False,
     only_schemas: bool = False,
@@ -93,7 +93,7 @@ def privilege_changes(
     acls = AclLookup(state)
     spared = _Spared(state, scope, leaving)
     changes: list[Grant | Revoke] = []
-    granted_by_others: list[Bucket] = []
+    granted_by_others: list[ObjectSet] = []
     warnings: set[str] = set()
     memberships = Memberships(state)
     #: Lines that give something to some objects, and lines that do not.
@@ -109,7 +109,7 @@ def privilege_changes(
         has_other_grantors = any(entry.grantor != group.owner for entry in group.acl.entries)
         # On columns default privileges grant nothing.
         allowed = [] if columns else find_allowed(defaults, leaving.owner(group.owner), schema, group.kind)
-        for objects, grantees, named, exclusive in split_by_rules(group, schema, rules):
+        for objects, grantees, named, exclusive in split_by_entries(group, schema, rules):
             claims = find_claims(group, schema, objects, scope)
             managed = claims is not None
             if not (managed or grantees or exclusive):
@@ -137,7 +137,7 @@ def privilege_changes(
                 attributed = _attribute_to_exclusive(difference, exclusive)
                 changes.extend(_compose_changes(attributed, target, claims, state, acls))
             if has_other_grantors:
-                granted_by_others.append(Bucket(group, target, grantees, managed))
+                granted_by_others.append(ObjectSet(group, target, grantees, managed))
     still_open.update(
         f"{source} gives what everybody has. To close it to others, write exclusive: true"
         for source in idle - effective
@@ -189,7 +189,7 @@ def _find_idle(group: ObjectGroup, grantees: Grantees, held: Mapping[int, set[st
     """Return the lines that give something, and whether everybody has it already."""
     by_public = held.get(PUBLIC_OID, ())
     for grantee, wanted in grantees.items():
-        for name in wanted.given if grantee != PUBLIC_OID else ():
+        for name in wanted.granted if grantee != PUBLIC_OID else ():
             is_idle = name in by_public and name not in group.acl.of(grantee)
             yield from ((source, is_idle) for source in wanted.rules.get(name, ()))
 
@@ -206,7 +206,7 @@ def _find_others_with(
     for grantee, wanted in grantees.items():
         names = [
             (name, source)
-            for name in (*wanted.absent, *(wanted.given if ending else ()))
+            for name in (*wanted.absent, *(wanted.granted if ending else ()))
             for source in wanted.rules.get(name, ())
             if name in wanted.absent or source in ending
         ]
@@ -225,7 +225,7 @@ def _find_others_with(
 class _Spared:
     """Finds what roles and PUBLIC keep on managed objects although no rule gives it."""
 
-    def __init__(self, state: Snapshot, scope: Scope, leaving: Leaving) -> None:
+    def __init__(self, state: Snapshot, scope: Scope, leaving: RetiringRoles) -> None:
         self._state = state
         self._scope = scope
         #: Who owns something in each schema. Without USAGE of the owner, foreign keys fail for everybody.
@@ -253,7 +253,7 @@ class _Spared:
         if (schema is None and group.kind != "schema") or name in self._scope.spares_public:
             by_public = None
         elif group.kind == "schema":
-            by_public = find_usual(self._state, group, name)
+            by_public = get_initial_public_privileges(self._state, group, name)
         else:
             by_public = KINDS[group.kind].public if group.column is None else frozenset()
         if group.kind != "schema":
@@ -261,7 +261,7 @@ class _Spared:
         return {**dict.fromkeys(self._owners[name], KINDS["schema"].privileges.keys()), PUBLIC_OID: by_public}
 
 
-def find_usual(state: Snapshot, group: ObjectGroup, schema: str) -> Set[str]:
+def get_initial_public_privileges(state: Snapshot, group: ObjectGroup, schema: str) -> Set[str]:
     """Return what PostgreSQL gives to PUBLIC on a schema. ``group``: the schema's.
 
     Before PostgreSQL 15 that was also CREATE on ``public``, which then belonged to the bootstrap superuser.
@@ -293,17 +293,17 @@ def _compose_changes(
 
 
 def _take_from_grantors(
-    group: ObjectGroup, grantees: Grantees, leaving: Leaving, policy: Policy, state: Snapshot
+    group: ObjectGroup, grantees: Grantees, leaving: RetiringRoles, policy: Policy, state: Snapshot
 ) -> Grantees:
     """Return the rules, and a revoke for each dropped role that granted what a rule gives. Otherwise DROP OWNED would
     take it from its grantee, too.
     """
     found = dict(grantees)
     for entry in group.acl.entries:
-        if entry.grantor in leaving.roles and entry.privilege in grantees.get(entry.grantee, _NOTHING).given:
+        if entry.grantor in leaving.roles and entry.privilege in grantees.get(entry.grantee, _NOTHING).granted:
             source = policy.retirements[state.ref(entry.grantor).name].source
             old = found.get(entry.grantor, _NOTHING)
-            found[entry.grantor] = Wanted(
+            found[entry.grantor] = DesiredPrivileges(
                 absent=old.absent | {entry.privilege}, rules={**old.rules, entry.privilege: [source]}
             )
     return found
@@ -344,7 +344,7 @@ class Part(NamedTuple):
     exclusive: Mapping[str, str]
 
 
-def split_by_rules(group: ObjectGroup, schema: str | None, rules: BoundRules) -> Iterator[Part]:
+def split_by_entries(group: ObjectGroup, schema: str | None, rules: BoundEntries) -> Iterator[Part]:
     """Split a group into objects with the same rules."""
     place = (group.kind, schema or "", group.column)
     table_place = None if group.column is None else (group.kind, schema or "", None)

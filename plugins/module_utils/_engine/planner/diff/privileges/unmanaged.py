@@ -16,16 +16,16 @@ from ....model.policy import Policy
 from ....model.snapshot import ObjectGroup, Snapshot, Uninspected
 from ..filters import skip_unmanaged
 from ..roles.attributes import find_declared_roles
-from ..roles.retirements import Leaving, find_owners
+from ..roles.retirements import RetiringRoles, find_owners
 from ..scope import Scope
-from .bound_entries import BoundRules
+from .bound_entries import BoundEntries
 from .defaults import BoundDefaults, bind_defaults, find_allowed
 from .differences import compare_acl
-from .objects import find_claims, split_by_rules
+from .objects import find_claims, split_by_entries
 
 
 def find_unmanaged_privileges(
-    policy: Policy, state: Snapshot, scope: Scope, rules: BoundRules, leaving: Leaving
+    policy: Policy, state: Snapshot, scope: Scope, rules: BoundEntries, leaving: RetiringRoles
 ) -> list[SkippedChange]:
     """Return the revokes for declared roles that a plan would have if all objects were managed.
 
@@ -48,12 +48,12 @@ def find_unmanaged_privileges(
             continue
         for change in _compare_group(group, grantees, state, scope, rules, defaults):
             # DROP OWNED revokes the privileges that a retired role has granted.
-            if change.grantor == change.target.owner or change.grantor.oid not in leaving.swept:
+            if change.grantor == change.target.owner or change.grantor.oid not in leaving.with_drop_owned:
                 skipped.append(skip_unmanaged(change, state.server.database))
     return skipped
 
 
-def _find_object_owners(state: Snapshot, uninspected: Uninspected, leaving: Leaving) -> dict[str, set[int]]:
+def _find_object_owners(state: Snapshot, uninspected: Uninspected, leaving: RetiringRoles) -> dict[str, set[int]]:
     """Return the roles that own an object in each schema, by the name of the schema."""
     owners = find_owners(state.groups, state, leaving)
     for schema, owner in uninspected.owners:
@@ -67,7 +67,7 @@ def _compare_group(
     grantees: Collection[int],
     state: Snapshot,
     scope: Scope,
-    rules: BoundRules,
+    rules: BoundEntries,
     defaults: BoundDefaults,
 ) -> Iterator[Revoke]:
     """Yield a revoke for the privileges of these grantees that no entry mentions, on the group's unmanaged objects."""
@@ -76,7 +76,7 @@ def _compare_group(
         return
     columns = () if group.column is None else (group.column,)
     allowed = [] if columns else find_allowed(defaults, group.owner, schema, group.kind)
-    for objects, wanted, _named, exclusive in split_by_rules(group, schema, rules):
+    for objects, wanted, _named, exclusive in split_by_entries(group, schema, rules):
         if find_claims(group, schema, objects, scope) is not None:
             continue
         for found in compare_acl(group.owner, group.acl, wanted, managed=True, allowed=allowed):

@@ -22,10 +22,10 @@ from ....model.records import DirectoryUser
 from ....model.snapshot import Role, Snapshot
 from ....model.state_changes import AddDirectoryUser, RemoveDirectoryUser, StateChange
 from ..filters import is_ignored
-from .memberships import with_membership_changes
+from .memberships import apply_membership_changes
 
 
-def leave_out_expired(policy: Policy, now: datetime) -> Policy:
+def exclude_expired_users(policy: Policy, now: datetime) -> Policy:
     """Return the policy as if its lists had no ends, and only had the people whose time is not over.
 
     So they leave like all others, within ``max_member_removals``. Their other memberships with the same end count as a part of
@@ -45,7 +45,7 @@ def leave_out_expired(policy: Policy, now: datetime) -> Policy:
     return replace(policy, memberships=edges, named_roles=named)
 
 
-def manage_people(policy: DesiredState, state: Snapshot, users: Sequence[DirectoryUser]) -> DesiredState:
+def resolve_directory_users(policy: DesiredState, state: Snapshot, users: Sequence[DirectoryUser]) -> DesiredState:
     """Return the policy with the logins of these people, and without LOGIN and groups for those who have left.
 
     All else about these roles stays as it is. A role that the manifest declares or retires is left to that entry.
@@ -128,7 +128,7 @@ def plan_directory_users(
     """Return the state changes that record who has joined or left the groups with ``manage_logins``.
 
     Args:
-        policy: The result of ``manage_people``.
+        policy: The result of ``resolve_directory_users``.
         state: The state with the plan's role changes.
         changes: The plan's changes.
         users: The recorded users.
@@ -142,7 +142,7 @@ def plan_directory_users(
         if group in policy.directory_groups and all(user.removed for user in rows):
             planned.append(AddDirectoryUser(group, member, tuple(user.id for user in rows)))
 
-    after = with_membership_changes(state, changes)
+    after = apply_membership_changes(state, changes)
     remaining = {(state.ref(row.group).name, state.ref(row.member).name) for row in after.memberships}
     logins = {role.name for role in state.roles.values() if role.login}
     for user in users:

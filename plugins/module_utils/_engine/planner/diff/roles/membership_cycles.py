@@ -15,7 +15,7 @@ from ....common.problems import Problem
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.memberships import Memberships
 from ....model.snapshot import Snapshot
-from .memberships import with_membership_changes
+from .memberships import apply_membership_changes
 
 
 def prevent_cycles(changes: Sequence[Change], state: Snapshot) -> tuple[list[Change], list[Problem]]:
@@ -26,7 +26,7 @@ def prevent_cycles(changes: Sequence[Change], state: Snapshot) -> tuple[list[Cha
     additions = [change for change in changes if isinstance(change, AddMember) and not change.exists]
     if not additions:
         return list(changes), []
-    after = Memberships(with_membership_changes(state, changes))
+    after = Memberships(apply_membership_changes(state, changes))
     problems: list[Problem] = []
     for change in additions:
         group, member = change.group.oid, change.member.oid
@@ -45,7 +45,7 @@ def prevent_cycles(changes: Sequence[Change], state: Snapshot) -> tuple[list[Cha
     if problems:
         return list(changes), problems
     # If everything was added before anything is removed, these groups would be members of themselves for a while.
-    during = Memberships(with_membership_changes(state, additions))
+    during = Memberships(apply_membership_changes(state, additions))
     early = {
         change.group.oid
         for change in changes

@@ -21,7 +21,7 @@ from ....common.privileges import BOOTSTRAP_OID
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.memberships import Memberships, find_admins
 from ....model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
-from .memberships import Edge, find_default_grantor, granted_options, key_of, remove_row, with_membership_changes
+from .memberships import Edge, apply_membership_changes, find_default_grantor, granted_options, key_of, make_removal
 
 
 def choose_grantors(changes: Sequence[Change], state: Snapshot, leaving: Set[int] = frozenset()) -> list[Change]:
@@ -46,7 +46,7 @@ def choose_grantors(changes: Sequence[Change], state: Snapshot, leaving: Set[int
         replaced = edge in kept or not all(row.self_granted for row in rows)
         for row in rows:
             lowered = before[row.key].options - row.options
-            removals.append(remove_row(row, state, replaced=replaced, lowered=lowered))
+            removals.append(make_removal(row, state, replaced=replaced, lowered=lowered))
         missing = granted_options(rows) - granted_options(kept.get(edge, ()))
         if replaced and (missing or edge not in kept):
             again = AddMember(state.ref(edge[0]), state.ref(edge[1]), {}, "", exists=True)
@@ -60,7 +60,7 @@ def choose_grantors(changes: Sequence[Change], state: Snapshot, leaving: Set[int
     return [
         *others,
         *(_with_grantor(change, kept.get(edge, ()), able, memberships, state) for edge, change in additions.items()),
-        *in_order(removals, state),
+        *order_removals(removals, state),
     ]
 
 
@@ -72,7 +72,7 @@ def _split_rows(
     groups |= {row.group for row in state.memberships if row.grantor in leaving}
     rows = [
         row
-        for row in with_membership_changes(state, removals).memberships
+        for row in apply_membership_changes(state, removals).memberships
         if row.group in groups and leaving.isdisjoint((row.group, row.member))
     ]
     # If an admin's own row is lost, it is replaced before, so that admin can remain grantor.
@@ -121,7 +121,7 @@ def _with_grantor(
     )
 
 
-def in_order(removals: Iterable[RemoveMember], state: Snapshot) -> list[RemoveMember]:
+def order_removals(removals: Iterable[RemoveMember], state: Snapshot) -> list[RemoveMember]:
     """Return the removals with the numbers that ``planner/sql/memberships.py`` sorts them by.
 
     ``depth``: what a grantor granted goes before the grantor's own membership. ``late``: the admin login may need the

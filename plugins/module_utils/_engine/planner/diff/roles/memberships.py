@@ -96,7 +96,7 @@ def _end_loans(changes: Iterable[MemberChange], policy: DesiredState, state: Sna
     ]
     if not lent:
         return
-    reached = Memberships(with_membership_changes(state, changes))
+    reached = Memberships(apply_membership_changes(state, changes))
     for row in lent:
         role = policy.roles.get(state.ref(row.group).name)
         if (
@@ -104,7 +104,7 @@ def _end_loans(changes: Iterable[MemberChange], policy: DesiredState, state: Sna
             and role.temporary_access is not None
             and not can_borrow(reached, state, row.member, role.temporary_access)
         ):
-            yield remove_row(row, state, source=role.source)
+            yield make_removal(row, state, source=role.source)
 
 
 def can_borrow(reached: Memberships, state: Snapshot, member: int, lending: TemporaryAccessPolicy) -> bool:
@@ -149,7 +149,7 @@ def _compare(
             if wanted.get(name) is False:
                 # A member with ADMIN OPTION can grant itself what it likes.
                 own = row.self_granted and (desired.admin or bool(automatic))
-                yield remove_row(row, state, option=name, automatic=own, source=desired.source)
+                yield make_removal(row, state, option=name, automatic=own, source=desired.source)
 
 
 def _remove(rows: Sequence[Membership], policy: DesiredState, state: Snapshot) -> Iterable[MemberChange]:
@@ -160,7 +160,7 @@ def _remove(rows: Sequence[Membership], policy: DesiredState, state: Snapshot) -
     for row in rows:
         loan = policy.temporary_memberships.get(row.key)
         if loan is not None and loan.expired:
-            yield remove_row(row, state, entry_expired=True, source=LENT)
+            yield make_removal(row, state, entry_expired=True, source=LENT)
     rows = [row for row in rows if row.key not in policy.temporary_memberships]
     if not rows:
         return
@@ -169,7 +169,7 @@ def _remove(rows: Sequence[Membership], policy: DesiredState, state: Snapshot) -
     if (group.name, member.name) in policy.expired_memberships or loses_all:
         source = role.source if role is not None and role.expired else policy.member_lists.get(group.name, "")
         for row in rows:
-            yield remove_row(row, state, entry_expired=True, source=source)
+            yield make_removal(row, state, entry_expired=True, source=source)
         return
     yield from _remove_undeclared(rows, group, member, policy, state)
 
@@ -192,11 +192,11 @@ def _remove_undeclared(
         source = policy.member_lists.get(group.name) or (declared.source if declared else "")
     for row in rows:
         # A member that cannot create roles did not get such a row by creating the group. It can take the group.
-        if not (member.createrole and comes_with_group(row, rows)):
-            yield remove_row(row, state, claimed=claimed, source=source)
+        if not (member.createrole and is_creator_row(row, rows)):
+            yield make_removal(row, state, claimed=claimed, source=source)
 
 
-def comes_with_group(row: Membership, rows: Sequence[Membership]) -> bool:
+def is_creator_row(row: Membership, rows: Sequence[Membership]) -> bool:
     """Return whether a row looks as if its member got it by creating the group (PostgreSQL 16).
 
     That is a row with only ADMIN OPTION, and what the member then granted itself, as createrole_self_grant does.
@@ -210,7 +210,7 @@ def granted_options(rows: Iterable[Membership]) -> set[str]:
     return {name for row in rows for name in row.options}
 
 
-def remove_row(row: Membership, state: Snapshot, **fields: Any) -> RemoveMember:
+def make_removal(row: Membership, state: Snapshot, **fields: Any) -> RemoveMember:
     """Return the change that removes a row, or with ``option`` only that option of it."""
     grantor = None if row.key[2] is None else state.ref(row.grantor)
     return RemoveMember(state.ref(row.group), state.ref(row.member), grantor, settable=bool(row.set), **fields)
@@ -230,7 +230,7 @@ def key_of(change: RemoveMember) -> RowKey:
     return change.group.oid, change.member.oid, change.grantor.oid if change.grantor else None
 
 
-def with_membership_changes(state: Snapshot, changes: Iterable[Change]) -> Snapshot:
+def apply_membership_changes(state: Snapshot, changes: Iterable[Change]) -> Snapshot:
     """Return the state with the memberships that these changes leave (AddRoleMems and DelRoleMems in user.c)."""
     rows = {row.key: row for row in state.memberships}
     dropped: set[int] = set()

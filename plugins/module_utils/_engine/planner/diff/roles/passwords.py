@@ -22,7 +22,7 @@ from ....model.state_changes import DeleteFingerprint, SetFingerprint, StateChan
 from .attributes import is_external
 
 
-def declared(policy: Policy) -> dict[str, Password]:
+def get_declared_passwords(policy: Policy) -> dict[str, Password]:
     """Return the passwords in the manifest by role."""
     return {role.name: role.password for role in policy.roles.values() if role.password is not None}
 
@@ -132,7 +132,7 @@ def plan_fingerprints(changes: Sequence[Change], records: Records, options: Pass
     return planned
 
 
-def verifying(options: PasswordOptions) -> PasswordOptions:
+def make_verification_options(options: PasswordOptions) -> PasswordOptions:
     """Return the options for the check before the commit, which must not find the passwords that were just sent."""
     if options.update == "always" or (options.update == "on_change" and not options.keyed):
         return replace(options, update="on_create")

@@ -22,7 +22,7 @@ from ....model.snapshot import ObjectGroup, RoleRef, Snapshot
 
 
 @dataclass(frozen=True)
-class Leaving:
+class RetiringRoles:
     """The roles that a plan drops, by OID, and what happens to their possessions in one database.
 
     ``new_owners``: the new owner of each role's objects. ``swept``: the roles for which DROP OWNED runs.
@@ -30,10 +30,10 @@ class Leaving:
 
     roles: Set[int] = frozenset()
     new_owners: Mapping[int, RoleRef] = field(default_factory=dict)
-    swept: Set[int] = frozenset()
+    with_drop_owned: Set[int] = frozenset()
 
     @classmethod
-    def of(cls, changes: Sequence[Change], database: str | None = None) -> Leaving:
+    def from_changes(cls, changes: Sequence[Change], database: str | None = None) -> RetiringRoles:
         """Find these roles in a plan. ``database``: None for the connected one."""
         here = [change for change in changes if change.database == database]
         return cls(
@@ -45,17 +45,19 @@ class Leaving:
     @property
     def destroyed(self) -> Set[int]:
         """The roles whose possessions are destroyed, because they have no heir."""
-        return self.swept - self.new_owners.keys()
+        return self.with_drop_owned - self.new_owners.keys()
 
     def owner(self, oid: int) -> int:
         """Return who owns after the plan what this role owns now."""
         return self.new_owners[oid].oid if oid in self.new_owners else oid
 
 
-NONE_LEAVING = Leaving()
+NO_RETIRING_ROLES = RetiringRoles()
 
 
-def find_owners(groups: Iterable[ObjectGroup], state: Snapshot, leaving: Leaving = NONE_LEAVING) -> dict[str, set[int]]:
+def find_owners(
+    groups: Iterable[ObjectGroup], state: Snapshot, leaving: RetiringRoles = NO_RETIRING_ROLES
+) -> dict[str, set[int]]:
     """Return by schema who owns some of these objects after a plan, apart from those of extensions and ranges."""
     owners: dict[str, set[int]] = defaultdict(set)
     for group in groups:
@@ -64,7 +66,7 @@ def find_owners(groups: Iterable[ObjectGroup], state: Snapshot, leaving: Leaving
     return owners
 
 
-def candidates(policy: Policy, state: Snapshot) -> Mapping[int, str]:
+def find_retired_roles(policy: Policy, state: Snapshot) -> Mapping[int, str]:
     """Return the OIDs of existing roles that the manifest wants to drop, each with the path that says so.
 
     This includes retired roles that cannot be dropped, such as the admin login, so that the run can refuse it.
@@ -77,7 +79,7 @@ def candidates(policy: Policy, state: Snapshot) -> Mapping[int, str]:
     return found
 
 
-def leave_out_other_databases(state: Snapshot) -> Snapshot:
+def exclude_other_databases(state: Snapshot) -> Snapshot:
     """Return the state without what roles have in other databases."""
     here = (None, state.server.database)
     kept = tuple(entry for entry in state.role_dependencies.dependencies if entry.database in here)
@@ -93,7 +95,7 @@ def find_retirement_changes(policy: Policy, state: Snapshot) -> list[RoleChange]
     dependencies = group_by_role(
         entry for entry in state.role_dependencies.dependencies if entry.database == state.server.database
     )
-    for oid, source in candidates(policy, state).items():
+    for oid, source in find_retired_roles(policy, state).items():
         role = state.ref(oid)
         retirement = policy.retirements[role.name]
         heir = None if retirement.new_owner is None else state.role_oid(retirement.new_owner)
@@ -107,11 +109,11 @@ def find_retirement_changes(policy: Policy, state: Snapshot) -> list[RoleChange]
     return changes
 
 
-def leave_out_destroyed(policy: Policy, state: Snapshot, leaving: Leaving) -> tuple[Snapshot, list[Problem]]:
+def exclude_dropped_objects(policy: Policy, state: Snapshot, leaving: RetiringRoles) -> tuple[Snapshot, list[Problem]]:
     """Return the state without the schemas, objects and default privileges that the plan destroys, and a problem for
     each declared schema among them.
     """
-    if not leaving.swept:
+    if not leaving.with_drop_owned:
         return state, []
     destroyed = leaving.destroyed
     schemas = {}
@@ -140,14 +142,16 @@ def leave_out_destroyed(policy: Policy, state: Snapshot, leaving: Leaving) -> tu
         schemas=schemas,
         groups=tuple(group for group in state.groups if group.owner not in destroyed and group.schema in kept),
         named=tuple(group for group in state.named if group.owner not in destroyed),
-        default_acls=tuple(row for row in state.default_acls if row.owner not in leaving.swept and row.schema in kept),
+        default_acls=tuple(
+            row for row in state.default_acls if row.owner not in leaving.with_drop_owned and row.schema in kept
+        ),
         _schema_names={},
     )
     return state, problems
 
 
 def explain_missing(
-    missing: Sequence[Problem], before: Callable[[], Sequence[Problem]], state: Snapshot, leaving: Leaving
+    missing: Sequence[Problem], before: Callable[[], Sequence[Problem]], state: Snapshot, leaving: RetiringRoles
 ) -> list[Problem]:
     """Return the problems of missing objects, with another text if the plan itself destroys the object. ``before``:
     finds what is missing without that.

@@ -48,8 +48,8 @@ def plan_expiry_of_existing_grant(mode: str) -> Plan:
     world.table("s", "t", "postgres", ("app", "SELECT", "postgres"))
     manifest = {"roles": declared("app"), "grants": [rule("app", "SELECT", "table", "s", "t", until="2999-01-01")]}
     decision = world.outcome(manifest, mode=mode)
-    inspection = Inspection(world.state, decision.policy, world.scope(decision.policy), Lookups())
-    return ApplyManifest(decision.policy, 0).plan_state(decision, inspection, Planning(PolicyOptions(mode)))
+    inspection = Inspection(world.state, decision.desired, world.scope(decision.desired), Lookups())
+    return ApplyManifest(decision.desired, 0).plan_state(decision, inspection, Planning(PolicyOptions(mode)))
 
 
 def test_an_expiry_on_existing_access_counts_as_a_revoke() -> None:

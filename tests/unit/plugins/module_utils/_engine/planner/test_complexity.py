@@ -27,7 +27,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     _find_invalid_names,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.filters import (
-    Context,
+    FilterContext,
     apply_filters,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
@@ -111,7 +111,9 @@ def composed(number: int, make: Callable[[int], Sequence[Change]]) -> Callable[[
 
 def filtered(number: int) -> Callable[[], object]:
     world = World()
-    context = Context(DesiredState.from_policy(read_policy({"roles": [{"name": "a"}]})), world.state, PolicyOptions())
+    context = FilterContext(
+        DesiredState.from_policy(read_policy({"roles": [{"name": "a"}]})), world.state, PolicyOptions()
+    )
     grantee = world.ref("postgres")
     changes = [replace(change, grantee=grantee) for change in revokes(number)]
     return lambda: apply_filters(changes, context)

@@ -32,7 +32,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import SetFingerprint
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.passwords import (
     compute_fingerprint,
-    declared,
+    get_declared_passwords,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile import (
     send_passwords as password_sending,
@@ -151,7 +151,7 @@ class Case:
 
     def print_of(self, name: str) -> bytes:
         ref = self.world.ref(name)
-        return compute_fingerprint(declared(self.policy)[name], ref, self.state, KEY)
+        return compute_fingerprint(get_declared_passwords(self.policy)[name], ref, self.state, KEY)
 
 
 def entry(name: str = "app", password: str = HUSH, **more: Any) -> dict[str, Any]:

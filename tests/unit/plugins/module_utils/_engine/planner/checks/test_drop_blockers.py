@@ -39,7 +39,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.retirements import (
     check_retirement_permissions,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.warnings import swept_away
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.warnings import (
+    warn_about_drop_owned,
+)
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 
@@ -330,7 +332,7 @@ def test_privileges_that_drop_owned_revokes_are_not_reported_as_kept() -> None:
 
 def test_warning_names_a_single_destroyed_table() -> None:
     change = DropOwned(RoleRef(1, "old"), "", destroyed=("table s.t",), destroyed_count=1)
-    assert swept_away([change]) == ["DROP OWNED BY old destroys what no role inherits: table s.t"]
+    assert warn_about_drop_owned([change]) == ["DROP OWNED BY old destroys what no role inherits: table s.t"]
 
 
 def test_objects_in_other_databases_are_counted() -> None:

@@ -25,10 +25,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.columns import (
     TableRevokes,
-    keep_columns,
     merge_columns,
+    preserve_column_privileges,
 )
-from ansible_collections.pg_access.reconcile.tests.support.unit.world import Held, World, declared, rule
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import Held, World, get_declared_passwords, rule
 
 T = 'TABLE "s"."t"'
 
@@ -45,7 +45,7 @@ def server(*held: Held, admin_login: str = "postgres", login: str | None = None)
 
 def manifest(*grants: Any, roles: tuple[str, ...] = ("a", "b", "c", "d", "o"), **more: Any) -> dict[str, Any]:
     usage = rule("PUBLIC", "USAGE", "schema", name="s")
-    return {"roles": declared(*roles), "grants": [*grants, usage], **more}
+    return {"roles": get_declared_passwords(*roles), "grants": [*grants, usage], **more}
 
 
 def select(role: str, **keys: Any) -> Any:
@@ -154,7 +154,7 @@ def test_a_grantor_without_usage_on_the_schema_is_lent_it() -> None:
         world.role(name)
     world.table("s", "t", "o", ("a", "SELECT*", "o"), ("b", "SELECT", "a"))
     usage = rule("a", "USAGE", "schema", name="s", state="absent")
-    raw = {"roles": declared("a", "b", "o"), "grants": [select("a", with_grant_option=True), usage]}
+    raw = {"roles": get_declared_passwords("a", "b", "o"), "grants": [select("a", with_grant_option=True), usage]}
     assert world.sql(raw) == [
         'GRANT USAGE ON SCHEMA "s" TO "a"',
         'SET LOCAL ROLE "a"',
@@ -224,7 +224,7 @@ def test_columns_that_stay_are_granted_again_after_a_revoke_on_the_table() -> No
     world.column("s", table, "c", "o", ("a", "SELECT", "o"), ("b", "SELECT", "o"))
     target = world.target("table", "s", [table], "o")
     revoke = world.revoke(target, "a", "SELECT")
-    first, again = keep_columns([revoke], world.state)
+    first, again = preserve_column_privileges([revoke], world.state)
     assert first == revoke
     assert isinstance(again, Grant)
     assert (again.grantee.name, again.target.columns, again.compensating, again.late) == ("a", ("c",), True, True)
@@ -238,7 +238,7 @@ def test_a_column_that_is_revoked_too_is_not_granted_again() -> None:
         world.revoke(world.target("table", "s", [table], "o"), "a", "SELECT"),
         world.revoke(world.target("table", "s", [table], "o", "c"), "a", "SELECT"),
     ]
-    assert keep_columns(both, world.state) == both
+    assert preserve_column_privileges(both, world.state) == both
 
 
 def test_a_new_grant_on_a_column_waits_for_the_revoke_on_the_table() -> None:
@@ -246,7 +246,7 @@ def test_a_new_grant_on_a_column_waits_for_the_revoke_on_the_table() -> None:
     table = world.state.groups[0].members.objects()[0]
     grant = world.grant(world.target("table", "s", [table], "o", "c"), "a", "SELECT")
     other = world.grant(world.target("table", "s", [table], "o", "c"), "b", "SELECT")
-    found = keep_columns(
+    found = preserve_column_privileges(
         [grant, other, world.revoke(world.target("table", "s", [table], "o"), "a", "SELECT")], world.state
     )
     assert [change.late for change in found if isinstance(change, Grant)] == [True, False]
@@ -258,11 +258,11 @@ def test_a_revoked_grant_option_only_takes_the_columns_grant_options() -> None:
     world.column("s", table, "c", "o", ("a", "SELECT*", "o"))
     world.column("s", table, "d", "o", ("a", "SELECT", "o"))
     revoke = world.revoke(world.target("table", "s", [table], "o"), "a", "SELECT", option_only=True)
-    _revoke, again = keep_columns([revoke], world.state)
+    _revoke, again = preserve_column_privileges([revoke], world.state)
     assert isinstance(again, Grant)
     assert (again.target.columns, again.with_grant_option) == (("c",), True)
     entry = Entry(world.oid("a"), "SELECT", world.oid("o"))
-    assert [TableRevokes([revoke]).reach(entry, option, [table.oid]) for option in (False, True)] == [False, True]
+    assert [TableRevokes([revoke]).affects(entry, option, [table.oid]) for option in (False, True)] == [False, True]
 
 
 def test_a_column_that_loses_its_option_anyway_is_granted_again_without_it() -> None:
@@ -273,7 +273,7 @@ def test_a_column_that_loses_its_option_anyway_is_granted_again_without_it() -> 
         world.revoke(world.target("table", "s", [table], "o"), "a", "SELECT"),
         world.revoke(world.target("table", "s", [table], "o", "c"), "a", "SELECT", option_only=True),
     ]
-    again = keep_columns(both, world.state)[-1]
+    again = preserve_column_privileges(both, world.state)[-1]
     assert isinstance(again, Grant)
     assert (again.compensating, again.with_grant_option) == (True, False)
 

@@ -48,10 +48,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.passwords import (
     compute_fingerprint,
-    declared,
     find_password_changes,
+    get_declared_passwords,
+    make_verification_options,
     plan_fingerprints,
-    verifying,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.apply.commit import (
@@ -84,7 +84,7 @@ class Case:
         return replace(self.world.state, passwords=self.facts)
 
     def print_of(self, secret: str = HUSH, key: bytes = KEY) -> bytes:
-        password = replace(declared(self.policy)["app"], text=secret)
+        password = replace(get_declared_passwords(self.policy)["app"], text=secret)
         return compute_fingerprint(password, self.app, self.state, key)
 
     def remembers(self, secret: str = HUSH, key: bytes = KEY) -> Case:
@@ -145,7 +145,7 @@ def test_on_change_what_the_record_does_not_know_is_sent(case: Case) -> None:
 
 def test_a_fingerprint_belongs_to_one_life_of_one_role_in_one_cluster() -> None:
     case = Case()
-    password, state = declared(case.policy)["app"], case.state
+    password, state = get_declared_passwords(case.policy)["app"], case.state
     elsewhere = replace(state, server=replace(state.server, system_identifier="8000"))
     prints = {
         compute_fingerprint(password, case.app, state, KEY),
@@ -535,7 +535,7 @@ def test_a_record_is_written_whenever_a_password_is_sent_and_a_key_is_known(upda
 def test_a_new_roles_record_is_written_under_the_oid_that_it_got() -> None:
     case = Case(NEW)
     plan = decide(case, options("on_create")).plan
-    expected = compute_fingerprint(declared(case.policy)["new"], RoleRef(777, "new"), case.state, KEY)
+    expected = compute_fingerprint(get_declared_passwords(case.policy)["new"], RoleRef(777, "new"), case.state, KEY)
     assert compute_fingerprints(plan, case.policy, case.state, {"new": 777}, KEY) == {"new": expected}
 
 
@@ -564,7 +564,7 @@ def test_orphaned_fingerprints_are_deleted_only_along_with_another_write() -> No
     ],
 )
 def test_before_the_commit_what_was_just_sent_is_not_sent_again(options: PasswordOptions, update: str) -> None:
-    assert verifying(options) == replace(options, update=update)
+    assert make_verification_options(options) == replace(options, update=update)
 
 
 @pytest.mark.parametrize("update", ["on_change", "on_drift", "on_create", "always"])
@@ -579,7 +579,7 @@ def test_a_run_that_did_its_work_finds_nothing_to_do(update: str, key: bytes | N
         case.remembers()
     if check_fingerprint_key(case.policy, used, readable=readable and update == "on_drift"):
         return  # it would not have begun
-    assert not case.sent(verifying(used))
+    assert not case.sent(make_verification_options(used))
 
 
 def test_no_representation_shows_the_key() -> None:

@@ -13,9 +13,9 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
-    bind,
+    bind_entries,
+    check_server_version,
     qualify_type,
-    version_problem,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.defaults import (
     bind_defaults,
@@ -23,8 +23,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import (
     World,
-    declared,
     default,
+    get_declared_passwords,
     rule,
 )
 
@@ -39,7 +39,7 @@ def server(*names: str, version: int = 17) -> World:
 
 
 def manifest(*grants: Any, **keys: Any) -> dict[str, Any]:
-    return {"roles": declared("a", "b", "o"), "grants": list(grants), **keys}
+    return {"roles": get_declared_passwords("a", "b", "o"), "grants": list(grants), **keys}
 
 
 # ---- objects ---------------------------------------------------------------------------------------------------------
@@ -257,8 +257,8 @@ def test_a_default_privilege_in_a_missing_schema_is_a_problem() -> None:
 
 
 def test_default_privileges_on_large_objects_need_18() -> None:
-    assert version_problem(frozenset(("SELECT",)), "large_object", 17, "x") is None
-    late = version_problem(frozenset(("SELECT",)), "large_object", 17, "x", default=True)
+    assert check_server_version(frozenset(("SELECT",)), "large_object", 17, "x") is None
+    late = check_server_version(frozenset(("SELECT",)), "large_object", 17, "x", default=True)
     assert late is not None
     assert late.message == "default privileges on large objects need PostgreSQL 18; this server is 17"
 
@@ -267,7 +267,7 @@ def test_default_privileges_on_large_objects_need_18() -> None:
 
 
 def only_problem(world: World, *grants: Any, lookups: Lookups | None = None) -> Problem:
-    _rules, problems = bind(read_policy(manifest(*grants)), world.state, lookups or Lookups())
+    _rules, problems = bind_entries(read_policy(manifest(*grants)), world.state, lookups or Lookups())
     assert len(problems) == 1, [problem.text for problem in problems]
     return problems[0]
 
@@ -326,7 +326,7 @@ def test_a_routine_is_found_by_what_its_types_mean() -> None:
         types={"int": 23, '"my type"': None, '"public"."my type"': 999},
     )
     for text, oid in (("f(int)", first.oid), ("f(x int)", first.oid), ('f("my type")', second.oid)):
-        rules, problems = bind(
+        rules, problems = bind_entries(
             read_policy(manifest(rule("a", "EXECUTE", "function", "public", text))), world.state, lookups
         )
         assert not problems
@@ -352,7 +352,7 @@ def test_a_column_that_is_not_there_is_a_problem_at_its_own_place() -> None:
 
 def test_a_wildcard_in_an_empty_schema_may_speak_of_any_column() -> None:
     world = server()
-    _rules, problems = bind(
+    _rules, problems = bind_entries(
         read_policy(manifest(rule("a", "SELECT", "table", "public", "*", columns=["c"]))), world.state, Lookups()
     )
     assert problems == []
@@ -378,7 +378,7 @@ def test_what_the_server_is_too_old_for_is_a_problem(grant: Any, version: int, c
     world = server(version=version)
     world.table("public", "t", "o")
     world.objects("parameter", None, ["work_mem"], "postgres")
-    _rules, problems = bind(read_policy(manifest(grant)), world.state, Lookups())
+    _rules, problems = bind_entries(read_policy(manifest(grant)), world.state, Lookups())
     assert [problem.code for problem in problems] == codes
 
 

@@ -15,15 +15,15 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import ExpectedDatabase, Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.databases import (
-    find_wrong_databases,
+    check_databases,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import Scope, scope_of
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import Scope, compute_scope
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, default, rule
 
 
 def scope(**raw: Any) -> Scope:
-    return scope_of(read_policy(raw), "app")
+    return compute_scope(read_policy(raw), "app")
 
 
 def test_only_declared_schemas_are_managed() -> None:
@@ -44,7 +44,7 @@ def test_files_of_other_tools_manage_what_they_name() -> None:
         ("schema", "pg_catalog", "grants[7]"),
         ("database", None, "grants[8]"),
     )
-    found = scope_of(Policy(claims=claims), "app")
+    found = compute_scope(Policy(claims=claims), "app")
     assert found.schemas == {"s": ("grants[0]", "grants[1]", "grants[2]", "and 4 more")}
     assert found.spares_public == {"s"}
     assert list(found.summary()) == ["database app", "schema s"]
@@ -55,7 +55,7 @@ def test_a_file_for_one_database_is_refused_in_another(name: str, message: str |
     world = World()
     world.database("other")
     policy = Policy(databases=(ExpectedDatabase(name, "spec.database", connected=True),))
-    assert [problem.message[: len(message or "")] for problem in find_wrong_databases(policy, world.state)] == (
+    assert [problem.message[: len(message or "")] for problem in check_databases(policy, world.state)] == (
         [message] if message else []
     )
 

@@ -26,20 +26,20 @@ model/policy.py:
 manifest/passwords.py:
   - fault: A password enables a login that the manifest disables
     in: add_passwords
-    replace: and role.login_disabled
-    with: and False
+    replace: elif role.login_disabled
+    with: elif False
     tests: tests/unit/plugins/module_utils/_engine/manifest/test_password_policy.py::test_a_password_does_not_enable_a_disabled_login
 
 common/text_checks.py:
   - fault: A schema that is called like a placeholder gets a role with the wrong name
     in: fill_pattern
-    replace: 'return re.sub(r"\{(?:schema|profile)\}", lambda match: words[match.group()], pattern)'
+    replace: 'return re.sub(r"\{(?:schema|profile)\}", lambda match: values[match.group()], pattern)'
     with: 'return pattern.replace("{schema}", schema).replace("{profile}", profile)'
     tests: tests/unit/plugins/module_utils/_engine/manifest/test_policy.py::test_a_pattern_is_filled_in_once
   - fault: PostgreSQL cuts a name with umlauts, and the next run makes the role again
     in: check_name
-    replace: size = len(_not_empty(text).encode("utf-8"))
-    with: size = len(_not_empty(text))
+    replace: size = len(text.encode("utf-8"))
+    with: size = len(text)
     tests: tests/unit/plugins/module_utils/_engine/manifest/test_manifest_options.py::test_a_mistake_is_one_problem_at_its_place
   - fault: Any login runs commands on the controller through an exported manifest
     in: _EVALUATED
@@ -49,16 +49,16 @@ common/text_checks.py:
 
 common/secrets.py:
   - fault: The output shows a password with a quote in it as the server repeats it
-    in: _spellings
+    in: _list_spellings
     replace: doubled = secret.replace("'", "''")
     with: doubled = secret
     tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_messages_of_the_server_are_masked
 
 tasks/argument_secrets.py:
   - fault: The output shows a password that stands under a misspelt key of a role
-    in: find_role_secrets
-    replace: if key not in ROLE_KEYS and
-    with: if key in ROLE_KEYS and
+    in: _find_entry_secrets
+    replace: if key in ROLE_KEYS
+    with: if key not in ROLE_KEYS
     tests: tests/unit/plugins/module_utils/_engine/manifest/test_masking.py::test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at
 
 model/settings.py:
@@ -174,7 +174,7 @@ common/verifiers.py:
 
 common/problems.py:
   - fault: A line break in a name runs as a command of psql
-    in: _shows
+    in: _is_harmless
     replace: return is_visible(char)
     with: return char == "\n" or is_visible(char)
     tests: tests/unit/plugins/module_utils/_engine/rendering/test_psql_script.py::test_a_comment_stays_on_its_line
@@ -189,7 +189,7 @@ common/read_file.py:
 common/failure.py:
   - fault: A failure shows the password that the server repeats in its hint
     in: Failure.masked
-    replace: hint=self.hint and mask(self.hint),
+    replace: hint=mask_optional(self.hint),
     with: hint=self.hint,
     tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_messages_of_the_server_are_masked
 

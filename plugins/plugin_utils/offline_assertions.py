@@ -9,15 +9,14 @@
 from __future__ import annotations
 
 import base64
-from collections import defaultdict
-from collections.abc import Iterator, Mapping
+import itertools
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.assertions.evaluate import find_violations
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.assertions.links import ObjectLinks
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import (
     BOOTSTRAP_OID,
-    KINDS,
     is_predefined,
     is_system_schema,
 )
@@ -25,13 +24,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     ManifestInvalid,
     add_line_numbers,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.signatures import (
     list_argument_types,
     split_signature,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.versions import SUPPORTED_SERVERS
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.expand import expand
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import default_acl
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
@@ -56,130 +53,177 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_declarations
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
 
 _DATABASE = "the database"
+_DATABASE_OID = 1
+_VERSION = SUPPORTED_SERVERS[-1]
 
 
 def evaluate_assertions(files: Mapping[str, str]) -> list[str]:
-    """Return the violations that the manifest's own entries cause. Raises ManifestInvalid.
+    """Return a message for each assertion violation that the manifest's own entries cause.
 
-    ``files``: the texts of the files by their paths.
+    Args:
+        files: The content of each manifest file, by path.
+
+    Raises:
+        ManifestInvalid: The manifest is invalid, or cannot be planned.
     """
-    parts = [
-        {"file": path, "content": base64.b64encode(text.encode("utf-8")).decode("ascii")}
-        for path, text in files.items()
-    ]
-    declared = read_declarations({"manifest": parts}, Secrets())
-    policy = expand(declared)
-    if declared.report.problems:
-        raise ManifestInvalid(declared.report.problems)
-    state, lookups = _imagine(policy)
-    policy = expand_schema_patterns(policy, state)
-    decision = make_plan(policy, state, compute_scope(policy, _DATABASE), lookups, PolicyOptions())
+    parts = []
+    for path, text in files.items():
+        parts.append({"file": path, "content": base64.b64encode(text.encode("utf-8")).decode("ascii")})
+    policy = compile_policy({"manifest": parts})
+
+    catalog = _SyntheticCatalog(policy)
+    snapshot = catalog.snapshot
+    policy = expand_schema_patterns(policy, snapshot)
+    decision = make_plan(policy, snapshot, compute_scope(policy, _DATABASE), catalog.lookups, PolicyOptions())
     if decision.problems:
         raise ManifestInvalid(decision.problems)
-    violations = find_violations(policy, PlannedAccess(state, decision).after, ObjectLinks())
-    return [
-        f"{add_line_numbers(violation.assertion.source, policy.line_numbers)}: {violation.message}"
-        for violation in violations
-        # Only a server knows whether a table has row security.
-        if violation.roles
-    ]
+
+    messages = []
+    for violation in find_violations(policy, PlannedAccess(snapshot, decision).after, ObjectLinks()):
+        # A violation without roles concerns row security, which only a server knows about.
+        if violation.roles:
+            location = add_line_numbers(violation.assertion.source, policy.line_numbers)
+            messages.append(f"{location}: {violation.message}")
+    return messages
 
 
-def _imagine(policy: Policy) -> tuple[Snapshot, Lookups]:
-    """Return a server with everything that the manifest names, and no privileges. A pattern stands for an
-    object of its own.
+class _SyntheticCatalog:
+    """A database with every role and object that a policy names, and only default ACLs.
+
+    A pattern is represented by one object that has the pattern as its name.
+
+    Attributes:
+        snapshot: The catalog contents.
+        lookups: The columns and argument types that the policy mentions.
     """
-    version = SUPPORTED_SERVERS[-1]
-    names = sorted({*policy.named_roles, *policy.roles, *policy.retirements} - {"postgres"})
-    oids = {"postgres": BOOTSTRAP_OID, **{name: number for number, name in enumerate(names, 100_000)}}
-    roles = {BOOTSTRAP_OID: Role(BOOTSTRAP_OID, "postgres", superuser=True, login=True)}
-    for name in names:
-        desired = policy.roles.get(name)
-        attributes: dict[str, Any] = dict(desired.attributes) if desired else {}
-        may_log_in = (desired is None or desired.external) and not is_predefined(name)
-        roles[oids[name]] = Role(oids[name], name, **{"login": may_log_in, **attributes})
-    numbers = iter(range(200_000, 10_000_000))
-    schemas: dict[str, Schema] = {}
 
-    def add_schema(name: str | None, owner: str | None = None) -> None:
-        if name is not None and name not in schemas:
-            oid = oids.get(owner or "postgres", BOOTSTRAP_OID)
-            schemas[name] = Schema(next(numbers), name, oid, default_acl("schema", oid, version))
+    def __init__(self, policy: Policy) -> None:
+        self._policy = policy
+        self._oids = itertools.count(200_000)
+        self._schemas: dict[str, Schema] = {}
+        self._object_oids: dict[str, int] = {}
+        self._type_oids: dict[str, int] = {}
+        self._argument_types: dict[int, tuple[int, ...]] = {}
 
-    for desired_schema in policy.schemas.values():
-        add_schema(desired_schema.name, desired_schema.owner)
-    for rule in policy.grants:
-        add_schema(rule.name if rule.kind == "schema" else rule.schema)
-    for default in policy.default_privileges:
-        add_schema(default.schema)
-    for guarantee in policy.assertions:
-        for place in guarantee.objects:
-            add_schema(place.schema)
-    databases = {rule.name for rule in policy.grants if rule.kind == "database" and rule.name is not None}
-    groups, lookups = _imagine_objects(policy, schemas, version, numbers)
-    server = Server(version, str(version), _DATABASE, 1, "", False, BOOTSTRAP_OID, BOOTSTRAP_OID)
-    acl = default_acl("database", BOOTSTRAP_OID, version)
-    found = {number: Database(number, name, BOOTSTRAP_OID, acl) for number, name in enumerate(sorted(databases), 2)}
-    state = Snapshot(
-        server=server,
-        roles=roles,
-        memberships=(),
-        schemas={schema.oid: schema for schema in schemas.values()},
-        databases={1: Database(1, _DATABASE, BOOTSTRAP_OID, acl), **found},
-        groups=tuple(group for group in groups if group.schema is not None),
-        named=tuple(group for group in groups if group.schema is None),
-        settings={
-            fold_name(name): Setting(name, "user") for role in policy.roles.values() for name in role.config or ()
-        },
-    )
-    return state, lookups
+        roles = _make_roles(policy)
+        self._add_schemas({role.name: oid for oid, role in roles.items()})
+        groups = self._make_object_groups()
+        self.lookups = Lookups(self._argument_types, self._type_oids, self._find_tables_by_column())
+        self.snapshot = Snapshot(
+            server=Server(_VERSION, str(_VERSION), _DATABASE, _DATABASE_OID, "", False, BOOTSTRAP_OID, BOOTSTRAP_OID),
+            roles=roles,
+            memberships=(),
+            schemas={schema.oid: schema for schema in self._schemas.values()},
+            databases=_make_databases(policy),
+            groups=tuple(group for group in groups if group.schema is not None),
+            named=tuple(group for group in groups if group.schema is None),
+            settings=_make_settings(policy),
+        )
 
+    def _add_schemas(self, role_oids: Mapping[str, int]) -> None:
+        for schema in self._policy.schemas.values():
+            self._add_schema(schema.name, role_oids.get(schema.owner or "postgres", BOOTSTRAP_OID))
+        for grant in self._policy.grants:
+            self._add_schema(grant.name if grant.kind == "schema" else grant.schema)
+        for entry in self._policy.default_privileges:
+            self._add_schema(entry.schema)
+        for assertion in self._policy.assertions:
+            for selector in assertion.objects:
+                self._add_schema(selector.schema)
 
-def _imagine_objects(
-    policy: Policy, schemas: Mapping[str, Schema], version: int, numbers: Iterator[int]
-) -> tuple[list[ObjectGroup], Lookups]:
-    """Return what the rules name, with the columns and argument types that they mention."""
-    found, columns = _collect_names(policy)
-    groups: list[ObjectGroup] = []
-    oids: dict[str, int] = {}
-    arguments: dict[int, tuple[int, ...]] = {}
-    types: dict[str, int | None] = {}
-    for (kind, schema), names in sorted(found.items(), key=str):
-        if schema is not None and is_system_schema(schema):
-            continue
-        parent = None if schema is None else schemas[schema]
-        owner = BOOTSTRAP_OID if parent is None else parent.owner
-        items: list[Object] = []
+    def _add_schema(self, name: str | None, owner: int = BOOTSTRAP_OID) -> None:
+        if name is not None and name not in self._schemas:
+            self._schemas[name] = Schema(next(self._oids), name, owner, default_acl("schema", owner, _VERSION))
+
+    def _make_object_groups(self) -> list[ObjectGroup]:
+        groups = []
+        for (kind, schema), names in sorted(_collect_object_names(self._policy).items(), key=str):
+            if schema is None or not is_system_schema(schema):
+                groups.append(self._make_object_group(kind, schema, names))
+        return groups
+
+    def _make_object_group(self, kind: str, schema: str | None, names: Iterable[str]) -> ObjectGroup:
+        schema_oid = None
+        owner = BOOTSTRAP_OID
+        if schema is not None:
+            schema_oid = self._schemas[schema].oid
+            owner = self._schemas[schema].owner
+        objects = []
         for name in sorted(names):
-            oid = oids[f"{schema}.{name}"] = next(numbers)
-            signature = next(iter(split_signature(name)), None) if kind == "function" and name.endswith(")") else None
-            if signature is not None:
-                for text in list_argument_types([name]):
-                    types.setdefault(text, next(numbers))
-                arguments[oid] = tuple(types[text] or 0 for text in signature[1] if text in types)
-                items.append(Object(oid, signature[0], ", ".join(signature[1])))
+            oid = next(self._oids)
+            self._object_oids[f"{schema}.{name}"] = oid
+            if kind == "function":
+                objects.append(self._make_function(oid, name))
             else:
-                items.append(Object(oid, name, "" if kind == "function" else None))
-        acl = default_acl(kind if kind in KINDS else "table", owner, version)
-        groups.append(ObjectGroup(kind, None if parent is None else parent.oid, owner, acl, ObjectList.of(items)))
-    having = {column: frozenset(oids[name] for name in tables if name in oids) for column, tables in columns.items()}
-    return groups, Lookups(arguments, types, having)
+                objects.append(Object(oid, name, None))
+        return ObjectGroup(kind, schema_oid, owner, default_acl(kind, owner, _VERSION), ObjectList.of(objects))
+
+    def _make_function(self, oid: int, label: str) -> Object:
+        signature = next(split_signature(label), None)
+        if signature is None:
+            return Object(oid, label, "")
+        for type_name in list_argument_types([label]):
+            self._type_oids.setdefault(type_name, next(self._oids))
+        name, argument_types = signature
+        self._argument_types[oid] = tuple(self._type_oids[type_name] for type_name in argument_types)
+        return Object(oid, name, ", ".join(argument_types))
+
+    def _find_tables_by_column(self) -> dict[str, frozenset[int]]:
+        tables_by_column: dict[str, set[int]] = {}
+        for grant in self._policy.grants:
+            oid = self._object_oids.get(f"{grant.schema}.{grant.name}")
+            for column in grant.columns:
+                tables = tables_by_column.setdefault(column, set())
+                if oid is not None:
+                    tables.add(oid)
+        return {column: frozenset(tables) for column, tables in tables_by_column.items()}
 
 
-def _collect_names(policy: Policy) -> tuple[dict[tuple[str, str | None], set[str]], dict[str, set[str]]]:
-    """Return the object names in the policy by type and schema, and the qualified table names by column."""
-    found: dict[tuple[str, str | None], set[str]] = defaultdict(set)
-    columns: dict[str, set[str]] = defaultdict(set)
-    for rule in policy.grants:
-        if rule.kind not in ("schema", "database") and rule.name is not None:
-            found[rule.kind, rule.schema].add(rule.name)
-        for column in rule.columns:
-            columns[column].add(f"{rule.schema}.{rule.name}")
-    for guarantee in policy.assertions:
-        for place in guarantee.objects:
-            if place.schema is not None:
-                found["table", place.schema].add(place.name or "*")
-    return found, columns
+def _make_roles(policy: Policy) -> dict[int, Role]:
+    roles = {BOOTSTRAP_OID: Role(BOOTSTRAP_OID, "postgres", superuser=True, login=True)}
+    names = {*policy.named_roles, *policy.roles, *policy.retirements} - {"postgres"}
+    for oid, name in enumerate(sorted(names), 100_000):
+        desired = policy.roles.get(name)
+        # Assume the worst about a role that the manifest does not manage: it can log in.
+        is_unmanaged = desired is None or desired.external
+        attributes: dict[str, Any] = {"login": is_unmanaged and not is_predefined(name)}
+        if desired is not None:
+            attributes.update(desired.attributes)
+        roles[oid] = Role(oid, name, **attributes)
+    return roles
+
+
+def _make_databases(policy: Policy) -> dict[int, Database]:
+    other_names = set()
+    for grant in policy.grants:
+        if grant.kind == "database" and grant.name is not None:
+            other_names.add(grant.name)
+    acl = default_acl("database", BOOTSTRAP_OID, _VERSION)
+    databases = {}
+    for oid, name in enumerate([_DATABASE, *sorted(other_names)], _DATABASE_OID):
+        databases[oid] = Database(oid, name, BOOTSTRAP_OID, acl)
+    return databases
+
+
+def _make_settings(policy: Policy) -> dict[str, Setting]:
+    settings = {}
+    for role in policy.roles.values():
+        for name in role.config or ():
+            settings[fold_name(name)] = Setting(name, "user")
+    return settings
+
+
+def _collect_object_names(policy: Policy) -> dict[tuple[str, str | None], set[str]]:
+    """Return the names of the objects other than schemas and databases in a policy, by kind and schema."""
+    names: dict[tuple[str, str | None], set[str]] = {}
+    for grant in policy.grants:
+        if grant.kind not in ("schema", "database") and grant.name is not None:
+            names.setdefault((grant.kind, grant.schema), set()).add(grant.name)
+    for assertion in policy.assertions:
+        for selector in assertion.objects:
+            if selector.schema is not None:
+                names.setdefault(("table", selector.schema), set()).add(selector.name or "*")
+    return names

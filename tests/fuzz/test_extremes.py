@@ -258,7 +258,7 @@ def test_omitted_problems_are_counted() -> None:
     result = call_with_options(grants=[{"role": "app"}] * 3000).result
     assert result["truncated"] is True
     shown = len(result["problems"]) - 1
-    assert result["problems"][-1]["message"] == f"{6000 - shown} more problems are not shown: correct these first"
+    assert result["problems"][-1]["message"] == f"{6000 - shown} of 6000 problems omitted"
     assert len(json.dumps(result["problems"])) < 260_000
     assert result["msg"].startswith("6000 problems:\n") and len(result["msg"].splitlines()) <= 15
 

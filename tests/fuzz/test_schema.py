@@ -18,8 +18,9 @@ import pytest
 import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import privileges
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import ON_TYPES, SECTIONS
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.foreign.formats import NATIVE, detect_format
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec_privileges import ON_TYPES
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.foreign.formats import Format, detect_format
 from hypothesis import assume, given
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
@@ -48,7 +49,7 @@ def find_schema_errors(manifest: Any) -> list[str]:
 
 def find_problems(manifest: Any, folder: Path) -> list[str]:
     """Return the problems that a run finds in the manifest as a file, before it connects."""
-    if detect_format(manifest) != NATIVE:
+    if detect_format(manifest) != Format.NATIVE:
         return ["it is a file of another tool"]
     path = folder / "m.yml"
     path.write_text(yaml.safe_dump(manifest, allow_unicode=True, sort_keys=False), encoding="utf-8")

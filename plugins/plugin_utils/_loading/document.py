@@ -12,11 +12,14 @@ from typing import Any, NamedTuple
 
 
 class Document(NamedTuple):
-    """One document of a file. ``path`` stands before every path in it: ``access.yml: document 3 (Role app): ``.
+    """One document of a manifest file, or one item of a Kubernetes list.
 
-    ``merged``: the paths of dicts with a merge key (``<<``). What it stands for is in the content.
+    Attributes:
+        content: The top-level mapping, with merge keys resolved.
+        path: The prefix of all paths in the document, such as ``access.yml: document 3 (Role app): ``.
+        merge_key_paths: The paths of the mappings that had a merge key (``<<``).
     """
 
     content: dict[Any, Any]
     path: str
-    merged: tuple[str, ...] = ()
+    merge_key_paths: tuple[str, ...] = ()

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read manifest files on the controller. Every manifest path goes through this module.
+"""Find, read and decrypt manifest files on the controller. Every manifest path goes through this module.
 
 A manifest author must not be able to read other files, so each symbolic link in a path has to resolve inside the
 directory that contains the link.
@@ -22,43 +22,74 @@ from ...module_utils._engine.common.read_file import is_inside
 
 _SUFFIXES = (".yml", ".yaml")
 
-_ESCAPING_LINK = "is reached through a symbolic link that points outside its own directory: use the real path"
+_NOT_FOUND = "was not found in the playbook's search path on the controller"
+_UNREADABLE = "cannot be read or decrypted on the controller"
+_ESCAPING_LINK = "is reached through a symbolic link that points outside its own directory. Hint: Use the real path."
 
 
 def read_manifest_files(
     manifest: Any, find: Callable[[str], str], read: Callable[[str], bytes], roots: Sequence[str] = ()
 ) -> list[Any]:
-    """Return the parts of the option ``manifest``. That of a file is a dict with ``file`` and either ``content``, in
-    base64, or ``error``.
+    """Replace the paths in a manifest option with the contents of the files.
 
-    ``find`` returns the full path of a file or folder, and ``read`` the content of a file. Both can raise an error.
-    ``roots`` are the directories that the operator runs from. Symbolic links in their own paths are trusted.
+    Args:
+        manifest: A path, an inline manifest, or a list of these. A directory stands for the YAML files in it.
+        find: Returns the full path of a file or directory, or raises an exception.
+        read: Returns the decrypted content of a file, or raises an exception.
+        roots: The directories that the operator runs from. Symbolic links in their own paths are trusted.
+
+    Returns:
+        The parts of the manifest. Inline parts are unchanged. A file is a dict with its path under ``file``, and either
+        ``content``, in base64, or ``error``, which is worded to follow the path.
     """
-    parts: list[Any] = []
-    for part in manifest if isinstance(manifest, list) else [manifest]:
-        if not isinstance(part, str):
-            parts.append(part)
-            continue
-        try:
-            if not part:
-                raise ValueError
-            path = find(part)
-        except Exception:
-            # Ansible's own message lists a dozen places.
-            parts.append({"file": part, "error": "was not found on the controller, beside the playbook"})
-            continue
-        if _has_escaping_link(path, roots):
-            parts.append({"file": part, "error": _ESCAPING_LINK})
-            continue
-        if os.path.isdir(path):
-            paths = [os.path.join(path, name) for name in sorted(os.listdir(path)) if name.endswith(_SUFFIXES)]
-            if not paths:
-                parts.append({"file": part, "error": "has no files that end in .yml or .yaml"})
+    if not isinstance(manifest, list):
+        manifest = [manifest]
+    parts = []
+    for part in manifest:
+        if isinstance(part, str):
+            parts += _read_path(part, find, read, roots)
         else:
-            paths = [path]
-        for file in paths:
-            parts.append(_read_file(file, read, roots))
+            parts.append(part)
     return parts
+
+
+def _read_path(
+    given_path: str, find: Callable[[str], str], read: Callable[[str], bytes], roots: Sequence[str]
+) -> list[dict[str, str]]:
+    """Return a part for a file, or for each YAML file in a directory."""
+    if not given_path:
+        return [{"file": given_path, "error": _NOT_FOUND}]
+    try:
+        path = find(given_path)
+    except Exception:
+        # The type varies between ansible-core releases, and the message lists a dozen searched directories.
+        return [{"file": given_path, "error": _NOT_FOUND}]
+    if _has_escaping_link(path, roots):
+        return [{"file": given_path, "error": _ESCAPING_LINK}]
+    if not os.path.isdir(path):
+        return [_read_file(path, read, roots)]
+
+    parts = []
+    for name in sorted(os.listdir(path)):
+        if name.endswith(_SUFFIXES):
+            parts.append(_read_file(os.path.join(path, name), read, roots))
+    if not parts:
+        return [{"file": given_path, "error": "contains no .yml or .yaml files"}]
+    return parts
+
+
+def _read_file(path: str, read: Callable[[str], bytes], roots: Sequence[str]) -> dict[str, str]:
+    if _has_escaping_link(path, roots):
+        return {"file": path, "error": _ESCAPING_LINK}
+    if not os.path.isfile(path):
+        # Reading from a pipe could block forever.
+        return {"file": path, "error": _UNREADABLE}
+    try:
+        content = read(path)
+    except Exception:
+        # No exception may escape, because its message can quote lines of the file.
+        return {"file": path, "error": _UNREADABLE}
+    return {"file": path, "content": base64.b64encode(content).decode()}
 
 
 def _has_escaping_link(path: str, roots: Sequence[str]) -> bool:
@@ -70,17 +101,3 @@ def _has_escaping_link(path: str, roots: Sequence[str]) -> bool:
         if not trusted and not is_inside(str(component), str(component.parent)):
             return True
     return False
-
-
-def _read_file(path: str, read: Callable[[str], bytes], roots: Sequence[str]) -> dict[str, str]:
-    """Return a file's path with its content in base64, or with the reason why it cannot be read."""
-    if _has_escaping_link(path, roots):
-        return {"file": path, "error": _ESCAPING_LINK}
-    try:
-        if not os.path.isfile(path):
-            raise ValueError  # reading from a pipe could wait forever
-        content = read(path)
-    except Exception:
-        # The error itself can quote lines of the file.
-        return {"file": path, "error": "cannot be read or decrypted on the controller"}
-    return {"file": path, "content": base64.b64encode(content).decode()}

@@ -4,17 +4,16 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Reads the files of a manifest: native ones here, those of other tools in ``foreign``."""
+"""Parse manifest files, detect their formats, and add their entries to the declarations."""
 
 from __future__ import annotations
 
 import base64
 import os
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 
 from ...module_utils._engine.common.formatting import show_value
-from ...module_utils._engine.common.problems import MISSING_LIBRARY
 from ...module_utils._engine.common.secrets import Secrets
 from ...module_utils._engine.manifest.builder import Builder
 from ...module_utils._engine.manifest.declarations import Declarations
@@ -22,68 +21,97 @@ from ...module_utils._engine.manifest.manifest_validator import ManifestValidato
 from ...module_utils._engine.manifest.spec import SECTIONS
 from ...module_utils._engine.tasks.argument_secrets import find_role_secrets
 from ...module_utils._engine.tasks.specs.reconcile import MODULE_OPTIONS
-from . import yaml_documents
 from .document import Document
-from .file_set import Files
-from .foreign.formats import NATIVE, detect_format
-from .foreign.sources import add_foreign
-from .foreign.targets import check_whereabouts
+from .foreign.formats import Format, detect_format
+from .foreign.pgroles import add_pgroles_manifest, reject_bundle
+from .foreign.resources import add_resources
+from .foreign.targets import check_targets
+from .yaml_documents import read_documents
 
-#: A native manifest. Everything else that the module takes is no part of it.
-_MANIFEST = {
+#: A message shows only the base name of a path of this length or more.
+_MAX_SHOWN_PATH = 60
+
+_NATIVE_MANIFEST = {
     "options": SECTIONS,
-    "refused": {
-        name: f"{show_value(name)} is an option of the module, not a section of a manifest" for name in MODULE_OPTIONS
-    },
+    "refused": dict.fromkeys(MODULE_OPTIONS, ("is a module option, not a manifest section", "Move it to the task.")),
 }
 
 
 def add_files(
-    declared: Declarations, files: Sequence[Mapping[str, str]], raw: Mapping[str, Any], secrets: Secrets
+    declared: Declarations, files: Sequence[Mapping[str, str]], secrets: Secrets, other_paths: Iterable[str]
 ) -> None:
-    """Add what files declare. ``files``: the path of each, with its content in base64, or why there is none."""
-    report = declared.report
-    if not yaml_documents.HAS_YAML:
-        message = (
-            "PyYAML is needed to read files, and the Python that runs the module has none: install it there"
-            " (pip install PyYAML), or give the sections themselves"
-        )
-        report.add("manifest", message, code=MISSING_LIBRARY)
-        return
-    contents: dict[str, bytes] = {}
+    """Add the entries of manifest files in any supported format.
+
+    Args:
+        declared: Receives the entries and the problems.
+        files: The file parts from ``read_manifest_files``.
+        secrets: Receives the possible secrets in each file before the file is validated.
+        other_paths: The task's files for other databases, so that a file has the same label in all messages.
+    """
+    contents = _decode_files(declared, files)
+    name_counts = Counter(map(os.path.basename, {*contents, *other_paths}))
+    documents_by_prefix = {}
+    for path, content in contents.items():
+        label = os.path.basename(path)
+        if name_counts[label] > 1:
+            label = path
+        prefix = f"{label}: "
+        declared.report.files[prefix] = path
+        documents = read_documents(declared.report, prefix, content)
+        if documents is None:
+            declared.mark_incomplete()
+        else:
+            secrets.written += [document.content for document in documents]
+            documents_by_prefix[prefix] = documents
+
+    for prefix, documents in documents_by_prefix.items():
+        _add_documents(declared, secrets, prefix, documents)
+    check_targets(declared)
+
+
+def _decode_files(declared: Declarations, files: Sequence[Mapping[str, str]]) -> dict[str, bytes]:
+    """Return the content of each readable file by path, and report the others."""
+    contents = {}
     for file in files:
         path = file["file"]
         if "error" in file:
-            # A manifest itself in the place of a path may hold a password.
-            shown = (
-                show_value(path if len(path) < 60 else os.path.basename(path))
-                if len(path.split()) == 1
-                else "this text"
-            )
-            report.add("manifest", f"{shown} {file['error']}")
+            declared.report.add("manifest", f"{_describe_path(path)} {file['error']}")
             declared.mark_incomplete()
         elif path in contents:
-            report.add("manifest", f"{show_value(path)} is listed twice")
+            declared.report.add("manifest", f"{show_value(path)} is listed twice")
         else:
             try:
                 contents[path] = base64.b64decode(file["content"])
             except (TypeError, ValueError):
-                report.add("manifest", "must be a path or a dict with sections")
-    file_set = Files(declared, raw, secrets, contents)
-    for path, documents in file_set.read_all(list(contents)).items():
-        kind = detect_format(documents[0].content)
-        if kind == NATIVE:
-            _add_native(file_set, documents[0])
-        else:
-            add_foreign(file_set, path, documents, kind)
-    if declared.databases or declared.clusters:
-        check_whereabouts(declared)
+                declared.report.add("manifest", "must be a path or a dict of sections")
+    return contents
 
 
-def _add_native(files: Files, document: Document) -> None:
-    files.secrets.add_all(find_role_secrets(document.content.get("roles")))
-    fields = ManifestValidator(files.declared.report, native=True).read_fields(
-        document.content, _MANIFEST, document.path
-    )
+def _describe_path(path: str) -> str:
+    if len(path.split()) != 1:
+        # This may be a manifest's text instead of its path, and contain a password.
+        return "the given path"
+    if len(path) >= _MAX_SHOWN_PATH:
+        path = os.path.basename(path)
+    return show_value(path)
+
+
+def _add_documents(declared: Declarations, secrets: Secrets, prefix: str, documents: list[Document]) -> None:
+    first = documents[0]
+    file_format = detect_format(first.content)
+    if file_format is Format.RESOURCES:
+        add_resources(declared, secrets, prefix, documents)
+    elif file_format is Format.PGROLES:
+        add_pgroles_manifest(declared, secrets, first)
+    elif file_format is Format.PGROLES_BUNDLE:
+        reject_bundle(declared, secrets, first)
+    else:
+        _add_native_manifest(declared, secrets, first)
+
+
+def _add_native_manifest(declared: Declarations, secrets: Secrets, document: Document) -> None:
+    secrets.add_all(find_role_secrets(document.content.get("roles")))
+    validator = ManifestValidator(declared.report, native=True)
+    fields = validator.read_fields(document.content, _NATIVE_MANIFEST, document.path)
     if fields is not None:
-        Builder(files.declared).add_sections(fields)
+        Builder(declared).add_sections(fields)

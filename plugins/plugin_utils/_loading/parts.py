@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Split the value of the manifest option into its parts."""
+"""Split a manifest option into its parts: inline dicts of sections, and files from ``read_manifest_files``."""
 
 from __future__ import annotations
 
@@ -13,10 +13,14 @@ from typing import Any
 
 
 def list_parts(manifest: Any) -> list[Any]:
-    """Return the parts of a manifest: files that the controller has read, and dicts with sections."""
-    return manifest if isinstance(manifest, list) else [] if manifest is None else [manifest]
+    """Return the parts of a manifest, which can be a list, a single part or None."""
+    if manifest is None:
+        return []
+    if isinstance(manifest, list):
+        return manifest
+    return [manifest]
 
 
 def is_file(part: Any) -> bool:
-    """Return whether a part of the manifest is a file that the controller has read."""
+    """Return whether a part stands for a file, with either its content or the reason why it is unreadable."""
     return isinstance(part, Mapping) and part.keys() in ({"file", "content"}, {"file", "error"})

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Reads everything that the module's raw arguments declare: sections, and files that the controller has read."""
+"""Collect the entries from all parts of one database's manifest."""
 
 from __future__ import annotations
 
@@ -19,38 +19,58 @@ from .file_sources import add_files
 from .parts import is_file, list_parts
 
 
-def read_declarations(raw: Mapping[str, Any], secrets: Secrets, database: str | None = None) -> Declarations:
-    """Return what is declared, with a report of all that is wrong.
+def read_declarations(arguments: Mapping[str, Any], secrets: Secrets, database: str | None = None) -> Declarations:
+    """Return the entries of a manifest, with a report of their problems. Inline parts are read before files.
 
-    Secrets in files go into ``secrets`` before anything is judged.
-    ``database``: whose manifest to read, if the option ``databases`` has several.
+    Args:
+        arguments: The task's arguments, as for ``compile_policies``.
+        secrets: Receives the possible secrets in each file before the file is validated.
+        database: The key in the ``databases`` option whose manifest is read in addition to ``manifest``.
     """
-    declared = Declarations()
-    report = declared.report
-    parts = _name_parts("manifest", raw.get("manifest"))
+    parts = _label_parts("manifest", arguments.get("manifest"))
     if database is not None:
-        parts += _name_parts(join_path("databases", database), raw["databases"][database])
-    files = [part for _path, part in parts if is_file(part)]
-    for path, part in parts or [("manifest", None)]:
-        if isinstance(part, Mapping) and not is_file(part):
-            # An entry of the only dict in ``manifest`` has a path without a beginning.
-            add_sections(declared, part, "" if path == "manifest" else path)
-            continue
-        if not is_file(part):
-            message = (
-                "is required" if part is None else f"must be a path or a dict with sections, not {describe_value(part)}"
-            )
-            report.add(path, message)
+        parts += _label_parts(join_path("databases", database), arguments["databases"][database])
+    if not parts:
+        parts = [("manifest", None)]
+
+    declared = Declarations()
+    files = []
+    for path, part in parts:
+        if is_file(part):
+            files.append(part)
         else:
-            continue
-        declared.mark_incomplete()
+            _add_inline_part(declared, path, part)
     if files:
-        add_files(declared, files, raw, secrets)
+        add_files(declared, files, secrets, _list_database_files(arguments))
     return declared
 
 
-def _name_parts(option: str, manifest: Any) -> list[tuple[str, Any]]:
-    """Return the parts of a manifest, each with the beginning of its paths."""
+def _label_parts(option: str, manifest: Any) -> list[tuple[str, Any]]:
+    """Return each part with its path. The path has an index only if there are several inline parts."""
     parts = list_parts(manifest)
-    several = len([part for part in parts if not is_file(part)]) > 1
-    return [(f"{option}[{number}]: " if several else option, part) for number, part in enumerate(parts)]
+    inline_count = sum(not is_file(part) for part in parts)
+    if inline_count <= 1:
+        return [(option, part) for part in parts]
+    return [(f"{option}[{index}]: ", part) for index, part in enumerate(parts)]
+
+
+def _add_inline_part(declared: Declarations, path: str, part: Any) -> None:
+    if isinstance(part, Mapping):
+        # In the common case of a single dict, paths start at the section: "roles[0]".
+        prefix = "" if path == "manifest" else path
+        add_sections(declared, part, prefix)
+        return
+    if part is None:
+        declared.report.add(path, "is required")
+    else:
+        declared.report.add(path, f"must be a path or a dict of sections, not {describe_value(part)}")
+    declared.mark_incomplete()
+
+
+def _list_database_files(arguments: Mapping[str, Any]) -> list[str]:
+    """Return the paths of the files of all databases."""
+    databases = arguments.get("databases") or {}
+    paths = []
+    for manifest in databases.values():
+        paths += [part["file"] for part in list_parts(manifest) if is_file(part)]
+    return paths

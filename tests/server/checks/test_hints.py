@@ -239,7 +239,10 @@ def test_message_for_many_problems_solves_all_of_them(db: Database) -> None:
         ],
     }
     first, *lines = db.fails(manifest, "insufficient_privilege", login_user="adm").msg.splitlines()
-    assert re.fullmatch(rf"\d statements solve all \d+ problems\. Run as a superuser in database {db.name}:", first)
+    assert re.fullmatch(
+        rf'missing privileges cause \d+ problems \(listed in "problems"\)\. Hint: Run as a superuser in database "{db.name}":',
+        first,
+    )
     assert len(lines) < 10
     assert all(line.endswith(";") for line in lines), lines
     db.sql(*lines)

@@ -76,5 +76,5 @@ def test_manifest_with_a_template_runs_nothing(db: Database, tmp_path: Path) -> 
     (tmp_path / "access.yml").write_text(EVIL, encoding="utf-8")
     write_playbook(tmp_path, {TASK: {"login_db": db.name, "manifest": "access.yml"}})
     run = play(db, tmp_path, "site.yml", "--check")
-    assert run.status != 0 and "manifest files are not templated" in " ".join(run.output.split()), run.output
+    assert run.status != 0 and "Manifest files are not templated" in " ".join(run.output.split()), run.output
     assert not (tmp_path / "ran").exists()

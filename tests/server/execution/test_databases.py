@@ -130,14 +130,14 @@ def test_retired_roles_leave_all_databases(pair: Pair) -> None:
 @pytest.mark.parametrize(
     ("manifests", "message"),
     [
-        (({}, {"roles": [{"name": "a"}]}, {"roles": [{"name": "a", "login": True}]}), "the role 'a' is declared twice"),
+        (({}, {"roles": [{"name": "a"}]}, {"roles": [{"name": "a", "login": True}]}), 'role "a" is declared twice'),
         (
             (
                 {"profiles": {"reader": {}}},
                 {"schemas": [{"name": "s", "profiles": ["reader"]}]},
                 {"schemas": [{"name": "s", "profiles": ["reader"]}]},
             ),
-            "'s_reader' is also generated in",
+            '"s_reader" is also generated in',
         ),
         (({"rolse": []}, {}, {}), "rolse"),
         (({}, {}, {"grants": [{"role": "x"}]}), "_billing.grants[0]"),

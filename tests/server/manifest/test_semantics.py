@@ -149,7 +149,7 @@ def test_except_leaves_out_and_future_says_what_becomes_of_later_tables(db: Data
     line = '{role: bi, privileges: SELECT, object: {type: table, schema: shop, name: "*", except: cust*}'
     db.sql(SHOP, "GRANT SELECT ON shop.customer TO bi")
     db.fails(
-        f"{{schemas: [{{name: shop}}], grants: [{line}}}]}}", "manifest_invalid", "future", "required beside except"
+        f"{{schemas: [{{name: shop}}], grants: [{line}}}]}}", "manifest_invalid", "future", "is required with except"
     )
     db.converge(f"{{schemas: [{{name: shop}}], grants: [{line}, future: false}}]}}")
     assert not can(db, "bi", "SELECT", "shop.customer")
@@ -176,7 +176,9 @@ def test_absent_wins_over_all_lines(db: Database) -> None:
     )
     assert not can(db, "bi", "SELECT", "shop.orders")
     assert can(db, "bi", "SELECT", "shop.customer")
-    assert any("grants[1] gives nothing, because grants[2] takes it" in text for text in result.warnings)
+    assert any(
+        "grants[1] has no effect, because grants[2] revokes the same privileges" in text for text in result.warnings
+    )
 
 
 def test_patterns_for_schemas(db: Database) -> None:
@@ -217,7 +219,7 @@ def test_who_is_only_named_has_to_exist(db: Database) -> None:
     line = "grants: [{role: %s, privileges: SELECT, object: {type: table, schema: shop, name: orders}}]"
     db.converge(line % "web")
     db.fails(line % "wep", "object_missing", "wep", "Did you mean web?")
-    db.fails(line % '"we*"', "manifest_invalid", "a new role with such a name")
+    db.fails(line % '"we*"', "manifest_invalid", "is a pattern, which is not allowed for roles")
 
 
 def test_ignored_roles_keep_what_they_have(db: Database) -> None:
@@ -304,7 +306,9 @@ def test_access_ends(db: Database) -> None:
     }
     assert db.members("editor") == {"web", "bi"}
     if db.version >= 16:
-        assert ("editor", "bi", "postgres", False, True, False) in db.edges("editor"), "SET ROLE could outlive the end"
+        assert ("editor", "bi", "postgres", False, True, False) in db.memberships("editor"), (
+            "SET ROLE could outlive the end"
+        )
     session = db.connect("guest")
     pass_expiries(db)
     result = db.converge(lines.replace("@", "2026-01-31T18:00+01:00"), reconciliation_mode="additive")
@@ -388,9 +392,9 @@ def test_lines_that_do_nothing_are_counted_as_such(db: Database) -> None:
 def test_ends_that_make_no_sense(db: Database) -> None:
     line = "grants: [{role: web, privileges: CONNECT, object: {type: database}, until: %s}]"
     db.fails(line % "4h", "manifest_invalid", "grants[0].until", "2026-12-22T18:00+01:00")
-    db.fails(line % "'2027-01-31', exclusive: true", "manifest_invalid", "exclusive", "does not go with until")
+    db.fails(line % "'2027-01-31', exclusive: true", "manifest_invalid", "exclusive", "cannot be combined with until")
     member = "memberships: [{role: editor, members: {name: web, inherit: false, until: '2027-01-31'}}]"
-    db.fails(member, "manifest_invalid", "inherit", "gives nothing beside until")
+    db.fails(member, "manifest_invalid", "inherit", "cannot be false with until")
 
 
 def test_lines_that_do_not_do_what_they_seem_to(db: Database) -> None:
@@ -422,7 +426,7 @@ def test_errors_name_the_file_the_line_and_the_word_to_write(db: Database, tmp_p
     for text, words in (
         (
             "grants:\n  - {role: web, privileges: SELECT, on: {type: table}}",
-            ["(line 2)", "unknown key 'on'", "Write object"],
+            ["(line 2)", 'unknown key "on"', "Write object"],
         ),
         (
             "grants:\n\n  - {role: wep, privileges: CONNECT, object: {type: database}}",
@@ -434,7 +438,7 @@ def test_errors_name_the_file_the_line_and_the_word_to_write(db: Database, tmp_p
         ),
         (
             'grants:\n  - {role: web, privileges: "SELECT, INSERT", object: {type: table}}',
-            ["write a list, [SELECT, INSERT]"],
+            ["Write a list: [SELECT, INSERT]"],
         ),
         (
             "grants:\n  - {role: web, privileges: SELECT, object: {type: table, schema: shop, name: *}}",

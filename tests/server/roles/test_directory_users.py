@@ -147,7 +147,7 @@ def test_who_leaves_is_locked_although_a_group_stays(db: Database) -> None:
     db.sql("GRANT editor TO bob")
     result = db.reconcile(people("alice", "carol", "dave", "erin"), **admin)
     assert result.error_code == "partially_applied"
-    assert "All else was applied" in result.text
+    assert "all other changes were applied" in result.text
     assert (
         'cannot revoke the membership of "bob" in "editor" without the privileges of its grantor "postgres"'
         in result.text

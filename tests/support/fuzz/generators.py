@@ -58,7 +58,7 @@ TEXTS: dict[str | None, tuple[str, ...]] = {
     "profile_name": ("editor", "reader"),
     "pattern": ("app_*", "*"),
     "role_pattern": ("{schema}_{profile}", "{profile}"),
-    "instant": ("infinity", "2027-01-31T23:59:59+01:00", "2027-01-31 23:59:59Z"),
+    "timestamp": ("infinity", "2027-01-31T23:59:59+01:00", "2027-01-31 23:59:59Z"),
     None: ("x", "app", "SELECT", "INSERT", "ALL", "USAGE", "EXECUTE", "CONNECT", "CREATE"),
 }
 

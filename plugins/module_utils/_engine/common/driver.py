@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Import psycopg, PostgreSQL's driver. If it is missing, the module reports that before it uses anything of it."""
+"""Import psycopg if it is installed. Otherwise ``PSYCOPG_PROBLEM`` holds the error, which the task reports."""
 
 from __future__ import annotations
 

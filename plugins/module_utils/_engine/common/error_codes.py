@@ -4,33 +4,33 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Explain each ``error_code``. ``make generate`` writes this into the documentation. No run imports it."""
+"""The documentation of each ``error_code``. Only ``tools/generate.py`` and the tests import this module."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
-#: What it means, and what to do.
+#: The meaning of each code, and what to do about it, in Markdown.
 ERROR_CODES: Mapping[str, tuple[str, str]] = {
     "manifest_invalid": (
-        "The manifest or an option is wrong. Nothing was sent to the server.",
-        "Correct every place in `problems`.",
+        "The manifest or an option is invalid. Nothing was sent to the server.",
+        "Fix each item in `problems`.",
     ),
     "object_missing": (
-        "The manifest names something that does not exist, or is of another type.",
-        "Correct the name, or create it first.",
+        "The manifest names a role or object that does not exist or has a different type.",
+        "Correct the name, or create the object first.",
     ),
     "unsafe_plan": (
         "Logins would lose access that they may need, or a publication would include the state store.",
-        "Declare what they need, or [approve the plan](plans.md).",
+        "Declare the access that they need, or [approve the plan](plans.md).",
     ),
     "not_approved": (
-        "There is no approved plan, or something has changed since.",
-        "Run with `--check`, read the plan, and run again.",
+        "There is no approved plan, or the approved plan is stale.",
+        "Run with `--check`, review the plan, and apply it.",
     ),
     "plan_too_large": (
         "The plan exceeds `max_revokes` or `max_member_removals`.",
-        "Read the plan. Then raise the limit.",
+        "Review the plan, and raise the limit if the plan is correct.",
     ),
     "assertion_failed": (
         "The plan would make an assertion fail. `problems` lists the violations.",
@@ -38,22 +38,22 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
     ),
     "self_protection": (
         "The plan would lock out the admin login or the last superuser.",
-        "Let them keep their access, or run as another role.",
+        "Keep that role's access in the manifest, or connect as another role.",
     ),
     "insufficient_privilege": (
-        "The admin login lacks rights.",
+        "The admin login lacks a privilege that the plan requires.",
         "Run the statements in `msg`, or [connect as another role](security.md#what-the-admin-login-needs).",
     ),
     "dependent_privileges": (
-        "Other roles would lose privileges, because the role that granted them loses the grant option or is dropped.",
+        "Other roles would lose privileges because their grantor loses the grant option or is dropped.",
         "Declare these privileges, or revoke them.",
     ),
     "drop_blocked": (
-        "Something prevents the role from being dropped.",
-        "Follow the hint. [Remove a role](logins.md#remove-a-role) has the reasons.",
+        "A retired role cannot be dropped.",
+        "Follow the hint. [Remove a role](logins.md#remove-a-role) lists the possible reasons.",
     ),
     "fingerprint_key_missing": (
-        "The login cannot see whether a password has changed.",
+        "The admin login cannot tell whether a password has changed.",
         "Set [`fingerprint_key`](logins.md#the-fingerprint-key).",
     ),
     "state_store_unusable": (
@@ -61,49 +61,49 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "Follow the hint, or see [The state store](state-store.md).",
     ),
     "missing_library": (
-        "psycopg or PyYAML is missing where the task runs.",
-        "Install it for the Python that the message names.",
+        "psycopg is not installed on the host that runs the module.",
+        "Install it for the Python interpreter that runs the module.",
     ),
-    "library_too_old": ("psycopg is too old where the task runs.", "Update it."),
+    "library_too_old": ("The installed version of psycopg is too old.", "Upgrade psycopg."),
     "connection_failed": (
-        "The server cannot be reached, or the connection broke. Nothing was applied.",
-        "Follow the end of `msg`, and run again.",
+        "The server is unreachable, or the connection was lost. Nothing was applied.",
+        "Follow the hint, and run the task again.",
     ),
-    "authentication_failed": ("The server refuses the login.", "Follow the end of `msg`."),
+    "authentication_failed": ("The server rejected the login.", "Follow the hint."),
     "unsupported_version": (
-        "The server is older than PostgreSQL 14, or lacks something that the manifest has.",
-        "Leave that out for this server.",
+        "The server is older than PostgreSQL 14, or lacks a feature that the manifest uses.",
+        "Upgrade the server, or remove that feature from its manifest.",
     ),
     "not_supported": (
-        "PostgreSQL or this collection cannot do that, for example with such a name.",
+        "PostgreSQL or this collection does not support the request, for example because of an unusual name.",
         "Follow the hint.",
     ),
-    "wrong_cluster": ("The server is not the one in `expected_system_identifier`.", "Check `login_host`."),
-    "read_only_server": ("The server is a standby, and there is something to do.", "Connect to the primary."),
+    "wrong_cluster": ("The server does not match `expected_system_identifier`.", "Check `login_host`."),
+    "read_only_server": ("The plan has changes, but the server is a standby.", "Connect to the primary."),
     "lock_timeout": (
-        "Another run or session was in the way for too long. Nothing was applied.",
-        "Run again when it is done. `msg` names it.",
+        "Another run or session held a lock for too long. Nothing was applied.",
+        "Run the task again once the session named in `msg` has finished.",
     ),
     "concurrent_update": (
-        "Other sessions changed the same things, three times. Nothing was applied.",
-        "Run again.",
+        "Other sessions changed the same roles or objects during all three attempts. Nothing was applied.",
+        "Run the task again.",
     ),
     "too_many_locks": (
-        "The plan takes more locks than the server has room for.",
-        "Raise `max_locks_per_transaction` as the hint says, or apply the manifest in parts.",
+        "The plan needs more locks than the server's shared lock table holds.",
+        "Raise `max_locks_per_transaction` to the value in the hint, or apply the manifest in parts.",
     ),
     "partially_applied": (
-        "Something could not be done. `sql` is applied, and stays.",
-        "Correct the cause, and run again.",
+        "The task failed after it had committed the statements in `sql`.",
+        "Fix the cause, and run the task again.",
     ),
     "outcome_unknown": (
-        "The connection broke during the COMMIT, and no server could tell what became of it.",
-        "Run again. If it was committed, there is nothing to do.",
+        "The connection was lost during COMMIT, and the transaction's outcome could not be determined.",
+        "Run the task again. If the transaction was committed, the new plan is empty.",
     ),
     "not_converged": (
-        "After its statements, the plan still had something to do. It was rolled back.",
-        "Look at event triggers that `msg` names. Otherwise, please report it.",
+        "The database still differed from the manifest after the plan had run, so the transaction was rolled back.",
+        "Check any event triggers named in `msg`. If there are none, please report a bug.",
     ),
-    "server_error": ("The server refused a statement.", "Read `msg` and `statement`."),
-    "internal_error": ("A bug in this collection. Nothing was applied.", "Please report it."),
+    "server_error": ("The server rejected a statement.", "See `msg` and `statement`."),
+    "internal_error": ("This collection has a bug. Nothing was applied.", "Please report it."),
 }

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Describe a failed run in the form in which the module returns it."""
+"""The exception that fails a task, and its conversion to the task's result."""
 
 from __future__ import annotations
 
@@ -17,21 +17,31 @@ from typing import Any, Callable
 from .problem_summary import summarize_problems
 from .problems import MAX_TEXT_LENGTH, Problem, escape_invisible, find_line, truncate_text
 
-#: The most characters of a serialized result. AWX drops the result of an event with more than 700,000.
+#: The maximum size of a result, in characters of JSON. AWX drops the result of an event that exceeds 700,000.
 MAX_RESULT_SIZE = 500_000
 
-#: The most characters of the lists of a failed result, as JSON.
+#: The maximum sizes of the lists in a failed result, in characters of JSON.
 MAX_PROBLEMS_SIZE = 250_000
 MAX_PLAN_SIZE = 150_000
 MAX_SQL_SIZE = 50_000
 
 
 class Failure(Exception):
-    """The run cannot go on. ``code`` is one of the documented error codes.
+    """The task cannot continue. The methods return modified copies.
 
-    ``sqlstate``, ``statement``, ``detail`` and ``hint`` describe what the server refused. ``plan`` has the statements
-    of the plan, if there was one. If a part of it is committed in other databases, ``databases`` and ``sql`` say which,
-    and ``cause`` is the code of what failed afterwards. ``more`` has further lines of the message.
+    Attributes:
+        code: The documented error code.
+        message: The first line of the error message: a statement of fact. Advice belongs in ``hint``.
+        problems: The individual problems, if the failure has any.
+        sqlstate: The server's error code, if it rejected a statement.
+        statement: The rejected statement.
+        detail: The server's detail message.
+        hint: How to fix the failure, from the server or from this collection.
+        plan: The planned statements, if planning had finished.
+        databases: The other databases in which part of the plan was committed.
+        sql: The statements that were committed before the failure.
+        cause: For ``partially_applied``, the code of the original failure.
+        more: The remaining lines of the error message.
     """
 
     def __init__(
@@ -66,133 +76,175 @@ class Failure(Exception):
 
     @property
     def text(self) -> str:
-        """The message with all its lines and the hint. Line breaks in names are escaped."""
-        hint = [f"Hint: {self.hint}"] if self.hint and self.hint not in self.message else []
-        return "\n".join(map(escape_invisible, (self.message, *self.more, *hint)))
+        """The complete error message, in which the hint appears once. Line breaks in names are escaped."""
+        lines = [escape_invisible(line) for line in (self.message, *self.more)]
+        text = "\n".join(lines)
+        hint = escape_invisible(self.hint or "")
+        if hint in text:
+            return text
+        return f"{text}\nHint: {hint}"
 
-    def _with(self, **changes: Any) -> Failure:
-        return Failure(**{**vars(self), **changes})
+    def _copy(self, **changes: Any) -> Failure:
+        attributes = {**vars(self), **changes}
+        return Failure(**attributes)
 
     def with_message(self, message: str) -> Failure:
-        """Return the failure with another message."""
-        return self._with(message=message)
+        """Return the failure with a different message."""
+        return self._copy(message=message)
 
     def with_problems(self, others: Sequence[Problem]) -> Failure:
-        """Return the failure with a further line for each of these problems."""
-        return self._with(more=[*self.more, *dict.fromkeys(problem.text for problem in others)])
+        """Return the failure with an additional message line for each of these problems."""
+        lines = dict.fromkeys(problem.text for problem in others)
+        return self._copy(more=[*self.more, *lines])
 
     def with_hint(self, hint: str) -> Failure:
-        """Return the failure with another hint, also in its problems."""
-        return self._with(hint=hint, problems=[replace(problem, hint=hint) for problem in self.problems])
+        """Return the failure with a different hint, which also replaces the hints of its problems."""
+        problems = [replace(problem, hint=hint) for problem in self.problems]
+        return self._copy(hint=hint, problems=problems)
 
     def with_lines(self, lines: Mapping[str, int]) -> Failure:
-        """Return the failure with the lines of its problems in the manifest. ``lines``: by path."""
-        problems = [
-            replace(problem, line=find_line(problem.path, lines)) if problem.line is None else problem
-            for problem in self.problems
-        ]
-        message, more = self.message, list(self.more)
-        for old, new in zip(self.problems, problems):
-            if old != new:
-                message = message.replace(old.text, new.text)
-                more = [text.replace(old.text, new.text) for text in more]
-        return self._with(message=message, more=more, problems=problems)
+        """Return the failure with line numbers in its problems and message. ``lines`` maps paths to line numbers."""
+        texts = [self.message, *self.more]
+        problems = []
+        for problem in self.problems:
+            located = problem
+            if problem.line is None:
+                located = replace(problem, line=find_line(problem.path, lines))
+            problems.append(located)
+            if located != problem:
+                # A summary omits repeated hints, so the hint cannot be part of the text to search for.
+                old_text = replace(problem, hint=None).text
+                new_text = replace(located, hint=None).text
+                texts = [text.replace(old_text, new_text) for text in texts]
+        return self._copy(message=texts[0], more=texts[1:], problems=problems)
 
     def as_problem(self, problem: Problem) -> Failure:
-        """Return the failure with the code and the words of a problem."""
-        return self._with(code=problem.code, message=problem.message, hint=problem.hint, problems=[problem])
+        """Return the failure with the code, message and hint of a problem that explains it better."""
+        return self._copy(code=problem.code, message=problem.message, hint=problem.hint, problems=[problem])
 
     def as_problems(self) -> list[Problem]:
         """Return the failure as problems that a task can report after it has done its remaining work."""
         if self.problems and self.sqlstate is None:
             return list(self.problems)
-        return [Problem(message=self.message, hint=self.hint, code=self.code)]
+        return [self._to_problem()]
+
+    def _to_problem(self) -> Problem:
+        return Problem(message=self.message, hint=self.hint, code=self.code)
 
     def partially_applied(self, databases: Sequence[str], sql: Sequence[str], plan: Sequence[str]) -> Failure:
-        """Return the failure of a run that has committed ``sql``, a part of its plan, in other databases."""
-        names = f"database {databases[0]} was" if len(databases) == 1 else f"databases {', '.join(databases)} were"
-        done = f"The {names} emptied before something failed, and the rest is not applied"
-        return self._after(done, sql, plan=plan, databases=databases)
+        """Return the failure of a task that has already committed ``sql``, part of ``plan``, in other databases."""
+        noun = "database" if len(databases) == 1 else "databases"
+        names = ", ".join(f'"{name}"' for name in databases)
+        progress = f"changes in {noun} {names} were committed, but the rest of the plan was not applied"
+        return self._after_commit(progress, sql, plan=plan, databases=databases)
 
     def after_ends(self, sql: Sequence[str]) -> Failure:
-        """Return the failure of a run that has committed ``sql`` before, which removed access whose time was over."""
-        return self._after("Only expiries and directory user removals were applied", [*sql, *self.sql])
+        """Return the failure of a task that has already committed ``sql`` to revoke expired access."""
+        return self._after_commit("only expiries and directory user removals were applied", [*sql, *self.sql])
 
     def after_all_else(self, sql: Sequence[str]) -> Failure:
-        """Return the failure of a run that has committed ``sql``, all that was possible."""
-        return self._after("All else was applied", sql)
+        """Return the failure of a task that has committed ``sql``, which is everything that it could apply."""
+        return self._after_commit("all other changes were applied", sql)
 
-    def _after(self, done: str, sql: Sequence[str], **changes: Any) -> Failure:
-        return self._with(
+    def _after_commit(self, progress: str, sql: Sequence[str], **changes: Any) -> Failure:
+        return self._copy(
             code="partially_applied",
-            message=f"{done}. {self.message}",
-            problems=self.problems or [Problem(message=self.message, hint=self.hint, code=self.code)],
+            message=f"{progress}; {self.message}",
+            problems=self.problems or [self._to_problem()],
             sql=sql,
             cause=self.cause or self.code,
             **changes,
         )
 
     def masked(self, mask: Callable[[str], str]) -> Failure:
-        """Return the failure without the secrets that the server repeats. ``mask`` removes them from a text."""
-        return self._with(
+        """Return the failure with ``mask`` applied to every string in which the server can repeat a secret."""
+
+        def mask_optional(text: str | None) -> str | None:
+            if not text:
+                return text
+            return mask(text)
+
+        problems = []
+        for problem in self.problems:
+            problems.append(replace(problem, message=mask(problem.message), hint=mask_optional(problem.hint)))
+        return self._copy(
             message=mask(self.message),
-            more=[mask(line) for line in self.more],
-            problems=[
-                replace(problem, message=mask(problem.message), hint=problem.hint and mask(problem.hint))
-                for problem in self.problems
-            ],
-            detail=self.detail and mask(self.detail),
-            hint=self.hint and mask(self.hint),
+            more=list(map(mask, self.more)),
+            problems=problems,
+            detail=mask_optional(self.detail),
+            hint=mask_optional(self.hint),
         )
 
     def as_result(self) -> dict[str, Any]:
-        """Return the keys of a failed result but ``msg``. ``truncated`` is there if not all problems or statements fit.
+        """Return the keys of a failed result other than ``msg``.
 
-        A failure without problems is one itself.
+        A failure without problems is listed as its only problem, without repeating the hint. If a list had to be
+        shortened, the result has ``truncated``.
         """
-        problems = self.problems or (Problem(message=self.message, hint=self.hint, code=self.code),)
-        shown = _fitting([problem.as_dict() for problem in problems], MAX_PROBLEMS_SIZE)
-        left = len(problems) - len(shown)
-        if left:
-            more = f"{left} more problem{'s are' if left > 1 else ' is'} not shown: correct these first"
-            shown.append(Problem(message=more).as_dict())
-        result: dict[str, Any] = {"error_code": self.code, "problems": shown, "sql": _fitting(self.sql, MAX_SQL_SIZE)}
+        problems = self.problems or (Problem(message=self.message, code=self.code),)
+        listed = _limit_size([problem.as_dict() for problem in problems], MAX_PROBLEMS_SIZE)
+        omitted = len(problems) - len(listed)
+        if omitted:
+            notice = Problem(message=f"{omitted} of {len(problems)} problems omitted", hint="Fix these first.")
+            listed.append(notice.as_dict())
+
+        sql = _limit_size(self.sql, MAX_SQL_SIZE)
+        truncated = omitted > 0 or len(sql) < len(self.sql)
+        result: dict[str, Any] = {"error_code": self.code, "problems": listed, "sql": sql}
         if self.cause:
-            result.update(committed_databases=list(self.databases), cause=self.cause)
-        texts = {"sqlstate": self.sqlstate, "statement": self.statement, "detail": self.detail, "hint": self.hint}
-        result.update({name: truncate_text(text, MAX_TEXT_LENGTH) for name, text in texts.items() if text is not None})
+            result["committed_databases"] = list(self.databases)
+            result["cause"] = self.cause
+        details = {"sqlstate": self.sqlstate, "statement": self.statement, "detail": self.detail, "hint": self.hint}
+        for key, text in details.items():
+            if text is not None:
+                result[key] = truncate_text(text, MAX_TEXT_LENGTH)
         if self.plan is not None:
-            result["planned_sql"] = _fitting(self.plan, MAX_PLAN_SIZE)
-        if left or len(result.get("planned_sql", ())) < len(self.plan or ()) or len(result["sql"]) < len(self.sql):
+            result["planned_sql"] = _limit_size(self.plan, MAX_PLAN_SIZE)
+            truncated = truncated or len(result["planned_sql"]) < len(self.plan)
+        if truncated:
             result["truncated"] = True
         return result
 
 
-def _fitting(items: Sequence[Any], room: int) -> list[Any]:
-    """Return the first items, as many as fit into so many characters."""
-    shown: list[Any] = []
+def _limit_size(items: Sequence[Any], size: int) -> list[Any]:
+    """Return as many leading items as fit into ``size`` characters of JSON."""
+    kept = []
     for item in items:
-        room -= len(json.dumps(item))
-        if room < 0:
+        size -= len(json.dumps(item))
+        if size < 0:
             break
-        shown.append(item)
-    return shown
+        kept.append(item)
+    return kept
 
 
 def as_failure(
     problems: Sequence[Problem], plan: Sequence[str] | None = None, code: str | None = None, database: str = ""
 ) -> Failure:
-    """Return one failure for all problems, with the code of the first unless another is given.
+    """Return one failure for several problems.
 
-    ``database`` is the one in which hints have to be followed.
+    Args:
+        problems: At least one problem. Duplicates are dropped.
+        plan: The planned statements, if planning had finished.
+        code: The error code. The default is the code of the first problem.
+        database: The database in which the statements from the hints must run.
     """
     distinct = list(dict.fromkeys(problems))
-    message, *more = summarize_problems(distinct, database)
-    return Failure(code or distinct[0].code, message, problems=distinct, plan=plan, more=more)
+    lines = summarize_problems(distinct, database)
+    return Failure(code or distinct[0].code, lines[0], problems=distinct, plan=plan, more=lines[1:])
 
 
 def internal_failure(exc: Exception, applied: str = "Nothing was applied. ") -> Failure:
-    """Return the failure for a fault of the collection: its type and line, not its text, which could hold a secret."""
+    """Return the failure for a bug in this collection.
+
+    The message has the exception's type and location, but not its text, which could contain a secret.
+
+    Args:
+        exc: The unexpected exception.
+        applied: A sentence about the state of the database, with a trailing space. Empty if the state is not known.
+    """
+    message = f"internal error: {type(exc).__name__}"
     frames = traceback.extract_tb(exc.__traceback__)
-    line = f"{frames[-1].filename.rpartition('/')[2]}:{frames[-1].lineno}" if frames else None
-    return Failure("internal_error", f"Internal error: {type(exc).__name__} at {line}. {applied}Please report it.")
+    if frames:
+        file_name = frames[-1].filename.rpartition("/")[2]
+        message += f" at {file_name}:{frames[-1].lineno}"
+    return Failure("internal_error", message, hint=f"{applied}Please report this bug.")

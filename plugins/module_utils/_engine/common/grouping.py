@@ -16,7 +16,7 @@ _Key = TypeVar("_Key")
 
 
 def group_by(items: Iterable[_Item], key: Callable[[_Item], _Key]) -> dict[_Key, list[_Item]]:
-    """Return the items by their keys. Keys and items keep the order in which they first come."""
+    """Return the items grouped by key. Groups and the items in them keep their original order."""
     groups: dict[_Key, list[_Item]] = {}
     for item in items:
         groups.setdefault(key(item), []).append(item)
@@ -24,5 +24,5 @@ def group_by(items: Iterable[_Item], key: Callable[[_Item], _Key]) -> dict[_Key,
 
 
 def select(items: Iterable[object], kind: type[_Item]) -> list[_Item]:
-    """Return the items of one class."""
+    """Return the items that are instances of a class."""
     return [item for item in items if isinstance(item, kind)]

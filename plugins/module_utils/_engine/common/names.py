@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Tell which names a manifest can hold."""
+"""Decide which catalog names a manifest can express, and describe objects in results."""
 
 from __future__ import annotations
 
@@ -16,36 +16,40 @@ from .signatures import split_signature
 from .text_checks import CHECKS, InvalidValue, is_evaluated
 
 
-def is_valid_in_manifest(text: str, judge: str) -> bool:
-    """Whether a manifest can hold this text at a place that is judged so (``TEXTS``), and Ansible leaves it alone."""
+def is_valid_in_manifest(text: str, check: str) -> bool:
+    """Return whether a string passes the named check in ``CHECKS``, and Ansible would not template it."""
     if is_evaluated(text):
         return False
     try:
-        CHECKS[judge](text)
+        CHECKS[check](text)
     except InvalidValue:
         return False
     return True
 
 
 def can_be_named(name: str) -> bool:
-    """Return whether a line can name this object or schema, and means nothing else by it."""
+    """Return whether an entry with this object or schema name would refer to exactly that object or schema."""
     return not is_pattern(name) and is_valid_in_manifest(name, "name")
 
 
 def is_valid_label(label: str) -> bool:
-    """Return whether a manifest can hold the name of a role, schema or object, or the signature of a routine."""
-    return can_be_named(label) or is_valid_routine_label(label, label.partition("(")[0])
+    """Return whether a manifest can express the name of a role, schema or object, or a routine's signature."""
+    routine_name = label.partition("(")[0]
+    return can_be_named(label) or is_valid_routine_label(label, routine_name)
 
 
 def is_valid_routine_label(label: str, name: str) -> bool:
-    """Whether a rule can name this routine: its signature is read as just that name and its arguments."""
-    if is_evaluated(label) or is_pattern(label) or ")" in name or name != name.strip() or name.startswith('"'):
+    """Return whether a manifest would read the signature ``label`` as the routine ``name`` with its arguments."""
+    if is_evaluated(label) or is_pattern(label):
         return False
-    return (
-        is_valid_in_manifest(name, "name") and next((read for read, _arguments in split_signature(label)), None) == name
-    )
+    if ")" in name or name != name.strip() or name.startswith('"'):
+        return False
+    if not is_valid_in_manifest(name, "name"):
+        return False
+    signature = next(split_signature(label), None)
+    return signature is not None and signature[0] == name
 
 
 def describe_object(kind: str, schema: str | None, name: str | None, columns: Iterable[str] = ()) -> dict[str, Any]:
-    """Return an object as it is in the result."""
+    """Return the ``object`` dict that return values use."""
     return {"type": kind, "schema": schema, "name": name, "columns": list(columns)}

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Walk and parse nested values."""
+"""Walk and parse nested values, such as a task's arguments and its result."""
 
 from __future__ import annotations
 
@@ -14,14 +14,15 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-
-def iter_leaves(value: Any, keys: bool = False) -> Iterator[str]:
-    """Every value in something nested, and every key where these are asked for, as text."""
-    return map(str, iter_scalars(value, keys))
+_COLLECTION_START = re.compile(r"\s*[\[{]")
 
 
 def iter_scalars(value: Any, keys: bool = False) -> Iterator[Any]:
-    pending: list[Any] = [value]
+    """Yield every string, number, boolean and None in a value of any depth, in no particular order.
+
+    With ``keys``, the keys of mappings are included.
+    """
+    pending = [value]
     while pending:
         item = pending.pop()
         if isinstance(item, Mapping):
@@ -34,13 +35,36 @@ def iter_scalars(value: Any, keys: bool = False) -> Iterator[Any]:
             yield item
 
 
+def iter_leaves(value: Any, keys: bool = False) -> Iterator[str]:
+    """Yield the values of ``iter_scalars`` as strings."""
+    return map(str, iter_scalars(value, keys))
+
+
+def replace_leaves(value: Any, replacements: Mapping[str, str]) -> Any:
+    """Return a copy in which each key or scalar is replaced if its string form is in ``replacements``.
+
+    Tuples and sets become lists.
+    """
+    if isinstance(value, Mapping):
+        copy = {}
+        for key, item in value.items():
+            copy[replace_leaves(key, replacements)] = replace_leaves(item, replacements)
+        return copy
+    if isinstance(value, (list, tuple, set, frozenset)):
+        return [replace_leaves(item, replacements) for item in value]
+    return replacements.get(str(value), value)
+
+
 def parse_collection(value: Any) -> Any:
-    """What a text with a list or a dict in it means; AnsibleModule takes JSON and Python's notation for one."""
-    if not isinstance(value, str) or not re.match(r"\s*[\[{]", value):
+    """Parse a string that holds a list or dict in JSON or Python syntax, as AnsibleModule does.
+
+    Any other value, including a string with a syntax error, is returned unchanged.
+    """
+    if not isinstance(value, str) or not _COLLECTION_START.match(value):
         return value
-    for read in (json.loads, ast.literal_eval):
+    for parse in (json.loads, ast.literal_eval):
         try:
-            return read(value)
+            return parse(value)
         except (ValueError, SyntaxError, TypeError, MemoryError, RecursionError):
             continue
     return value

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compare names with patterns, in which ``*`` stands for any characters and nothing else is special."""
+"""Match names against patterns, in which ``*`` stands for any sequence of characters and nothing else is special."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ def is_pattern(text: object) -> bool:
 
 
 def matches(name: str, pattern: str) -> bool:
-    """Return whether a pattern matches a name. The time is linear, whatever the pattern is."""
-    first, *others = pattern.split("*")
-    if not others:
+    """Return whether a pattern matches the whole name. Unlike a regular expression, this never backtracks."""
+    if "*" not in pattern:
         return name == pattern
-    *middle, last = others
-    position, end = len(first), len(name) - len(last)
-    if position > end or not name.startswith(first) or not name.endswith(last):
+    prefix, *middle, suffix = pattern.split("*")
+    position = len(prefix)
+    end = len(name) - len(suffix)
+    if position > end or not name.startswith(prefix) or not name.endswith(suffix):
         return False
     for part in middle:
         found = name.find(part, position, end)
@@ -34,5 +34,5 @@ def matches(name: str, pattern: str) -> bool:
 
 
 def matches_any(name: str, patterns: Iterable[str]) -> bool:
-    """Return whether one of the patterns matches a name."""
+    """Return whether at least one of the patterns matches a name."""
     return any(matches(name, pattern) for pattern in patterns)

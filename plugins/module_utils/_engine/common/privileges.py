@@ -4,9 +4,9 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Define the kinds of objects with their privileges, and recognize the roles that providers create.
+"""The object kinds and their privileges, and the roles and schemas that PostgreSQL and managed services reserve.
 
-A new privilege of PostgreSQL is one word in ``_RELATION`` or ``_KINDS``, and its letter in ``LETTERS``.
+To support a new privilege, add it to ``_RELATION`` or ``_KINDS``, and add its letter to ``LETTERS``.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from functools import lru_cache
 
 from .versions import OLDEST_SERVER
 
-#: How the manifest and the policy name the pseudo-role PUBLIC. PostgreSQL refuses a role of this name.
+#: The name of the pseudo-role PUBLIC in a policy. PostgreSQL does not allow a real role with this name.
 PUBLIC = "public"
 
 #: OID of PUBLIC in an exploded ACL (PostgreSQL documentation, "aclexplode").
@@ -30,7 +30,7 @@ BOOTSTRAP_OID = 10
 ALL = "ALL"
 
 
-#: The catalogs that are not called like their kind.
+#: The system catalogs whose name is not ``pg_`` followed by the name of the kind.
 _CATALOGS = {
     "function": "pg_proc",
     "large_object": "pg_largeobject",
@@ -43,11 +43,17 @@ _CATALOGS = {
 class Kind:
     """A kind of object that has an ACL.
 
-    ``name`` is the manifest's word, ``keyword`` the one after ON in GRANT, and ``plural`` the one in ALTER DEFAULT
-    PRIVILEGES and ON ALL ... IN SCHEMA. ``privileges`` come with the first major version that has each, ``since`` and
-    ``default_since`` are such versions. ``default_acl`` is the letter in ``pg_default_acl.defaclobjtype``, None if the
-    kind has no default privileges. ``column_privileges`` can be granted on columns. PUBLIC holds ``public`` while the
-    ACL is NULL.
+    Attributes:
+        name: The name in manifests and results.
+        keyword: The keyword after ON in GRANT.
+        privileges: Its privileges, each with the first major version that has it.
+        plural: The keyword in ALTER DEFAULT PRIVILEGES and in ON ALL ... IN SCHEMA.
+        default_acl: The letter in ``pg_default_acl.defaclobjtype``, or None if it has no default privileges.
+        in_schema: Whether its objects belong to a schema.
+        column_privileges: The privileges that can also be granted on columns.
+        public: The privileges that PUBLIC has while the ACL is NULL.
+        since: The first major version that has ACLs for the kind.
+        default_since: The first major version that has default privileges for the kind.
     """
 
     name: str
@@ -63,22 +69,24 @@ class Kind:
 
     @property
     def catalog(self) -> str:
-        """The catalog of its objects, as pg_shdepend names it."""
+        """The system catalog by which pg_shdepend identifies its objects."""
         if self.all_in_schema in ("TABLES", "SEQUENCES"):
             return "pg_class"
         return _CATALOGS.get(self.name, f"pg_{self.name}")
 
     @property
     def all_in_schema(self) -> str | None:
-        """The word in ON ALL ... IN SCHEMA, None if GRANT has no such form for the kind."""
-        return self.plural if self.in_schema and self.name != "type" else None
+        """The keyword in ON ALL ... IN SCHEMA, or None if GRANT has no such form for the kind."""
+        if not self.in_schema or self.name == "type":
+            return None
+        return self.plural
 
     def privileges_on(self, version: int) -> frozenset[str]:
-        """Return what ALL means for this kind on a server of this major version."""
+        """Return the privileges that ALL stands for on a server of this major version."""
         return frozenset(name for name, since in self.privileges.items() if since <= version)
 
 
-#: Parameters that a role can have and that pg_settings hides, at least from ordinary roles: context and first version
+#: The context and first major version of role-level parameters that pg_settings hides, at least from ordinary roles
 #: (GUC_NO_SHOW_ALL and GUC_SUPERUSER_ONLY in guc_tables.c; measured on PostgreSQL 14 to 18).
 HIDDEN_SETTINGS: Mapping[str, tuple[str, int]] = {
     "role": ("user", OLDEST_SERVER),
@@ -91,14 +99,15 @@ HIDDEN_SETTINGS: Mapping[str, tuple[str, int]] = {
 }
 
 
-def _since(*names: str, **later: int) -> Mapping[str, int]:
-    return {**dict.fromkeys(names, OLDEST_SERVER), **later}
+def _since(*names: str, **newer: int) -> Mapping[str, int]:
+    """Map privileges to their first major version. Positional ones exist in every supported version."""
+    return {**dict.fromkeys(names, OLDEST_SERVER), **newer}
 
 
 _RELATION = _since("SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", MAINTAIN=17)
 
 
-def _relation(name: str, default_acl: str | None = None) -> Kind:
+def _make_relation_kind(name: str, default_acl: str | None = None) -> Kind:
     columns = frozenset({"SELECT", "INSERT", "UPDATE", "REFERENCES"})
     return Kind(name, "TABLE", _RELATION, "TABLES", default_acl, in_schema=True, column_privileges=columns)
 
@@ -107,9 +116,9 @@ def _relation(name: str, default_acl: str | None = None) -> Kind:
 _KINDS = (
     Kind("database", "DATABASE", _since("CONNECT", "CREATE", "TEMPORARY"), public={"CONNECT", "TEMPORARY"}),
     Kind("schema", "SCHEMA", _since("USAGE", "CREATE"), "SCHEMAS", "n"),
-    _relation("table", "r"),
-    _relation("view"),
-    _relation("materialized_view"),
+    _make_relation_kind("table", "r"),
+    _make_relation_kind("view"),
+    _make_relation_kind("materialized_view"),
     Kind("sequence", "SEQUENCE", _since("USAGE", "SELECT", "UPDATE"), "SEQUENCES", "S", in_schema=True),
     Kind("function", "ROUTINE", _since("EXECUTE"), "ROUTINES", "f", in_schema=True, public={"EXECUTE"}),
     Kind("type", "TYPE", _since("USAGE"), "TYPES", "T", in_schema=True, public={"USAGE"}),
@@ -123,7 +132,7 @@ _KINDS = (
 
 KINDS: Mapping[str, Kind] = {kind.name: kind for kind in _KINDS}
 
-#: The letters by which psql's ``\dp`` shows privileges.
+#: The abbreviation of each privilege in an ``aclitem``, as psql's ``\dp`` shows it.
 LETTERS: Mapping[str, str] = {
     "SELECT": "r", "INSERT": "a", "UPDATE": "w", "DELETE": "d", "TRUNCATE": "D", "REFERENCES": "x", "TRIGGER": "t",
     "MAINTAIN": "m", "EXECUTE": "X", "USAGE": "U", "CREATE": "C", "CONNECT": "c", "TEMPORARY": "T", "SET": "s",
@@ -137,16 +146,16 @@ COVERS: Mapping[str, tuple[str, ...]] = {
     **{kind.name: (kind.name,) for kind in _KINDS if kind.name != "table"},
 }
 
-#: Kinds that a run looks up by the names in rules. It reads schemas and databases anyway.
+#: The kinds outside schemas that are read only if an entry names them. Schemas and databases are always read.
 NAMED_KINDS = ("language", "foreign_data_wrapper", "foreign_server", "tablespace", "parameter", "large_object")
 
-#: Kinds whose objects all databases of a cluster share.
+#: The kinds whose objects are shared by all databases of a cluster.
 SHARED_KINDS: frozenset[str] = frozenset({"database", "tablespace", "parameter"})
 
 #: Other spellings of a privilege that SQL accepts.
 PRIVILEGE_ALIASES: Mapping[str, str] = {"TEMP": "TEMPORARY"}
 
-#: The kinds that each word of ALTER DEFAULT PRIVILEGES covers: ON TABLES includes views and materialized views.
+#: The kinds that each type in ALTER DEFAULT PRIVILEGES covers. ON TABLES includes views and materialized views.
 DEFAULT_COVERS: Mapping[str, tuple[str, ...]] = {
     **{kind.name: (kind.name,) for kind in _KINDS if kind.default_acl},
     "table": ("table", "view", "materialized_view"),
@@ -155,10 +164,10 @@ DEFAULT_COVERS: Mapping[str, tuple[str, ...]] = {
 #: The kinds by their letter in pg_default_acl.
 DEFAULT_ACL_KINDS: Mapping[str, str] = {kind.default_acl: kind.name for kind in _KINDS if kind.default_acl}
 
-#: The schema in which the collection keeps fingerprints of passwords. No manifest manages it.
+#: The schema of the state store. A manifest cannot manage it.
 STORE_SCHEMA = "role_reconcile"
 
-#: Names that other clusters use, too. They are Supabase's only if its own role ``supabase_admin`` is in the cluster.
+#: Supabase roles whose names are also common elsewhere. They count as Supabase's only if ``supabase_admin`` exists.
 _COMMON_NAMES = frozenset({"anon", "authenticated", "authenticator", "dashboard_user", "pgbouncer", "service_role"})
 
 #: The roles that managed services create and manage: Amazon RDS and Aurora, Google Cloud SQL, Google AlloyDB, Azure
@@ -183,33 +192,40 @@ _PROVIDER_ROLES = _COMMON_NAMES.union(_PROVIDER_NAMES.split())
 
 
 def is_predefined(role: str) -> bool:
-    """Return whether PostgreSQL reserves this role name. It reserves names that begin with ``pg_``."""
+    """Return whether a role name has the prefix ``pg_``, which PostgreSQL reserves for predefined roles."""
     return role.startswith("pg_")
 
 
 def is_provider(role: str) -> bool:
-    """Return whether a managed service creates a role of this name."""
+    """Return whether any managed service creates a role with this name."""
     return role in _PROVIDER_ROLES
 
 
 def is_provider_here(role: str, present: Set[str]) -> bool:
-    """Return whether a managed service created this role in a cluster that has the roles ``present``."""
-    return role in _PROVIDER_ROLES and (role not in _COMMON_NAMES or "supabase_admin" in present)
+    """Return whether a managed service created this role in a cluster whose role names are ``present``."""
+    if role in _COMMON_NAMES:
+        return "supabase_admin" in present
+    return role in _PROVIDER_ROLES
 
 
 def is_system_schema(schema: str) -> bool:
-    """Return whether the schema belongs to PostgreSQL or to this collection. Rules there only affect what they name."""
+    """Return whether a schema belongs to PostgreSQL or is the state store. Such a schema is never managed."""
     return schema in ("information_schema", STORE_SCHEMA) or schema.startswith("pg_")
 
 
 def canonical_privilege(name: str) -> str:
-    """Spell a privilege as the catalog does. It need not exist."""
-    word = " ".join(name.upper().split())
-    return ALL if word == "ALL PRIVILEGES" else PRIVILEGE_ALIASES.get(word, word)
+    """Return a privilege in the catalog's spelling, without checking that it exists."""
+    keyword = " ".join(name.upper().split())
+    if keyword == "ALL PRIVILEGES":
+        return ALL
+    return PRIVILEGE_ALIASES.get(keyword, keyword)
 
 
 @lru_cache(maxsize=1000)
 def sort_privileges(privileges: frozenset[str], kind: str) -> tuple[str, ...]:
-    """Return privileges in the order of PostgreSQL's manual. A kind that only a later server knows has no order."""
-    known = list(KINDS[kind].privileges) if kind in KINDS else []
-    return tuple(sorted(privileges, key=lambda name: (known.index(name) if name in known else len(known), name)))
+    """Return privileges in the order of PostgreSQL's manual, followed by any unknown ones in alphabetical order."""
+    known = []
+    if kind in KINDS:
+        known = [name for name in KINDS[kind].privileges if name in privileges]
+    unknown = sorted(privileges.difference(known))
+    return (*known, *unknown)

@@ -4,7 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Sum up problems in a few lines: first the statements that solve most of them, then the rest."""
+"""Summarize any number of problems in an error message that fits on a screen.
+
+The SQL statements that grant missing privileges come first. Every other problem is either listed or counted as omitted.
+"""
 
 from __future__ import annotations
 
@@ -12,111 +15,160 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
+from .grouping import group_by
 from .problems import INSUFFICIENT_PRIVILEGE, Problem, escape_invisible
 
-#: The most lines of a summary, and the most statements in it.
-_LINES = 15
-_STATEMENTS = 8
+_MAX_LINES = 15
+_MAX_STATEMENTS = 8
 
 _NAME = r'"(?:[^"]|"")+"(?:\."(?:[^"]|"")+")*'
-#: One statement at the beginning of a hint. A name may hold anything, so what is quoted counts as one word.
+
+#: One statement at the start of a hint. A quoted name counts as one word, because it can contain a semicolon.
 _STATEMENT = re.compile(r"""((?:GRANT|ALTER ROLE) (?:"(?:[^"]|"")*"|'[^']*'|[^"';])+)(?:; |$)""")
 _GRANT = re.compile(rf"(GRANT (?:[A-Z ]+ ON [A-Z ]+ )?)({_NAME})( TO {_NAME})(?: WITH ([A-Z, ]+))?")
-_ALTER = re.compile(rf"(ALTER ROLE {_NAME})((?: [A-Z]+)+)")
+_ALTER_ROLE = re.compile(rf"(ALTER ROLE {_NAME})((?: [A-Z]+)+)")
 
 
 def summarize_problems(problems: Sequence[Problem], database: str = "") -> list[str]:
-    """Return the lines of a summary: one for one problem, and about fifteen for any larger number.
+    """Return the lines of an error message: one for a single problem, and at most about fifteen otherwise.
 
-    ``database`` is the one in which the statements have to run.
+    Args:
+        problems: At least one problem.
+        database: The database in which the statements from the hints must run.
     """
     if len(problems) == 1:
         return [escape_invisible(problems[0].text)]
-    solutions = [extract_statements(problem) for problem in problems]
-    statements = merge_statements([statement for solution in solutions for statement in solution])
-    rest = [problem for problem, solution in zip(problems, solutions) if not solution]
+
+    statements = []
+    others = []
+    for problem in problems:
+        remedy = extract_statements(problem)
+        statements += remedy
+        if not remedy:
+            others.append(problem)
     if not statements:
-        return [f"{len(problems)} problems:", *_grouped(rest, _LINES - 2)]
-    solved = len(problems) - len(rest)
-    count = f"{len(statements)} statements solve" if len(statements) > 1 else "1 statement solves"
-    which = f"{solved} of {len(problems)}" if rest else f"all {solved}"
-    where = f" in database {escape_invisible(database)}" if database else ""
-    lines = [
-        f"{count} {which} problems. Run as a superuser{where}:",
-        *(f"{text};" for text in statements[:_STATEMENTS]),
-    ]
-    if len(statements) > _STATEMENTS:
-        lines.append(f"and {len(statements) - _STATEMENTS} more, which are the hints in 'problems'")
-    entries = format_declarations(problems)
-    if entries:
-        lines += ["Add to the manifest, or the next run revokes it:", entries]
-    return lines + (["Not solved by that:", *_grouped(rest, max(_LINES - len(lines) - 2, 2))] if rest else [])
+        return [f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2)]
+
+    lines = _describe_remedy(merge_statements(statements), len(problems) - len(others), database)
+    declarations = format_declarations(problems)
+    if declarations:
+        lines.append("Also add these entries to the manifest, or the next run will undo the statements:")
+        lines.append(declarations)
+    if others:
+        room = max(_MAX_LINES - len(lines) - 2, 2)
+        lines.append(f"{_count(len(others), 'other problem')}:")
+        lines += _list_problems(others, room)
+    return lines
+
+
+def _count(number: int, noun: str) -> str:
+    if number == 1:
+        return f"1 {noun}"
+    return f"{number} {noun}s"
+
+
+def _describe_remedy(statements: Sequence[str], problem_count: int, database: str) -> list[str]:
+    fact = f'missing privileges cause {_count(problem_count, "problem")} (listed in "problems")'
+    hint = "Run as a superuser"
+    if database:
+        hint += f' in database "{escape_invisible(database)}"'
+    lines = [f"{fact}. Hint: {hint}:"]
+    for statement in statements[:_MAX_STATEMENTS]:
+        lines.append(f"{statement};")
+    omitted = len(statements) - _MAX_STATEMENTS
+    if omitted > 0:
+        lines.append(f'and {_count(omitted, "more statement")} (see the hints in "problems")')
+    return lines
+
+
+def _list_problems(problems: Sequence[Problem], limit: int) -> list[str]:
+    """Return a line for each of at most ``limit`` problems, and one that counts the rest. No hint is repeated."""
+    shown = problems
+    if len(problems) > limit:
+        # One mistake in many entries must not crowd out the other mistakes.
+        groups = group_by(problems, _get_similarity_key)
+        shown = [similar[0] for similar in groups.values()][:limit]
+
+    lines = []
+    given_hints = set()
+    for problem in shown:
+        if problem.hint in given_hints:
+            problem = replace(problem, hint=None)
+        given_hints.add(problem.hint)
+        lines.append(escape_invisible(problem.text))
+    omitted = len(problems) - len(shown)
+    if omitted:
+        lines.append(f'and {omitted} more (see "problems")')
+    return lines
+
+
+def _get_similarity_key(problem: Problem) -> tuple[str, ...]:
+    if problem.code == INSUFFICIENT_PRIVILEGE and problem.hint:
+        return (problem.hint,)
+    # With a message such as "is required", only the end of the path says which key is meant.
+    key = (problem.path or "").rpartition("]")[2]
+    return (problem.message, problem.hint or "", key)
 
 
 def extract_statements(problem: Problem) -> list[str]:
-    """Return the statements at the beginning of the hint, if the problem is a missing right."""
-    statements: list[str] = []
-    match = _STATEMENT.match(problem.hint or "") if problem.code == INSUFFICIENT_PRIVILEGE else None
+    """Return the SQL statements with which the hint starts, if the problem is a missing privilege."""
+    if problem.code != INSUFFICIENT_PRIVILEGE or not problem.hint:
+        return []
+    statements = []
+    match = _STATEMENT.match(problem.hint)
     while match is not None:
         statements.append(escape_invisible(match.group(1)))
-        match = _STATEMENT.match(problem.hint or "", match.end())
+        match = _STATEMENT.match(problem.hint, match.end())
     return statements
 
 
 def format_declarations(problems: Sequence[Problem]) -> str:
-    """Return the entries that the manifest needs, as one line of YAML."""
+    """Return the manifest entries that the problems ask for, as one line of YAML without duplicates."""
     sections: dict[str, dict[str, None]] = {}
     for problem in problems:
         for section, entry in problem.declare:
-            sections.setdefault(section, {}).setdefault(entry)
+            sections.setdefault(section, {})[entry] = None
     return ", ".join(f"{section}: [{', '.join(entries)}]" for section, entries in sections.items())
 
 
 def merge_statements(statements: Sequence[str]) -> list[str]:
-    """Merge statements into as few as possible: one GRANT for all roles, schemas and options that fit together."""
-    options: dict[tuple[str, str, str], dict[str, str]] = {}
-    attributes: dict[str, dict[str, None]] = {}
-    others: dict[str, None] = {}
+    """Return as few statements as possible with the same effect: GRANT first, then ALTER ROLE, then all others."""
+    grants = []
+    attributes: dict[str, list[str]] = {}
+    others = []
     for statement in statements:
-        grant, alter = _GRANT.fullmatch(statement), _ALTER.fullmatch(statement)
+        grant = _GRANT.fullmatch(statement)
+        alter = _ALTER_ROLE.fullmatch(statement)
         if grant:
-            verb, name, member, words = grant.groups()
-            given = options.setdefault((verb, name, member), {})
-            for option, value in re.findall(r"(\w+) (\w+)", words or ""):
-                if value != "FALSE" or option not in given:
-                    given[option] = value
+            grants.append(grant)
         elif alter:
-            attributes.setdefault(alter.group(1), {}).update(dict.fromkeys(alter.group(2).split()))
+            prefix, keywords = alter.groups()
+            attributes.setdefault(prefix, []).extend(keywords.split())
         else:
-            others.setdefault(statement)
-    together: dict[tuple[str, str, str], list[str]] = {}
-    for (verb, name, member), given in options.items():
-        words = ", ".join(f"{option} {value}" for option, value in sorted(given.items()))
-        together.setdefault((verb, member, f" WITH {words}" if words else ""), []).append(name)
-    return [
-        *(f"{verb}{', '.join(names)}{member}{words}" for (verb, member, words), names in together.items()),
-        *(f"{who} {' '.join(words)}" for who, words in attributes.items()),
-        *others,
-    ]
+            others.append(statement)
+
+    merged = _merge_grants(grants)
+    for prefix, words in attributes.items():
+        merged.append(f"{prefix} {' '.join(dict.fromkeys(words))}")
+    merged += dict.fromkeys(others)
+    return merged
 
 
-def _grouped(problems: Sequence[Problem], most: int) -> list[str]:
-    """Return one line for problems with the same message, or with the same hint if rights are missing.
+def _merge_grants(grants: Sequence[re.Match[str]]) -> list[str]:
+    """Combine the options of grants on the same role or object, and then the names of otherwise equal grants."""
+    options_by_grant: dict[tuple[str, str, str], dict[str, str]] = {}
+    for grant in grants:
+        prefix, name, to_clause, option_list = grant.groups()
+        options = options_by_grant.setdefault((prefix, name, to_clause), {})
+        for option, value in re.findall(r"(\w+) (\w+)", option_list or ""):
+            # If any statement needs an option, the merged one needs it.
+            if value != "FALSE" or option not in options:
+                options[option] = value
 
-    After ``most`` lines another one counts the remaining problems.
-    """
-    groups: dict[tuple[str, str, str], list[Problem]] = {}
-    for problem in problems:
-        about = "" if problem.code == INSUFFICIENT_PRIVILEGE and problem.hint else problem.message
-        # Only the path says which key is missing.
-        key = (problem.path or "").rpartition("]")[2] if about else ""
-        groups.setdefault((about, problem.hint or "", key), []).append(problem)
-    lines = []
-    for (about, _hint, _key), same in list(groups.items())[:most]:
-        first, others = same[0], len(same) - 1
-        if others and about and first.path:
-            first = replace(first, path=f"{first.path} and {others} more place{'s' if others > 1 else ''}")
-            others = 0
-        lines.append(escape_invisible(first.text + (f" - and {others} more like it" if others else "")))
-    left = sum(len(same) for same in list(groups.values())[most:])
-    return lines + ([f"and {left} more, see 'problems'"] if left else [])
+    names_by_form: dict[tuple[str, str], list[str]] = {}
+    for (prefix, name, to_clause), options in options_by_grant.items():
+        suffix = to_clause
+        if options:
+            suffix += " WITH " + ", ".join(map(" ".join, sorted(options.items())))
+        names_by_form.setdefault((prefix, suffix), []).append(name)
+    return [prefix + ", ".join(names) + suffix for (prefix, suffix), names in names_by_form.items()]

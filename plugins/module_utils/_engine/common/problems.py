@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Describe what is wrong, as data: a run reports all problems that it finds, not only the first."""
+"""Problems as data, so that a task can report all of them at once, and helpers for the text of messages."""
 
 from __future__ import annotations
 
@@ -14,27 +14,45 @@ from dataclasses import dataclass
 from typing import Any
 
 MANIFEST_INVALID = "manifest_invalid"
-MISSING_LIBRARY = "missing_library"
 INSUFFICIENT_PRIVILEGE = "insufficient_privilege"
 
-#: The most characters of a path, or of a role's or an object's name, in a result.
+#: The maximum length of a path, role name or object name in a result, in characters.
 MAX_NAME_LENGTH = 500
 
-#: The most characters of another text in a result.
+#: The maximum length of any other string in a result, in characters.
 MAX_TEXT_LENGTH = 10_000
 
-#: Lists in messages name this many objects and count the rest.
+#: A list in a message shows this many names and counts the rest.
 MAX_LISTED_NAMES = 20
+
+#: A manifest path within a message, such as ``access.yml: grants[3].object``.
+_ENTRY_PATH = re.compile(r"(?:[^\s:(]+: )?[a-z_]+\[\d+\][\w\[\].]*")
+
+#: Characters that Python considers printable, but that most fonts draw as nothing.
+_BLANK = re.compile("[\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u2800\u3164\ufe00-\ufe0f\uffa0\U000e0100-\U000e01ef]")
+
+_JOINERS = "\u200c\u200d"
+_SHORT_ESCAPES = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}
 
 
 @dataclass(frozen=True)
 class Problem:
-    """One problem. ``message`` can be understood without ``hint``.
+    """One reason why a task cannot proceed.
 
-    ``path`` leads to the entry in the manifest, as in ``grants[3].object.type``. In a file it begins with the file's
-    name (``access.yml: grants[3].object.type``), ``file`` is the full path of that file, and ``line`` a line in it.
-    ``declare`` has sections of the manifest, each with an entry that keeps what the hint grants. ``brief`` replaces
-    the message in a plan summary, which already lists the details. Problems with the same ``brief`` share a line.
+    Attributes:
+        path: The manifest entry or option, such as ``grants[3].object.type``. For an entry in a file, the path starts
+            with the file's name: ``access.yml: grants[3].object.type``.
+        file: The full path of that file.
+        role: The role concerned.
+        object: The object concerned.
+        message: A statement of fact that is understandable without the hint.
+        hint: How to fix the problem.
+        code: The documented error code.
+        declare: Pairs of a section name and an entry that the manifest needs in order to keep what the hint grants.
+        line: The line number in ``file``.
+        brief: Replaces the message in a plan summary, which already lists the details. Problems with the same
+            ``brief`` share a line.
+        roles: The roles concerned, if there can be several.
     """
 
     path: str | None = None
@@ -47,18 +65,28 @@ class Problem:
     declare: tuple[tuple[str, str], ...] = ()
     line: int | None = None
     brief: str | None = None
-    #: The roles concerned, if there can be several.
     roles: tuple[str, ...] = ()
 
     @property
     def text(self) -> str:
-        """Path, message and hint as one line."""
-        place = f"{self.path} (line {self.line})" if self.line else self.path
-        text = f"{place}: {self.message}" if place else self.message
-        return f"{text} ({self.hint})" if self.hint else text
+        """The location, the message and the hint, on one line."""
+        location = self.path
+        if self.line:
+            location = f"{self.path} (line {self.line})"
+        text = self.message
+        if location:
+            text = f"{location}: {text}"
+        if not self.hint:
+            return text
+        if not text.endswith((".", "?")):
+            text += "."
+        return f"{text} Hint: {self.hint}"
 
     def as_dict(self) -> dict[str, Any]:
-        """Return the problem as the module's result has it in ``problems``."""
+        """Return the problem as an item of the ``problems`` return value."""
+        hint = self.hint
+        if hint is not None:
+            hint = escape_invisible(hint)
         return {
             "path": truncate_text(self.path, MAX_NAME_LENGTH),
             "file": self.file,
@@ -66,83 +94,114 @@ class Problem:
             "role": truncate_text(self.role, MAX_NAME_LENGTH),
             "object": truncate_text(self.object, MAX_NAME_LENGTH),
             "message": truncate_text(escape_invisible(self.message), MAX_TEXT_LENGTH),
-            "hint": None if self.hint is None else truncate_text(escape_invisible(self.hint), MAX_TEXT_LENGTH),
+            "hint": truncate_text(hint, MAX_TEXT_LENGTH),
         }
 
 
-def find_line(path: str | None, lines: Mapping[str, int]) -> int | None:
-    """Return the line of a path in a manifest, or of the nearest entry around it."""
-    while path:
-        if path in lines:
-            return lines[path]
-        path = path[: max(path.rfind("."), path.rfind("["))] if "." in path or "[" in path else ""
-    return None
-
-
-def add_line_numbers(text: str, lines: Mapping[str, int]) -> str:
-    """Return a text with the line of each entry of a manifest that it names."""
-
-    def write(match: re.Match[str]) -> str:
-        line = find_line(match[0], lines)
-        return match[0] if line is None else f"{match[0]} (line {line})"
-
-    return re.sub(r"(?:[^\s:(]+: )?[a-z_]+\[\d+\][\w\[\].]*", write, text) if lines else text
-
-
 class ManifestInvalid(Exception):
-    """The manifest cannot be used. ``problems`` has everything that is wrong with it."""
+    """The manifest or an option is invalid.
+
+    Attributes:
+        problems: Every problem that was found, without duplicates.
+        code: The error code of the task's failure.
+    """
+
+    code = MANIFEST_INVALID
 
     def __init__(self, problems: Sequence[Problem]) -> None:
         self.problems: tuple[Problem, ...] = tuple(dict.fromkeys(problems))
         super().__init__(self.problems[0].text)
 
-    @property
-    def code(self) -> str:
-        """The ``error_code`` of the whole failure."""
-        codes = {problem.code for problem in self.problems}
-        return MISSING_LIBRARY if MISSING_LIBRARY in codes else MANIFEST_INVALID
+
+def find_line(path: str | None, lines: Mapping[str, int]) -> int | None:
+    """Return the line number of a manifest path, or of the nearest enclosing entry that has one."""
+    while path:
+        if path in lines:
+            return lines[path]
+        parent_length = max(path.rfind("."), path.rfind("["), 0)
+        path = path[:parent_length]
+    return None
 
 
-#: Characters that Python calls printable and that most fonts leave out or draw as nothing.
-_BLANK = re.compile("[\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u2800\u3164\ufe00-\ufe0f\uffa0\U000e0100-\U000e01ef]")
+def add_line_numbers(text: str, lines: Mapping[str, int]) -> str:
+    """Return a message with ``(line N)`` after each manifest path in it. ``lines`` maps paths to line numbers."""
+    if not lines:
+        return text
+
+    def annotate(match: re.Match[str]) -> str:
+        path = match.group()
+        line = find_line(path, lines)
+        if line is None:
+            return path
+        return f"{path} (line {line})"
+
+    return _ENTRY_PATH.sub(annotate, text)
 
 
 def is_visible(text: str) -> bool:
-    """Return whether a reader sees each character of a text."""
-    return text.isprintable() and (text.isascii() or not _BLANK.search(text))
+    """Return whether a reader can see every character of a string."""
+    if not text.isprintable():
+        return False
+    return text.isascii() or not _BLANK.search(text)
 
 
 def escape_invisible(text: str) -> str:
-    """Return a text on one line with all invisible characters escaped.
+    """Return a string on one line, with every invisible character escaped.
 
-    A name can hold characters that control a terminal, end a line or reverse the direction of the text around it. It
-    can also hold bytes that are not UTF-8.
+    A name can contain characters that control a terminal, end a line or reverse the direction of the surrounding text,
+    as well as bytes that are not valid UTF-8.
     """
     if is_visible(text):
         return text
-    return "".join(char if _shows(char, before) else _escaped(char) for before, char in zip(f" {text}", text))
+    pieces = []
+    previous = " "
+    for char in text:
+        if _is_harmless(char, previous):
+            pieces.append(char)
+        else:
+            pieces.append(_escape(char))
+        previous = char
+    return "".join(pieces)
 
 
-def _shows(char: str, before: str) -> bool:
-    # Joiners shape emoji and the letters of some scripts.
-    return is_visible(char) or (char in "\u200c\u200d" and before > "\u0590")
+def _is_harmless(char: str, previous: str) -> bool:
+    # Joiners shape emoji and the letters of scripts from Hebrew upward.
+    is_needed_joiner = char in _JOINERS and previous > "\u0590"
+    return is_visible(char) or is_needed_joiner
 
 
-def _escaped(char: str) -> str:
-    number = ord(char)
-    known = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}.get(char)
-    return known or (f"\\u{number:04x}" if number < 0x10000 else f"\\U{number:08x}")
+def _escape(char: str) -> str:
+    if char in _SHORT_ESCAPES:
+        return _SHORT_ESCAPES[char]
+    code_point = ord(char)
+    if code_point < 0x10000:
+        return f"\\u{code_point:04x}"
+    return f"\\U{code_point:08x}"
 
 
 def join_names(
     names: Sequence[str], count: int | None = None, *, most: int = MAX_LISTED_NAMES, comma: str = ", "
 ) -> str:
-    """Join the first names, and say how many are left out. ``count``: of how many, if ``names`` does not have all."""
+    """Join the first names of a list, and count the rest: ``a, b and 3 more``.
+
+    Args:
+        names: The names, or at least the first of them.
+        count: The total number of names, if ``names`` is incomplete.
+        most: The number of names to show.
+        comma: The separator.
+    """
+    if count is None:
+        count = len(names)
     shown = names[:most]
-    rest = (len(names) if count is None else count) - len(shown)
-    return comma.join(shown) + (f" and {rest} more" if rest > 0 else "")
+    text = comma.join(shown)
+    omitted = count - len(shown)
+    if omitted > 0:
+        return f"{text} and {omitted} more"
+    return text
 
 
 def truncate_text(text: str | None, longest: int) -> str | None:
-    """Return a text that fits into a result. Only unusual input makes one so long."""
-    return text if text is None or len(text) <= longest else f"{text[:longest]}..."
+    """Return a string cut to ``longest`` characters plus an ellipsis, or unchanged if it is short enough or None."""
+    if text is None or len(text) <= longest:
+        return text
+    return f"{text[:longest]}..."

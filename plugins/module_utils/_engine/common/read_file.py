@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read whole files: only ordinary ones up to a limit. A pipe could block the run forever."""
+"""Read files safely: only regular files, and only up to a size limit."""
 
 from __future__ import annotations
 
@@ -12,32 +12,38 @@ import errno
 import os
 import stat
 
-#: The most bytes of a file. A manifest with 100,000 rules has about half as many.
+#: The default size limit, in bytes. A manifest with 100,000 entries is about half as large.
 MAX_FILE_SIZE = 32 * 1024 * 1024
 
 
-def is_inside(path: str, folder: str) -> bool:
-    """Return whether a path stays in a folder after links are resolved. A path that no file can have does."""
+def is_inside(path: str, directory: str) -> bool:
+    """Return whether a path stays within a directory once symbolic links are resolved.
+
+    A path that no file can have, such as one with a NUL character, counts as inside. Opening it fails anyway.
+    """
     try:
-        return os.path.relpath(os.path.realpath(path), os.path.realpath(folder)).split(os.sep)[0] != os.pardir
+        relative_path = os.path.relpath(os.path.realpath(path), os.path.realpath(directory))
     except ValueError:
         return True
+    return relative_path.split(os.sep)[0] != os.pardir
 
 
 def read_whole(path: str, largest: int = MAX_FILE_SIZE) -> tuple[bytes, os.stat_result]:
-    """Return the content and the attributes of an ordinary file of at most ``largest`` bytes.
+    """Return the content and the status of a regular file.
 
-    Raises OSError for anything else, and ValueError for a path that no file can have.
+    Raises:
+        OSError: The file is unreadable, is not a regular file, or is larger than ``largest`` bytes.
+        ValueError: The path contains a NUL character.
     """
-    # Without O_NONBLOCK, opening a named pipe waits for a writer.
-    handle = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
-    with os.fdopen(handle, "rb") as stream:
-        attributes = os.fstat(stream.fileno())
-        if stat.S_ISDIR(attributes.st_mode):
+    # Without O_NONBLOCK, opening a named pipe would wait for a writer, possibly forever.
+    descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
+    with os.fdopen(descriptor, "rb") as stream:
+        status = os.fstat(stream.fileno())
+        if stat.S_ISDIR(status.st_mode):
             raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR))
-        if not stat.S_ISREG(attributes.st_mode):
-            raise OSError(errno.EINVAL, "it is not an ordinary file")
+        if not stat.S_ISREG(status.st_mode):
+            raise OSError(errno.EINVAL, "not a regular file")
         content = stream.read(largest + 1)
     if len(content) > largest:
-        raise OSError(errno.EFBIG, f"it is larger than {largest} bytes")
-    return content, attributes
+        raise OSError(errno.EFBIG, f"file is larger than {largest} bytes")
+    return content, status

@@ -4,123 +4,140 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Constants for keeping secrets out of the output."""
+"""Keep track of secrets, and mask them in output.
+
+Ansible's own masking is not enough. It does not know about a password under a misspelled key, inside a JSON string, in
+a file or in the environment, and ansible-core 2.22 and later no longer search a module's result.
+"""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping, Set
+from collections.abc import Collection, Iterable, Iterator, Set
 from typing import Any
 
-from .nested import iter_leaves
+from .nested import iter_leaves, replace_leaves
 
 #: Replaces a secret in any output.
 MASK = "********"
 
-#: Keys of ``connect_params`` with secrets. They are refused there, and the message must not show them.
+#: The keys of ``connect_params`` that hold secrets. They are rejected there, and the message must not show the values.
 SECRET_PARAMETERS = ("password", "passfile", "sslpassword")
 
-#: The environment variables with secrets of the module itself.
+#: The environment variable with the key for password fingerprints.
 KEY_VARIABLE = "PG_ROLE_RECONCILE_FINGERPRINT_KEY"
 
-#: A shorter text, and a single word of this length at most, may well be somewhere by chance.
-BY_CHANCE = 8
+_MIN_DISTINCTIVE_LENGTH = 8
+_MAX_WORD_LENGTH = 20
 
-WORD_BY_CHANCE = 20
+#: A word as results contain them: ``(changed)``, ``on_change``, ``undeclared_grantee``.
+_WORD = re.compile(r"\(?[^\W\d]+\)?")
+
+#: Printable ASCII without quotes and backslashes, which no kind of quoting changes.
+_NEEDS_NO_ESCAPES = re.compile(r"[ !#-&(-\[\]-~]+")
+
+_CONNINFO_PASSWORD = re.compile(r"://[^:/@]*:([^@]+)@|password\s*=\s*('[^']*'|[^\s&]+)")
 
 
 class Secrets:
-    """Every secret that the run knows."""
+    """The secrets that a task knows.
+
+    Attributes:
+        own: The secrets of the task's own login, except those that the manifest also contains as secrets.
+        written: The parsed contents of the manifest files.
+    """
 
     def __init__(self) -> None:
-        self._texts: set[str] = set()
-        #: Each way in which a secret may be written, and the secret.
-        self._spelt: list[tuple[str, str]] = []
-        #: Those of the run's own login, as far as the manifest does not declare them too.
         self.own: set[str] = set()
-        #: What the manifest's files hold.
         self.written: list[Any] = []
+        self._secrets: set[str] = set()
+        #: Pairs of a possible spelling and its secret.
+        self._spellings: list[tuple[str, str]] = []
 
     def add(self, text: Any) -> None:
-        """One more secret, from the manifest; what is empty or no text is none."""
-        self.own.discard(text if isinstance(text, str) else "")
-        if isinstance(text, str) and text and text not in self._texts:
-            self._texts.add(text)
-            self._spelt.extend((form, text) for form in _spellings(text))
+        """Add a secret, and remove it from ``own``. Anything other than a nonempty string is ignored."""
+        if not isinstance(text, str):
+            return
+        self.own.discard(text)
+        if not text or text in self._secrets:
+            return
+        self._secrets.add(text)
+        for spelling in _list_spellings(text):
+            self._spellings.append((spelling, text))
 
     def add_all(self, found: Iterable[str]) -> None:
-        """More secrets."""
+        """Add several secrets."""
         for text in found:
             self.add(text)
 
     def texts(self) -> Set[str]:
-        """The secrets themselves."""
-        return self._texts
+        """Return the secrets themselves."""
+        return self._secrets
 
     def within(self, text: str) -> set[str]:
-        """The secrets that a text holds, also where it has them quoted for SQL or JSON."""
-        return {secret for form, secret in self._spelt if form in text}
+        """Return the secrets that a string contains, either literally or quoted for SQL or JSON."""
+        return {secret for spelling, secret in self._spellings if spelling in text}
 
     def mask(self, text: str, secrets: Collection[str] | None = None) -> str:
-        """A text without the secrets, or without some of them."""
-        found = [form for form, secret in self._spelt if (secrets is None or secret in secrets) and form in text]
-        for form in sorted(found, key=len, reverse=True):
-            text = text.replace(form, MASK)
+        """Return a string with ``MASK`` in place of every spelling of ``secrets``, by default of all secrets."""
+        if secrets is None:
+            secrets = self._secrets
+        found = []
+        for spelling, secret in self._spellings:
+            if secret in secrets and spelling in text:
+                found.append(spelling)
+        # Longest first, because one secret can contain another.
+        for spelling in sorted(found, key=len, reverse=True):
+            text = text.replace(spelling, MASK)
         return text
 
     def mask_all(self, value: Any, secrets: Collection[str]) -> Any:
-        """Something nested without some of the secrets."""
-        texts = list(set(iter_leaves(value, keys=True)))
-        # As one text, because a thousand secrets in a hundred thousand texts would take minutes one by one.
-        masked = self.mask("\0".join(texts), secrets).split("\0")
-        if len(masked) != len(texts):  # a secret has a NUL itself
-            masked = [self.mask(text, secrets) for text in texts]
-        return _replaced(value, {old: new for old, new in zip(texts, masked) if old != new})
+        """Return a nested value with ``secrets`` masked in all of its keys, strings and numbers."""
+        originals = list(set(iter_leaves(value, keys=True)))
+        # Searching 100,000 strings for 1,000 secrets one by one would take minutes, so they are joined.
+        masked = self.mask("\0".join(originals), secrets).split("\0")
+        if len(masked) != len(originals):
+            # A string or a secret contains the separator.
+            masked = [self.mask(text, secrets) for text in originals]
+        replacements = {}
+        for old, new in zip(originals, masked):
+            if old != new:
+                replacements[old] = new
+        if not replacements:
+            return value
+        return replace_leaves(value, replacements)
 
 
-#: A text that is spelt the same everywhere.
-_PLAIN = re.compile(r"[ !#-&(-\[\]-~]+")
-
-
-def _spellings(secret: str) -> Collection[str]:
-    if _PLAIN.fullmatch(secret):
-        return (secret,)
+def _list_spellings(secret: str) -> set[str]:
+    """Return the forms in which a secret can appear in SQL, JSON and the server's messages."""
+    if _NEEDS_NO_ESCAPES.fullmatch(secret):
+        return {secret}
     doubled = secret.replace("'", "''")
-    escaped = json.dumps(secret)[1:-1]
     return {
         secret,
         doubled,
         secret.replace('"', '""'),
         secret.replace("\\", "\\\\"),
         doubled.replace("\\", "\\\\"),
-        escaped,
+        json.dumps(secret)[1:-1],
         json.dumps(secret, ensure_ascii=False)[1:-1],
-        # psql, the server's log and pg_stat_activity keep lines apart with a tab.
+        # psql, the server log and pg_stat_activity indent continuation lines with a tab.
         secret.replace("\n", "\n\t"),
     }
 
 
-def _replaced(value: Any, texts: Mapping[str, str]) -> Any:
-    """Something nested with other texts in it."""
-    if not texts:
-        return value
-    if isinstance(value, Mapping):
-        return {_replaced(key, texts): _replaced(item, texts) for key, item in value.items()}
-    if isinstance(value, (list, tuple, set, frozenset)):
-        return [_replaced(item, texts) for item in value]
-    return texts.get(str(value), value)
+def could_be_coincidence(secret: str) -> bool:
+    """Return whether a string could appear in a result without having leaked, like a count or an SQL keyword."""
+    if len(secret) < _MIN_DISTINCTIVE_LENGTH:
+        return True
+    if not secret.strip("*"):
+        return True
+    return len(secret) <= _MAX_WORD_LENGTH and _WORD.fullmatch(secret) is not None
 
 
 def find_conninfo_passwords(text: str) -> Iterator[str]:
-    """The passwords in a connection string, which some take for a database's name."""
-    for match in re.finditer(r"://[^:/@]*:([^@]+)@|password\s*=\s*('[^']*'|[^\s&]+)", text):
-        yield (match.group(1) or match.group(2)).strip("'")
-
-
-def could_be_coincidence(secret: str) -> bool:
-    """Whether a text may be found in a result without having leaked: a number, a word of SQL or of the manifest."""
-    if len(secret) < BY_CHANCE or not secret.strip("*"):
-        return True
-    # Words as the module itself writes them: (changed), on_change, undeclared_grantee.
-    return len(secret) <= WORD_BY_CHANCE and re.fullmatch(r"\(?[^\W\d]+\)?", secret) is not None
+    """Yield the passwords in a libpq connection string or URI, which some users pass as a database name."""
+    for match in _CONNINFO_PASSWORD.finditer(text):
+        password = match.group(1) or match.group(2)
+        yield password.strip("'")

@@ -4,10 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Split a routine's signature into its name and the text of each input type.
+"""Split a routine's signature into its name and its input types.
 
-Only the server knows which type a text means. Argument names, modes and defaults, which ``to_regtype`` would not
-understand, are dropped here.
+Only the server can resolve a type name. Argument names, modes and defaults are removed here, because ``to_regtype``
+does not accept them.
 """
 
 from __future__ import annotations
@@ -17,17 +17,20 @@ from collections.abc import Iterable, Iterator
 
 _TOKEN = re.compile(r'"(?:[^"]|"")*"|\'(?:[^\']|\'\')*\'|[^\W\d][\w$]*|\d+|::|[^\s\w]', re.UNICODE)
 
-#: The first two words of type names that have several (PostgreSQL's grammar, "Typename"). The first one is never an
-#: argument's name.
+#: The first two words of multiword type names ("Typename" in gram.y). The first word is never an argument name.
 _TWO_WORDS = re.compile(
     r"double precision|(bit|char|character) varying|national (char|character)|time(stamp)? with(out)?"
     r"|interval (year|month|day|hour|minute|second)"
 )
 _MODES = {"in", "out", "inout", "variadic"}
+_DEPTH_CHANGES = {"(": 1, ")": -1}
 
 
 def split_signature(text: str) -> Iterator[tuple[str, tuple[str, ...]]]:
-    """Yield each way to read ``name(type, ...)``, the likeliest first. The name can contain parentheses itself."""
+    """Yield each reading of ``name(type, ...)`` as a name and its input types, the most likely one first.
+
+    There can be several readings, because the name itself can contain parentheses.
+    """
     if not text.endswith(")"):
         return
     for match in re.finditer(r"\(", text):
@@ -36,44 +39,50 @@ def split_signature(text: str) -> Iterator[tuple[str, tuple[str, ...]]]:
             yield text[: match.start()], arguments
 
 
+def list_argument_types(names: Iterable[str]) -> list[str]:
+    """Return the distinct type names in all readings of these signatures, sorted."""
+    types: set[str] = set()
+    for name in names:
+        for _routine, arguments in split_signature(name):
+            types.update(arguments)
+    return sorted(types)
+
+
 def parse_arguments(text: str) -> tuple[str, ...] | None:
-    """Return the input types of an argument list, None if it is none. ``*``, as in ``count(*)``, is no argument."""
+    """Return the input types of an argument list, or None if it is malformed. The ``*`` of ``count(*)`` is no type."""
     if text.strip() in ("", "*"):
         return ()
-    every = _TOKEN.findall(text)
-    if '"' in every or not _is_balanced(every):
-        return None  # the text begins inside a name with a quote or a parenthesis
-    types: list[str] = []
-    for tokens in _split_at_commas(every):
-        mode = tokens[0].lower() if len(tokens) > 1 else ""
-        if mode in _MODES:
-            tokens = tokens[1:]
-            if mode == "in" and len(tokens) > 1 and tokens[0].lower() == "out":
-                tokens = tokens[1:]
+    all_tokens = _TOKEN.findall(text)
+    if '"' in all_tokens or not _is_balanced(all_tokens):
+        # The list starts inside a routine name that contains a quote or a parenthesis.
+        return None
+    types = []
+    for argument in _split_at_commas(all_tokens):
+        mode, tokens = _split_mode(argument)
         if mode == "out":
             continue
-        tokens = _without_name(_without_default(tokens))
+        tokens = _strip_name(_strip_default(tokens))
         if not tokens or not _is_word(tokens[0]):
             return None
-        types.append(_join(tokens))
+        types.append(_join_tokens(tokens))
     return tuple(types)
 
 
 def _is_balanced(tokens: Iterable[str]) -> bool:
     depth = 0
     for token in tokens:
-        depth += {"(": 1, ")": -1}.get(token, 0)
+        depth += _DEPTH_CHANGES.get(token, 0)
         if depth < 0:
             return False
     return depth == 0
 
 
 def _split_at_commas(tokens: Iterable[str]) -> list[list[str]]:
-    """Return the tokens between the commas that are outside of parentheses."""
+    """Split tokens at the commas that are outside parentheses."""
     parts: list[list[str]] = [[]]
     depth = 0
     for token in tokens:
-        depth += {"(": 1, ")": -1}.get(token, 0)
+        depth += _DEPTH_CHANGES.get(token, 0)
         if token == "," and depth == 0:
             parts.append([])
         else:
@@ -81,34 +90,43 @@ def _split_at_commas(tokens: Iterable[str]) -> list[list[str]]:
     return parts
 
 
-def _without_default(tokens: list[str]) -> list[str]:
+def _split_mode(tokens: list[str]) -> tuple[str, list[str]]:
+    """Return an argument's mode in lowercase, and its remaining tokens."""
+    if len(tokens) < 2 or tokens[0].lower() not in _MODES:
+        return "in", tokens
+    mode = tokens[0].lower()
+    if mode == "in" and len(tokens) > 2 and tokens[1].lower() == "out":
+        return "inout", tokens[2:]
+    return mode, tokens[1:]
+
+
+def _strip_default(tokens: list[str]) -> list[str]:
     for position, token in enumerate(tokens):
         if token == "=" or token.lower() == "default":
             return tokens[:position]
     return tokens
 
 
-def _is_word(token: str) -> bool:
-    return token[0] == '"' or token[0].isalpha() or token[0] == "_"
-
-
-def _without_name(tokens: list[str]) -> list[str]:
-    """Drop an argument's name: a word before another word, unless both belong to the type's name."""
-    if len(tokens) < 2 or not (_is_word(tokens[0]) and _is_word(tokens[1])):
+def _strip_name(tokens: list[str]) -> list[str]:
+    """Remove the argument name: the first of two leading words, unless both belong to the type name."""
+    if len(tokens) < 2 or not _is_word(tokens[0]) or not _is_word(tokens[1]):
         return tokens
-    is_type = tokens[1].lower() == "array" or _TWO_WORDS.fullmatch(" ".join(tokens[:2]).lower())
-    return tokens if is_type else tokens[1:]
+    first_two = " ".join(tokens[:2]).lower()
+    if tokens[1].lower() == "array" or _TWO_WORDS.fullmatch(first_two):
+        return tokens
+    return tokens[1:]
 
 
-def _join(tokens: list[str]) -> str:
-    """Put the type's text together again, with spaces only between words."""
-    text = ""
-    for before, token in zip(["", *tokens], tokens):
-        text += f" {token}" if before and (_is_word(before) or before == ")") and _is_word(token) else token
+def _is_word(token: str) -> bool:
+    return token[0].isalpha() or token[0] in '"_'
+
+
+def _join_tokens(tokens: list[str]) -> str:
+    """Join the tokens of a type name, with a space only before a word that follows a word or ``)``."""
+    text = tokens[0]
+    for previous, token in zip(tokens, tokens[1:]):
+        ends_word = _is_word(previous) or previous == ")"
+        if ends_word and _is_word(token):
+            text += " "
+        text += token
     return text
-
-
-def list_argument_types(names: Iterable[str]) -> list[str]:
-    """Return the text of every type in these signatures, each once."""
-    texts = {argument for name in names for _routine, arguments in split_signature(name) for argument in arguments}
-    return sorted(texts)

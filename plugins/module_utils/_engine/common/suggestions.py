@@ -13,36 +13,50 @@ from collections.abc import Iterable
 
 from .formatting import show_value
 
-#: How many comparisons the search for nearest names may cost for one set of names: a second or two.
-_SUGGESTIONS = 50000
+#: The number of string comparisons that one suggester may spend, which takes a second or two.
+_MAX_COMPARISONS = 50_000
 
 
 class Suggester:
-    """Finds the name that was probably meant. Bounded: a manifest with thousands of unknown names stays fast."""
+    """Finds the known name that is closest to a misspelled one.
 
-    def __init__(self, names: Iterable[str], budget: int = _SUGGESTIONS) -> None:
+    The total work is limited, so that a manifest with thousands of unknown names still fails quickly. Once the budget
+    is spent, only differences in case are recognized.
+    """
+
+    def __init__(self, names: Iterable[str], budget: int = _MAX_COMPARISONS) -> None:
         self._names = sorted(set(names))
-        self._lower = {name.lower(): name for name in self._names}
+        self._names_by_lowercase = {name.lower(): name for name in self._names}
         self._budget = budget
-        self._nearest: dict[str, str | None] = {}
+        self._cache: dict[str, str | None] = {}
 
     def nearest(self, name: str) -> str | None:
-        """Return the nearest known name, or None."""
-        if name not in self._nearest:
-            self._nearest[name] = self._search(name)
-        return self._nearest[name]
+        """Return the closest known name, or None if none is close."""
+        if name not in self._cache:
+            self._cache[name] = self._search(name)
+        return self._cache[name]
 
     def _search(self, name: str) -> str | None:
-        same = self._lower.get(name.lower())
-        if same is not None:
-            return same
+        if name.lower() in self._names_by_lowercase:
+            return self._names_by_lowercase[name.lower()]
         if self._budget < len(self._names):
             return None
         self._budget -= len(self._names)
-        near = difflib.get_close_matches(name, self._names, n=1, cutoff=0.7)
-        return near[0] if near else None
+        matches = difflib.get_close_matches(name, self._names, n=1, cutoff=0.7)
+        if not matches:
+            return None
+        return matches[0]
+
+    def suggest(self, name: str) -> str | None:
+        """Return the hint ``Did you mean "x"?``, or None if no known name is close."""
+        nearest = self.nearest(name)
+        if nearest is None:
+            return None
+        return f"Did you mean {show_value(nearest)}?"
 
     def hint(self, name: str) -> str:
-        """Return ``; did you mean 'x'?`` or nothing."""
-        near = self.nearest(name)
-        return f"; did you mean {show_value(near)}?" if near is not None else ""
+        """Return the suffix ``; did you mean "x"?`` for a message that has no separate hint, or an empty string."""
+        nearest = self.nearest(name)
+        if nearest is None:
+            return ""
+        return f"; did you mean {show_value(nearest)}?"

@@ -4,7 +4,11 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What a text in a manifest may be, and how messages print values."""
+"""Checks for the strings in a manifest: names, patterns, timestamps and durations.
+
+Each check returns the value to use, or raises ``InvalidValue``. Option specs refer to checks by their keys in
+``CHECKS``.
+"""
 
 from __future__ import annotations
 
@@ -15,182 +19,227 @@ from typing import Any, Callable
 
 from . import privileges
 from .durations import parse_duration
-from .formatting import show_value
+from .formatting import describe_non_string, show_value
 from .patterns import is_pattern
 from .timestamps import INFINITY, LATEST_EXPIRY, Timestamp
 
 #: PostgreSQL truncates longer names (NAMEDATALEN - 1).
 NAME_BYTES = 63
 
-#: A pattern has to match names, so a longer one is something else.
-PATTERN_CHARACTERS = 1000
+#: A pattern matches names, so a much longer string must be a mistake.
+MAX_PATTERN_LENGTH = 1000
 
-#: What begins a template. Files are not templated, so one in them was never filled in.
+#: The start of a Jinja2 expression or statement. Manifest files are not templated, so it would be taken literally.
 TEMPLATE = re.compile(r"\{\{|\{%")
 
-#: What makes Ansible evaluate a text. After a first line with ``#jinja2:`` any character can begin a template.
+#: What makes Ansible template a string. After a ``#jinja2:`` header, any character can start a template.
 _EVALUATED = re.compile(r"\{[{%#]|\A#jinja2:")
+
+_TIMESTAMP = re.compile(
+    r"(?P<year>\d{4})-(?P<month>\d{2})-(?P<day>\d{2})[Tt ]"
+    r"(?P<hour>\d{2}):(?P<minute>\d{2})(?::(?P<second>\d{2})(?:[.,](?P<fraction>\d{1,6}))?)?\s?"
+    r"(?P<zone>[Zz]|(?P<sign>[+-])(?P<zone_hours>\d{2})(?::?(?P<zone_minutes>\d{2}))?)?",
+    re.ASCII,
+)
+_DATE = re.compile(r"\d{4}-\d{2}-\d{2}", re.ASCII)
+
+_TIMESTAMP_HINT = 'Use ISO 8601 with a time zone, such as "2027-01-31T23:59:59+01:00", or "infinity".'
 
 
 class InvalidValue(Exception):
-    """A text that is not what it should be."""
+    """A value failed a check.
+
+    Attributes:
+        message: The fact, worded to follow the value's path.
+        hint: How to fix the value.
+    """
+
+    def __init__(self, message: str, hint: str | None = None) -> None:
+        super().__init__(message)
+        self.message = message
+        self.hint = hint
 
 
 def is_evaluated(text: str) -> bool:
-    """Whether Ansible evaluates this text where it reads a manifest, in any supported release."""
+    """Return whether any supported release of Ansible would treat a string in an inline manifest as a template."""
     return _EVALUATED.search(text) is not None
 
 
+def check_string(value: Any, *, secret: bool = False) -> str:
+    """Accept any string. With ``secret``, the message does not show the value."""
+    if isinstance(value, str):
+        return value
+    message = describe_non_string(value, secret=secret)
+    if value is None or isinstance(value, (Mapping, list, tuple)):
+        raise InvalidValue(message)
+    raise InvalidValue(message, "Quote it, or use | string in a template.")
+
+
 def check_text(text: str) -> str:
-    """Return a text that PostgreSQL can hold."""
+    """Accept a string that PostgreSQL can store."""
     if "\0" in text:
         raise InvalidValue("must not contain a NUL character")
     try:
         text.encode("utf-8")
     except UnicodeEncodeError:
-        raise InvalidValue("is not valid Unicode text") from None
+        raise InvalidValue("is not valid Unicode") from None
     return text
 
 
-def check_name(text: str) -> str:
-    """Return a name that PostgreSQL can hold."""
-    size = len(_not_empty(text).encode("utf-8"))
-    if size > NAME_BYTES:
-        raise InvalidValue(f"{show_value(text)} is {size} bytes long, and PostgreSQL's names have at most {NAME_BYTES}")
-    return text
-
-
-def _not_empty(text: str) -> str:
+def _check_not_empty(text: str) -> str:
     if not text:
         raise InvalidValue("must not be empty")
     return check_text(text)
 
 
+def check_name(text: str) -> str:
+    """Accept an identifier that PostgreSQL does not truncate."""
+    _check_not_empty(text)
+    size = len(text.encode("utf-8"))
+    if size > NAME_BYTES:
+        raise InvalidValue(f"{show_value(text)} is {size} bytes long, but PostgreSQL allows at most {NAME_BYTES}")
+    return text
+
+
 def check_declared_role(text: str) -> str:
-    """Return a name that a role can have."""
+    """Accept a name that CREATE ROLE allows, or that a predefined role can have."""
     if text.lower() in ("public", "none"):
-        raise InvalidValue(f"{show_value(text)} is a reserved word, no role can have this name")
+        raise InvalidValue(f"role name {show_value(text)} is reserved")
     return check_name(text)
 
 
-def _role(text: str) -> str:
+def _check_role(text: str) -> str:
+    # A pattern would extend the entry to roles that anyone with CREATEROLE creates in the future.
     if re.fullmatch(r"[\w.-]*\*[\w.*-]*", text):
         raise InvalidValue(
-            f"{show_value(text)} is a pattern, and a new role with such a name would get this, too: write names"
+            f"{show_value(text)} is a pattern, which is not allowed for roles", "List the roles by name."
         )
     if text.lower() == "public":
         raise InvalidValue(f"{show_value(text)} is the pseudo-role PUBLIC, which can only be a grantee")
     return check_declared_role(text)
 
 
-def _grantee(text: str) -> str:
+def _check_grantee(text: str) -> str:
     if text.lower() == "public":
         return privileges.PUBLIC
-    return _role(text)
+    return _check_role(text)
 
 
-def _schema(text: str) -> str:
+def _check_schema(text: str) -> str:
     if text == "*":
-        raise InvalidValue("'*' is only for an object's name, a rule reaches one schema")
+        raise InvalidValue('"*" is not allowed as a schema name in this file format', "Write one entry per schema.")
     return check_name(text)
 
 
-def _schema_pattern(text: str) -> str:
-    return _pattern(text) if is_pattern(text) else check_name(text)
+def _check_schema_pattern(text: str) -> str:
+    if is_pattern(text):
+        return _check_pattern(text)
+    return check_name(text)
 
 
-def _declared_schema(text: str) -> str:
+def _check_declared_schema(text: str) -> str:
     if text == privileges.STORE_SCHEMA:
-        raise InvalidValue(f"{show_value(text)} is where this collection keeps its notes, and it is not managed")
+        raise InvalidValue(f"schema {show_value(text)} is reserved for the state store and cannot be managed")
     if privileges.is_system_schema(text) and not is_pattern(text):
         raise InvalidValue(
-            f"{show_value(text)} is reserved for PostgreSQL's own schemas: lines may name objects in it, no more"
+            f"schema {show_value(text)} is reserved for PostgreSQL and cannot be managed",
+            "Remove it from schemas, and name its objects under grants.",
         )
-    return _schema_pattern(text)
+    return _check_schema_pattern(text)
 
 
-def _column(text: str) -> str:
+def _check_column(text: str) -> str:
     if text == "*":
-        raise InvalidValue(
-            "'*' is only for an object's name: write the columns, or leave them out for the whole object"
-        )
+        hint = "List the columns, or omit columns to cover the whole object."
+        raise InvalidValue('"*" is not allowed as a column name', hint)
     return check_name(text)
 
 
-def _pattern(text: str) -> str:
-    if len(text) > PATTERN_CHARACTERS:
-        raise InvalidValue(f"{show_value(text)} has {len(text)} characters, a pattern has at most {PATTERN_CHARACTERS}")
-    return _not_empty(text)
+def _check_pattern(text: str) -> str:
+    if len(text) > MAX_PATTERN_LENGTH:
+        message = f"pattern {show_value(text)} has {len(text)} characters, but the limit is {MAX_PATTERN_LENGTH}"
+        raise InvalidValue(message)
+    return _check_not_empty(text)
 
 
-def _role_pattern(text: str) -> str:
+def _check_role_pattern(text: str) -> str:
     check_text(text)
-    for word in re.findall(r"\{(\w*)\}", text):
-        if word not in ("schema", "profile"):
-            raise InvalidValue(f"{show_value(text)} contains {{{word}}}; only {{schema}} and {{profile}} are replaced")
+    for placeholder in re.findall(r"\{\w*\}", text):
+        if placeholder not in ("{schema}", "{profile}"):
+            message = f"{show_value(text)} contains the unknown placeholder {placeholder}"
+            raise InvalidValue(message, "Use only {schema} and {profile}.")
     if "{profile}" not in text:
         raise InvalidValue(f"{show_value(text)} must contain {{profile}}")
     return text
 
 
 def fill_pattern(pattern: str, schema: str, profile: str) -> str:
-    """Return a pattern with the names of a schema and a profile: what the generated role is called."""
-    # In one pass: a schema may be called {profile}.
-    words = {"{schema}": schema, "{profile}": profile}
-    return re.sub(r"\{(?:schema|profile)\}", lambda match: words[match.group()], pattern)
+    """Return a role pattern or setting with ``{schema}`` and ``{profile}`` replaced."""
+    # One pass, because a schema can be named "{profile}".
+    values = {"{schema}": schema, "{profile}": profile}
+    return re.sub(r"\{(?:schema|profile)\}", lambda match: values[match.group()], pattern)
 
 
-_INSTANT = re.compile(
-    r"(\d{4})-(\d{2})-(\d{2})[Tt ](\d{2}):(\d{2})(?::(\d{2})(?:[.,](\d{1,6}))?)?"
-    r"\s?(?:([Zz])|([+-])(\d{2})(?::?(\d{2}))?)?",
-    re.ASCII,
-)
-
-
-def _instant(text: str) -> Timestamp:
+def _parse_timestamp(text: str) -> Timestamp:
+    """Convert ``infinity``, or an ISO 8601 timestamp with a time zone, to a timestamp in UTC."""
     if text.lower() == INFINITY:
         return INFINITY
-    match = _INSTANT.fullmatch(text)
-    form = "write ISO 8601 with a time zone, such as '2027-01-31T23:59:59+01:00', or 'infinity'"
+    match = _TIMESTAMP.fullmatch(text)
     if match is None:
-        raise InvalidValue(f"{show_value(text)} is not a point in time: {form}")
-    fraction, zulu, sign, zone_hour, zone_minute = match.groups()[6:]
-    if not zulu and not sign:
-        raise InvalidValue(f"{show_value(text)} has no time zone: {form}")
-    try:
-        year, month, day, hour, minute, second = (int(part or 0) for part in match.groups()[:6])
-        seconds = datetime(year, month, day, hour, minute, second, tzinfo=timezone.utc)
-    except ValueError as exc:
-        raise InvalidValue(f"{show_value(text)} is not a point in time ({exc})") from None
-    if int(zone_hour or 0) > 15 or int(zone_minute or 0) > 59:
-        raise InvalidValue(f"{show_value(text)} has an impossible time zone")
-    offset = timedelta(hours=int(zone_hour or 0), minutes=int(zone_minute or 0))
-    try:
-        moment = seconds + (offset if sign == "-" else -offset)
-    except OverflowError:
-        raise InvalidValue(f"{show_value(text)} lies outside the years 1 to 9999 in UTC") from None
-    return moment.replace(microsecond=int((fraction or "").ljust(6, "0")))
+        raise InvalidValue(f"{show_value(text)} is not a valid timestamp", _TIMESTAMP_HINT)
+    if match["zone"] is None:
+        raise InvalidValue(f"{show_value(text)} has no time zone", _TIMESTAMP_HINT)
 
-
-def _end(text: str) -> datetime:
-    """Return when something ends. A day lasts until its end in UTC."""
-    day = re.fullmatch(r"(\d{4}-\d{2}-\d{2})", text, re.ASCII)
+    parts = match.groupdict(default="0")
     try:
-        moment = _instant(f"{text}T00:00Z" if day else text)
-    except InvalidValue:
-        moment = INFINITY
-    if not isinstance(moment, datetime):
-        raise InvalidValue(
-            f"{show_value(text)} is no date or time: write one such as 2026-12-22T18:00+01:00 or 2027-03-31"
+        local_time = datetime(
+            int(parts["year"]),
+            int(parts["month"]),
+            int(parts["day"]),
+            int(parts["hour"]),
+            int(parts["minute"]),
+            int(parts["second"]),
+            int(parts["fraction"].ljust(6, "0")),
+            tzinfo=timezone.utc,
         )
-    if day:
-        # The last day of the year 9999 ends outside the range of datetime.
-        return min(moment, LATEST_EXPIRY - timedelta(days=1)) + timedelta(days=1)
-    return min(moment, LATEST_EXPIRY)
+    except ValueError as error:
+        raise InvalidValue(f"{show_value(text)} is not a valid timestamp: {error}") from None
+
+    zone_hours = int(parts["zone_hours"])
+    zone_minutes = int(parts["zone_minutes"])
+    if zone_hours > 15 or zone_minutes > 59:
+        raise InvalidValue(f"{show_value(text)} has a time zone offset that is out of range")
+    offset = timedelta(hours=zone_hours, minutes=zone_minutes)
+    if parts["sign"] == "-":
+        offset = -offset
+    try:
+        return local_time - offset
+    except OverflowError:
+        raise InvalidValue(f"{show_value(text)} is outside the years 1 to 9999 in UTC") from None
+
+
+def _parse_expiry(text: str) -> datetime:
+    """Convert a finite timestamp or a date to an expiry. A date stands for the end of that day in UTC."""
+    invalid = InvalidValue(
+        f"{show_value(text)} is not a valid date or timestamp",
+        "Use a value such as 2027-03-31 or 2026-12-22T18:00+01:00.",
+    )
+    duration = timedelta()
+    if _DATE.fullmatch(text):
+        text += "T00:00Z"
+        duration = timedelta(days=1)
+    try:
+        start = _parse_timestamp(text)
+    except InvalidValue:
+        raise invalid from None
+    if not isinstance(start, datetime):
+        raise invalid
+    # Limit the start first, because the last day of the year 9999 ends outside the range of datetime.
+    return min(start, LATEST_EXPIRY - duration) + duration
 
 
 def check_duration(text: str) -> str:
-    """Return the text if it is a valid duration, or raise ``Refused``."""
+    """Accept a string that ``parse_duration`` can parse."""
     try:
         parse_duration(text)
     except ValueError as error:
@@ -198,25 +247,23 @@ def check_duration(text: str) -> str:
     return text
 
 
-#: What a text may be, by the spec's ``judge``: returns the value to use, or raises with what is wrong.
+#: The checks by the name that an option spec gives under ``check``.
 CHECKS: Mapping[str, Callable[[str], Any]] = {
-    "duration": check_duration,
     "name": check_name,
-    "role": _role,
+    "role": _check_role,
     "declared_role": check_declared_role,
-    "grantee": _grantee,
-    "schema": _schema,
-    "schema_pattern": _schema_pattern,
-    "declared_schema": _declared_schema,
-    # A routine's signature may be longer than a name, so the length is judged where the type is known.
-    "object_name": _not_empty,
-    "column": _column,
+    "grantee": _check_grantee,
+    "schema": _check_schema,
+    "schema_pattern": _check_schema_pattern,
+    "declared_schema": _check_declared_schema,
+    # A routine's signature can be longer than a name, so the length is checked once the object type is known.
+    "object_name": _check_not_empty,
+    "column": _check_column,
     "comment": check_text,
-    # What it is taken for depends on the role's other fields.
-    "password": str,
     "profile_name": check_name,
-    "pattern": _pattern,
-    "role_pattern": _role_pattern,
-    "instant": _instant,
-    "end": _end,
+    "pattern": _check_pattern,
+    "role_pattern": _check_role_pattern,
+    "timestamp": _parse_timestamp,
+    "expiry": _parse_expiry,
+    "duration": check_duration,
 }

@@ -4,10 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Recognize, check and compare verifiers of passwords, and compute fingerprints.
+"""Recognize, validate and compare password verifiers, and compute password fingerprints.
 
-No message from here contains a password or a part of one. What PostgreSQL does is named after its source files;
-``tests/server/passwords/test_verifiers.py`` compares it with servers and with libpq.
+No message from this module contains any part of a password. The server tests compare these functions with PostgreSQL
+and libpq.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ import re
 import stringprep
 import unicodedata
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import Literal, NamedTuple
 
-#: What a declared text is: a verifier of one of two kinds, or a plain password.
+#: The form of a declared password: plaintext, or one of two kinds of verifier.
 Kind = Literal["plain", "scram-sha-256", "md5"]
 PLAIN: Kind = "plain"
 SCRAM: Kind = "scram-sha-256"
@@ -29,48 +29,74 @@ MD5: Kind = "md5"
 #: The longest verifier that PostgreSQL 18 stores (MAX_ENCRYPTED_PASSWORD_LEN in crypt.h).
 MAX_VERIFIER_BYTES = 512
 
-#: With more iterations a login would keep a server busy beyond cancelling.
+#: With more iterations, a login attempt would keep the server busy in a loop that cannot be canceled.
 MAX_ITERATIONS = 10_000_000
 
 _FINGERPRINT_VERSION = b"1"
-
 _KEY_BYTES = 32
-_MD5 = re.compile(r"md5[0-9a-f]{32}")
-# What strtol reads: white space of the C locale, a sign, digits.
-_NUMBER = re.compile(r"[ \t\n\v\f\r]*[+-]?[0-9]+")
-_LONG = 2**63
-_BASE64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
-# PostgreSQL 14 to 17 skip dollar signs in front and find a verifier behind them (strtok).
+_LONG_LIMIT = 2**63
+_BASE64_ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
+
+_MD5_VERIFIER = re.compile(r"md5[0-9a-f]{32}")
+
+#: SCRAM-SHA-256$ITERATIONS:SALT$STORED_KEY:SERVER_KEY. The count is what strtol accepts in the C locale.
+_SCRAM_VERIFIER = re.compile(r"SCRAM-SHA-256\$([ \t\n\v\f\r]*[+-]?[0-9]+):([^$]+)\$([^:]*):(.*)", re.DOTALL)
+
+#: PostgreSQL 14 to 17 parse with strtok, so they find a verifier even behind leading dollar signs.
 _LOOKALIKE = re.compile(r"md5[0-9a-f]{32}\Z|\$*SCRAM-SHA-256\$", re.ASCII | re.IGNORECASE)
-# What files and copying leave around a text, besides what str.strip() removes.
-_INVISIBLE = "\ufeff\u200b\u2060"
+
+#: Characters that editors and clipboards leave around a string, and that str.strip() does not remove.
+_ZERO_WIDTH = "\ufeff\u200b\u2060"
+
+#: The characters that RFC 4013 prohibits, and those that are unassigned in Unicode 3.2.
+_PROHIBITED_TABLES = (
+    stringprep.in_table_a1,
+    stringprep.in_table_c12,
+    stringprep.in_table_c21_c22,
+    stringprep.in_table_c3,
+    stringprep.in_table_c4,
+    stringprep.in_table_c5,
+    stringprep.in_table_c6,
+    stringprep.in_table_c7,
+    stringprep.in_table_c8,
+    stringprep.in_table_c9,
+)
+
+
+class _ScramKeys(NamedTuple):
+    stored_key: bytes
+    server_key: bytes
 
 
 @dataclass(frozen=True)
-class _Scram:
+class _ScramVerifier:
     iterations: int
     salt: bytes = field(repr=False)
-    stored_key: bytes = field(repr=False)
-    server_key: bytes = field(repr=False)
+    keys: _ScramKeys = field(repr=False)
 
 
 def detect_verifier_kind(text: str) -> Kind | None:
-    """Return the kind of a verifier that every supported server stores as it is, None for any other text.
+    """Return the kind of a verifier that every supported server stores unchanged, or None for any other string.
 
-    ``get_password_type`` in crypt.c decides that. Where versions differ the answer is None: up to 17 a verifier can be
-    longer than 512 bytes, and delimiters can be doubled or missing (see ``_parse``). A verifier with a number of
-    iterations that ``problem_of`` refuses still is one.
+    This follows ``get_password_type`` in crypt.c. Where versions differ, the result is None: PostgreSQL 17 and earlier
+    also accept more than 512 bytes, and doubled or missing delimiters. An iteration count that
+    ``find_password_problem`` rejects does not matter here.
     """
-    if _MD5.fullmatch(text):
+    if _MD5_VERIFIER.fullmatch(text):
         return MD5
-    return SCRAM if len(text) <= MAX_VERIFIER_BYTES and _parse(text) is not None else None
+    if len(text) <= MAX_VERIFIER_BYTES and _parse_scram(text) is not None:
+        return SCRAM
+    return None
 
 
 def find_password_problem(text: str, role: str) -> str | None:
-    """Return what is wrong with a declared password, or None.
+    """Return why a declared password or verifier is invalid, or None if it is valid.
 
-    An MD5 verifier contains the role's name. To recognize the verifier of an empty password it is computed, with as
-    many iterations as the verifier says.
+    Recognizing the verifier of an empty password takes as many iterations as the verifier specifies.
+
+    Args:
+        text: The password or verifier.
+        role: The role's name, which is the salt of an MD5 verifier.
     """
     if not text:
         return "the password is empty"
@@ -79,167 +105,179 @@ def find_password_problem(text: str, role: str) -> str | None:
     try:
         text.encode("utf-8")
     except UnicodeEncodeError:
-        return "the password is not valid Unicode text"
+        return "the password is not valid Unicode"
     if detect_verifier_kind(text) is None:
-        return _why_no_verifier(text)
-    scram = _parse(text)
+        return _find_malformed_verifier(text)
+    scram = _parse_scram(text)
     if scram is not None and not 1 <= scram.iterations <= MAX_ITERATIONS:
-        return f"the SCRAM verifier's number of iterations is not between 1 and {MAX_ITERATIONS:,}"
-    return "the verifier is that of an empty password" if _is_of_empty(text, scram, role) else None
-
-
-def _why_no_verifier(text: str) -> str | None:
-    if len(text) > MAX_VERIFIER_BYTES and _parse(text) is not None:
-        return f"the SCRAM verifier is longer than {MAX_VERIFIER_BYTES} bytes, which PostgreSQL 18 does not store"
-    if detect_verifier_kind(text.strip().strip(_INVISIBLE).strip()) is not None:
-        return "there is white space around the verifier"
-    if _LOOKALIKE.match(text):
-        return "the text looks like a verifier, but is none that every PostgreSQL version accepts"
+        return f"the SCRAM verifier's iteration count is not between 1 and {MAX_ITERATIONS:,}"
+    if _verifies_empty_password(text, scram, role):
+        return "the verifier matches an empty password"
     return None
 
 
-def _is_of_empty(verifier: str, scram: _Scram | None, role: str) -> bool:
+def _find_malformed_verifier(text: str) -> str | None:
+    """Return a message if a string that would be hashed as a password was probably meant as a verifier."""
+    if len(text) > MAX_VERIFIER_BYTES and _parse_scram(text) is not None:
+        return f"the SCRAM verifier is longer than {MAX_VERIFIER_BYTES} bytes, which is the limit in PostgreSQL 18"
+    stripped = text.strip().strip(_ZERO_WIDTH).strip()
+    if detect_verifier_kind(stripped) is not None:
+        return "the verifier has leading or trailing whitespace"
+    if _LOOKALIKE.match(text):
+        return "the password looks like a verifier, but not every PostgreSQL version accepts it as one"
+    return None
+
+
+def _verifies_empty_password(verifier: str, scram: _ScramVerifier | None, role: str) -> bool:
     if scram is None:
         return verifier == compute_md5_verifier("", role)
-    # CREATE and ALTER ROLE compare only the server key (plain_crypt_verify in crypt.c).
-    keys = _keys(b"", scram)
-    return keys is not None and hmac.compare_digest(keys[1], scram.server_key)
+    # CREATE ROLE and ALTER ROLE compare only the server key (plain_crypt_verify in crypt.c).
+    keys = _derive_keys(b"", scram)
+    return keys is not None and hmac.compare_digest(keys.server_key, scram.keys.server_key)
 
 
 def saslprep(text: str) -> bytes:
-    """Return the bytes of a password that servers and libpq hash for SCRAM (``pg_saslprep`` in saslprep.c).
+    """Return the bytes of a password that the server and libpq hash for SCRAM (``pg_saslprep`` in saslprep.c).
 
-    It differs from RFC 4013. Non-ASCII spaces become spaces before anything is dropped; U+200B is both. Prohibited and
-    unassigned characters and the direction of letters are checked before the normalization, so the result does not
-    depend on the Unicode version. A text that fails a check is hashed as it is.
+    PostgreSQL differs from RFC 4013 in two ways. Non-ASCII spaces become spaces before any character is dropped, which
+    matters for U+200B. And the checks for prohibited characters and text direction precede normalization, so that the
+    result does not depend on the Unicode version. A password that fails a check is hashed unchanged.
     """
     raw = text.encode("utf-8", "surrogatepass")
     if text.isascii():
         return raw
-    mapped = "".join(
-        " " if stringprep.in_table_c12(letter) else letter
-        for letter in text
-        if stringprep.in_table_c12(letter) or not stringprep.in_table_b1(letter)
-    )
-    if not mapped or any(map(_is_refused, mapped)) or not _has_one_direction(mapped):
+    mapped = "".join(map(_map_character, text))
+    if not mapped or any(map(_is_prohibited, mapped)) or not _has_valid_direction(mapped):
         return raw
     return unicodedata.normalize("NFKC", mapped).encode("utf-8")
 
 
-def _is_refused(letter: str) -> bool:
-    """Return whether RFC 4013 prohibits a character, or Unicode 3.2 has none there."""
-    tables = ("a1", "c12", "c21_c22", "c3", "c4", "c5", "c6", "c7", "c8", "c9")
-    return any(getattr(stringprep, f"in_table_{table}")(letter) for table in tables)
+def _map_character(char: str) -> str:
+    if stringprep.in_table_c12(char):
+        return " "
+    if stringprep.in_table_b1(char):
+        return ""
+    return char
 
 
-def _has_one_direction(text: str) -> bool:
-    """Return whether a text with right-to-left letters begins and ends with one and has no others (RFC 3454, section
-    6).
-    """
-    right_to_left, left_to_right = stringprep.in_table_d1, stringprep.in_table_d2
-    if not any(map(right_to_left, text)):
+def _is_prohibited(char: str) -> bool:
+    return any(in_table(char) for in_table in _PROHIBITED_TABLES)
+
+
+def _has_valid_direction(text: str) -> bool:
+    """Return whether a string meets the requirements for bidirectional text in RFC 3454, section 6."""
+    is_right_to_left = stringprep.in_table_d1
+    is_left_to_right = stringprep.in_table_d2
+    if not any(map(is_right_to_left, text)):
         return True
-    return right_to_left(text[0]) and right_to_left(text[-1]) and not any(map(left_to_right, text))
+    if any(map(is_left_to_right, text)):
+        return False
+    return is_right_to_left(text[0]) and is_right_to_left(text[-1])
 
 
 def matches(password: str, verifier: str, role: str) -> bool | None:
-    """Return whether a plain password fits the stored verifier of a role.
+    """Return whether a plaintext password matches a role's stored verifier.
 
-    Return None if that is impossible to tell: the text is no verifier, has too many iterations, or FIPS mode forbids
-    the hash.
+    The result is None if that cannot be determined: the verifier is malformed or has too many iterations, or FIPS mode
+    forbids the hash.
     """
-    if _MD5.fullmatch(verifier):
+    if _MD5_VERIFIER.fullmatch(verifier):
         computed = compute_md5_verifier(password, role)
-        return None if computed is None else hmac.compare_digest(computed, verifier)
-    scram = _parse(verifier)
-    keys = None if scram is None else _keys(saslprep(password), scram)
-    if scram is None or keys is None:
+        if computed is None:
+            return None
+        return hmac.compare_digest(computed, verifier)
+    scram = _parse_scram(verifier)
+    if scram is None:
         return None
-    return hmac.compare_digest(b"".join(keys), scram.stored_key + scram.server_key)
+    keys = _derive_keys(saslprep(password), scram)
+    if keys is None:
+        return None
+    return hmac.compare_digest(b"".join(keys), b"".join(scram.keys))
 
 
 def compute_md5_verifier(password: str, role: str) -> str | None:
-    """Return the MD5 verifier of a password (``pg_md5_encrypt`` in md5_common.c), None if the host has no MD5."""
+    """Return a password's MD5 verifier (``pg_md5_encrypt`` in md5_common.c), or None if FIPS mode forbids MD5."""
     salted = (password + role).encode("utf-8", "surrogatepass")
     try:
         return "md5" + hashlib.md5(salted, usedforsecurity=False).hexdigest()
     except (AttributeError, TypeError, ValueError):
-        return None  # FIPS mode
+        return None
 
 
 def fingerprint(key: bytes, *, system_identifier: str, oid: int, role: str, encryption: str, password: str) -> bytes:
-    """Return what is stored to recognize a declared password in later runs.
+    """Return the HMAC by which later runs recognize a declared password.
 
-    Without the key it says nothing. Equal passwords of two roles or two clusters, or of a role that was created anew,
-    have different fingerprints.
+    The fingerprint reveals nothing without the key. The same password has a different fingerprint for another role, in
+    another cluster, and after the role was dropped and created again.
     """
-    texts = (system_identifier, str(oid), role, encryption, password)
-    parts = [_FINGERPRINT_VERSION, *(text.encode("utf-8", "surrogatepass") for text in texts)]
-    # With their lengths in front, no two lists of parts give the same message.
+    parts = [_FINGERPRINT_VERSION]
+    for text in (system_identifier, str(oid), role, encryption, password):
+        parts.append(text.encode("utf-8", "surrogatepass"))
+    # The length prefixes keep different lists of parts from producing the same message.
     message = b"".join(len(part).to_bytes(4, "big") + part for part in parts)
     return hmac.new(key, message, hashlib.sha256).digest()
 
 
-def _keys(password: bytes, scram: _Scram) -> tuple[bytes, bytes] | None:
-    """Return StoredKey and ServerKey (RFC 5802, section 3), None if they cannot be computed."""
+def _derive_keys(password: bytes, scram: _ScramVerifier) -> _ScramKeys | None:
+    """Return StoredKey and ServerKey (RFC 5802, section 3), or None if they cannot be computed."""
     if not 1 <= scram.iterations <= MAX_ITERATIONS:
         return None
     try:
         salted = hashlib.pbkdf2_hmac("sha256", password, scram.salt, scram.iterations)
     except ValueError:
-        return None  # FIPS modules refuse short salts and few iterations
+        # FIPS modules reject short salts and low iteration counts.
+        return None
     client_key = hmac.new(salted, b"Client Key", hashlib.sha256).digest()
     server_key = hmac.new(salted, b"Server Key", hashlib.sha256).digest()
-    return hashlib.sha256(client_key).digest(), server_key
+    return _ScramKeys(hashlib.sha256(client_key).digest(), server_key)
 
 
-def _parse(text: str) -> _Scram | None:
-    """Take a verifier apart as all versions of ``parse_scram_secret`` in auth-scram.c do, None if they do not agree.
+def _parse_scram(text: str) -> _ScramVerifier | None:
+    """Parse a verifier like ``parse_scram_secret`` in auth-scram.c, or return None if any version would reject it.
 
-    Its form is SCRAM-SHA-256$COUNT:SALT$STORED:SERVER. Up to 17 delimiters in front of a field are skipped (strtok), 18
-    takes them for empty fields (strsep). So a text with an empty field is a verifier for some of them at most.
+    PostgreSQL 17 and earlier skip extra delimiters (strtok), while 18 reads them as empty fields (strsep). A string
+    with an empty field is therefore never a verifier for all versions.
     """
-    scheme, dollar, rest = text.partition("$")
-    count, colon, rest = rest.partition(":")
-    salt, second_dollar, rest = rest.partition("$")
-    stored, second_colon, server = rest.partition(":")
-    if scheme != "SCRAM-SHA-256" or not (dollar and colon and second_dollar and second_colon):
+    match = _SCRAM_VERIFIER.fullmatch(text)
+    if match is None:
         return None
-    if not (salt and _NUMBER.fullmatch(count)):
+    count = match.group(1)
+    # The length comes first, because Python refuses to convert thousands of digits.
+    if len(count) > MAX_VERIFIER_BYTES or not -_LONG_LIMIT <= int(count) < _LONG_LIMIT:
         return None
-    # Python reads no number of thousands of digits.
-    if len(count) > MAX_VERIFIER_BYTES or not -_LONG <= int(count) < _LONG:
-        return None
-    salt_bytes, stored_key, server_key = (_decode_base64(part) for part in (salt, stored, server))
-    if salt_bytes is None or stored_key is None or server_key is None:
+    salt = _decode_base64(match.group(2))
+    stored_key = _decode_base64(match.group(3))
+    server_key = _decode_base64(match.group(4))
+    if salt is None or stored_key is None or server_key is None:
         return None
     if len(stored_key) != _KEY_BYTES or len(server_key) != _KEY_BYTES:
         return None
-    return _Scram(int(count), salt_bytes, stored_key, server_key)
+    return _ScramVerifier(int(count), salt, _ScramKeys(stored_key, server_key))
 
 
 def _decode_base64(text: str) -> bytes | None:
-    """Decode as ``pg_b64_decode`` in base64.c does, None if the text is invalid.
+    """Decode like ``pg_b64_decode`` in base64.c, or return None if the input is invalid.
 
-    It takes no white space and requires padding. Unlike Python it ignores surplus bits and letters after the first
-    ``=``.
+    Whitespace is rejected, and padding is required. Unlike Python, PostgreSQL ignores surplus bits and tolerates
+    characters after the first ``=``.
     """
+    if len(text) % 4 != 0:
+        return None
     result = bytearray()
     buffer = 0
-    kept = 3
-    for position, letter in enumerate(text):
-        if letter == "=":
-            if kept == 3:
-                kept = position % 4 - 1
-                if kept < 1:
-                    return None
+    bytes_per_group = 3
+    for position, char in enumerate(text):
+        if char == "=":
             value = 0
+            if bytes_per_group == 3:
+                # The first padding character determines the size of this group and of all that follow.
+                bytes_per_group = position % 4 - 1
         else:
-            value = _BASE64.find(letter)
-            if value < 0:
-                return None
+            value = _BASE64_ALPHABET.find(char)
+        if value < 0 or bytes_per_group < 1:
+            return None
         buffer = buffer << 6 | value
         if position % 4 == 3:
-            result += buffer.to_bytes(3, "big")[:kept]
+            result += buffer.to_bytes(3, "big")[:bytes_per_group]
             buffer = 0
-    return bytes(result) if len(text) % 4 == 0 else None
+    return bytes(result)

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Name PostgreSQL's major versions. The test servers run this file alone, so it imports nothing else."""
+"""The supported major versions of PostgreSQL. Test tooling runs this file on its own, so it must not import others."""
 
 from __future__ import annotations
 

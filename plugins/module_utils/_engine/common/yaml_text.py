@@ -4,10 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""A manifest as YAML text: always the same for the same manifest, and read back as exactly that.
+"""Write a manifest as YAML that is deterministic and parses back to exactly the same data.
 
-Written by hand, because the machine that the module runs on need not have PyYAML, and because a name has to stay one:
-``on``, ``1e3`` and ``2027-01-31`` are quoted like every other.
+PyYAML is not used, because it cannot write comments and a managed host need not have it. Any string that YAML could
+take for another type, such as ``on``, ``1e3`` or ``2027-01-31``, is quoted.
 """
 
 from __future__ import annotations
@@ -18,60 +18,74 @@ from typing import Any
 
 from .problems import is_visible
 
-#: What YAML reads as text without quotes, also in braces.
+#: A string that needs no quotes, even in flow style.
 _PLAIN = re.compile(r"[A-Za-z_][\w.-]*(?: [A-Z]+)?", re.ASCII)
 
-#: Words that YAML 1.1 reads as something else.
-_WORDS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
+#: The words that YAML 1.1 reads as booleans or null.
+_RESERVED_WORDS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
 
-#: Escapes of YAML that have a letter.
-_ESCAPES = {'"': '\\"', "\\": "\\\\", "\n": "\\n", "\t": "\\t", "\r": "\\r"}
+_SHORT_ESCAPES = {'"': '\\"', "\\": "\\\\", "\n": "\\n", "\t": "\\t", "\r": "\\r"}
 
 
 class Entry(dict[str, Any]):
-    """An item of a manifest, with a comment for people."""
+    """A manifest entry that can carry a YAML comment."""
 
     comment: str | None = None
 
 
 def to_yaml(manifest: Mapping[str, Any]) -> str:
-    """Return the manifest's YAML text, each item on one line, with a newline at its end."""
-    lines: list[str] = []
+    """Return a manifest as YAML with one line per entry and a final newline."""
+    lines = []
     for section, value in manifest.items():
-        if isinstance(value, list) and any(isinstance(item, Mapping) for item in value):
+        if _is_entry_list(value):
             lines.append(f"{section}:")
-            for item in value:
-                comment = item.comment if isinstance(item, Entry) else None
-                lines.append(f"  - {_write(item)}" + (f"  # {comment}" if comment else ""))
+            lines += map(_format_entry, value)
         else:
-            lines.append(f"{section}: {_write(value)}")
+            lines.append(f"{section}: {_format_value(value)}")
     return "\n".join(lines) + "\n"
 
 
-def _write(value: Any) -> str:
+def _is_entry_list(value: Any) -> bool:
+    return isinstance(value, list) and any(isinstance(item, Mapping) for item in value)
+
+
+def _format_entry(entry: Any) -> str:
+    line = f"  - {_format_value(entry)}"
+    if isinstance(entry, Entry) and entry.comment:
+        line += f"  # {entry.comment}"
+    return line
+
+
+def _format_value(value: Any) -> str:
+    """Return a value in flow style."""
     if isinstance(value, Mapping):
-        return "{" + ", ".join(f"{_write(name)}: {_write(inner)}" for name, inner in value.items()) + "}"
+        pairs = [f"{_format_value(key)}: {_format_value(item)}" for key, item in value.items()]
+        return "{" + ", ".join(pairs) + "}"
     if isinstance(value, (list, tuple)):
-        return "[" + ", ".join(map(_write, value)) + "]"
+        return "[" + ", ".join(map(_format_value, value)) + "]"
     if isinstance(value, bool):
-        return "true" if value else "false"
+        return str(value).lower()
     if isinstance(value, int):
         return str(value)
     text = str(value)
-    return text if _PLAIN.fullmatch(text) and text.lower() not in _WORDS else quote_string(text)
+    if _PLAIN.fullmatch(text) and text.lower() not in _RESERVED_WORDS:
+        return text
+    return quote_string(text)
 
 
 def quote_string(text: str) -> str:
-    """A text in double quotes, in which YAML takes every character for itself."""
-    return '"' + "".join(_character(char) for char in text) + '"'
+    """Return a string as a double-quoted YAML scalar, with every invisible character escaped."""
+    return '"' + "".join(map(_escape, text)) + '"'
 
 
-def _character(char: str) -> str:
-    if char in _ESCAPES:
-        return _ESCAPES[char]
-    if char == " " or is_visible(char):
+def _escape(char: str) -> str:
+    if char in _SHORT_ESCAPES:
+        return _SHORT_ESCAPES[char]
+    if is_visible(char):
         return char
-    number = ord(char)
-    if number < 0x100:
-        return f"\\x{number:02X}"
-    return f"\\u{number:04X}" if number < 0x10000 else f"\\U{number:08X}"
+    code_point = ord(char)
+    if code_point < 0x100:
+        return f"\\x{code_point:02X}"
+    if code_point < 0x10000:
+        return f"\\u{code_point:04X}"
+    return f"\\U{code_point:08X}"

@@ -4,26 +4,22 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Makes the policy's records of values that fit the spec, and judges what several values of one entry mean together.
+"""Convert validated manifest entries to the policy's records, and check how the keys of each entry fit together.
 
-An entry with a problem still adds what is usable, so that one mistake does not make others of all that refers to it.
+An entry with a problem still contributes its valid parts, so that one mistake causes no errors in the entries that
+refer to it.
 """
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from itertools import product
-from typing import Any, Callable, Optional
+from typing import Any
 
-from ..common import privileges
 from ..common.durations import parse_duration
-from ..common.formatting import describe_non_string, show_value
-from ..common.patterns import is_pattern
-from ..common.signatures import split_signature
-from ..common.text_checks import InvalidValue, check_name
+from ..common.formatting import show_value
+from ..common.privileges import COVERS, PUBLIC, is_predefined, is_provider
 from ..model.policy import (
     ATTRIBUTE_DEFAULTS,
     Assertion,
@@ -37,491 +33,318 @@ from ..model.policy import (
     ObjectSelector,
     TemporaryAccessPolicy,
 )
-from ..model.settings import parse_parameter_name
 from ..validation.fields import Fields, Item
-from .declarations import Binding, Declarations, Profile
-from .policy_checks import explain_future
-from .spec import EXTERNAL_ROLE_OPTIONS, ROLE_OPTIONS
+from .declarations import Binding, Declarations, Profile, SourcedValue
+from .policy_checks import check_expiry_conflicts, describe_reserved_role
+from .privilege_reader import PrivilegeReader
+from .spec_roles import EXTERNAL_ROLE_OPTIONS, ROLE_OPTIONS
 
-#: The largest OID: PostgreSQL keeps them as unsigned 32-bit numbers, and 0 means none.
-_OID_MAX = 4294967295
+_ASSERTION_VERB_KEYS = ("may", "is", "may_not", "tables_have")
 
-#: A schema and a name, each None if the object has none.
-_Place = tuple[Optional[str], Optional[str]]
+#: The valid combinations of keys in an assertion.
+_ASSERTION_FORMS = ({"only", "may"}, {"only", "is"}, {"role", "may_not"}, {"tables_have"}, {"only", "tables_have"})
 
 
 class Builder:
-    """Adds what one source declares. Other tools' files have builders of their own for what means something else."""
+    """Adds the entries of one manifest part to the declarations. Subclasses implement other tools' formats.
 
-    #: Whether rules give nothing but what they say, and make managed what they name. Files of other tools do.
+    Attributes:
+        foreign: Whether this is another tool's format. Its entries imply no further privileges, and make the schemas
+            and objects that they name managed.
+        covers: The object kinds that each ``type`` covers.
+    """
+
     foreign = False
-
-    #: The kinds that each type covers.
-    covers: Mapping[str, tuple[str, ...]] = privileges.COVERS
+    covers: Mapping[str, tuple[str, ...]] = COVERS
 
     def __init__(self, declared: Declarations) -> None:
         self._declared = declared
         self._report = declared.report
+        self._privileges = PrivilegeReader(declared.report, self.covers, without_implied=self.foreign)
 
     def add_sections(self, fields: Fields) -> None:
-        """Add all sections of a source."""
-        declared = self._declared
-        declared.unreadable |= fields.broken
+        """Add all sections of a manifest part."""
+        self._declared.incomplete_sections |= fields.invalid
         for key in ("default_owner", "role_pattern"):
             if fields[key] is not None:
-                declared.share(key, fields[key], fields.path_of(key))
-        self.name_role(fields, "default_owner")
-        for name, profile in (fields["profiles"] or {}).items():
+                self._declared.set_global(key, fields[key], fields.path_of(key))
+        self.read_role_name(fields, "default_owner")
+        profiles = fields["profiles"] or {}
+        for name, profile in profiles.items():
             self.add_profile(name, profile)
-        for section, add in (
-            ("schemas", self.add_schema),
-            ("memberships", self.add_membership),
-            ("roles", self.add_role),
-            ("grants", self.add_grant),
-            ("default_privileges", self.add_default_privilege),
-            ("retirements", self.add_retirement),
-            ("assertions", self.add_guarantee),
-        ):
-            for item in fields.items(section):
-                add(item.value)
-        declared.ignore_roles += fields.texts("ignore_roles")
 
-    def name_role(self, fields: Fields, key: str) -> str | None:
-        """Return the role under a key, and remember that the manifest names it."""
-        return next(iter(self.name_roles(fields, key)), None)
+        handlers = {
+            "schemas": self.add_schema,
+            "memberships": self.add_membership,
+            "roles": self.add_role,
+            "grants": self.add_grant,
+            "default_privileges": self.add_default_privilege,
+            "retirements": self.add_retirement,
+            "assertions": self.add_assertion,
+        }
+        for section, add_entry in handlers.items():
+            for entry in fields.elements(section):
+                add_entry(entry)
+        self._declared.ignore_roles += fields.elements("ignore_roles")
 
-    def name_roles(self, fields: Fields, key: str) -> tuple[str, ...]:
-        """Return the roles under a key, and remember that the manifest names them."""
-        items = fields.items(key)
-        self._declared.named_roles += [(item.value, item.path) for item in items if item.value != privileges.PUBLIC]
-        return tuple(item.value for item in items)
+    def read_role_names(self, fields: Fields, key: str) -> tuple[str, ...]:
+        """Return the roles under a key, and record the references to them."""
+        for item in fields.items(key):
+            if item.value != PUBLIC:
+                self._declared.named_roles.append(SourcedValue(item.value, item.path))
+        return fields.elements(key)
 
-    # -- schemas and profiles --
+    def read_role_name(self, fields: Fields, key: str) -> str | None:
+        """Return the single role under a key, if it is given and valid, and record the reference to it."""
+        return next(iter(self.read_role_names(fields, key)), None)
+
+    # Schemas and profiles
 
     def add_schema(self, fields: Fields) -> None:
         """Add an entry of ``schemas``."""
-        owner, owner_path = self.name_role(fields, "owner"), fields.path_of("owner")
-        missing = owner_path if fields.omitted("owner") else None
-        creators = self.name_roles(fields, "creators")
-        for name in fields.texts("name"):
+        owner = self.read_role_name(fields, "owner")
+        creators = self.read_role_names(fields, "creators")
+        owner_path = fields.path_of("owner")
+        missing_owner_path = owner_path if fields.is_omitted("owner") else None
+        for name in fields.elements("name"):
             schema = DesiredSchema(name, fields.path, owner, creators=creators, spares_public=self.foreign)
             self._declared.add_schema(schema, owner_path)
-            # Without its own pattern the names of the roles are not known.
-            for item in () if "role_pattern" in fields.broken else fields.items("profiles"):
-                self._declared.bindings.append(Binding(item.value, name, item.path, fields["role_pattern"], missing))
+            if "role_pattern" in fields.invalid:
+                # The names of the generated roles are unknown.
+                continue
+            for item in fields.items("profiles"):
+                binding = Binding(item.value, name, item.path, fields["role_pattern"], missing_owner_path)
+                self._declared.bindings.append(binding)
 
     def add_profile(self, name: str, fields: Fields) -> None:
         """Add an entry of ``profiles``."""
-        rules = [rule for item in fields.items("grants") for rule in self._read_rules(item.value, (), in_profile=True)]
-        defaults = [
-            rule
-            for item in fields.items("default_privileges")
-            for rule in self._read_default_rules(item.value, ("",), None)
-        ]
+        grants = []
+        for entry in fields.elements("grants"):
+            grants += self._privileges.read_grants(entry, (), in_profile=True)
+        defaults = []
+        for entry in fields.elements("default_privileges"):
+            defaults += self._privileges.read_default_privileges(entry, ("",), parent=None)
         role = DesiredRole(
-            "",
-            fields.path,
+            name="",
+            source=fields.path,
             generated=True,
             config=fields["config"],
-            attributes=self.read_attributes(fields),
+            attributes=_read_attributes(fields),
             profile=name,
         )
-        self._declared.profiles.setdefault(name, Profile(role, tuple(rules), tuple(defaults)))
+        self._declared.profiles.setdefault(name, Profile(role, tuple(grants), tuple(defaults)))
         self._declared.declare_once("profile", name, fields.path)
 
-    def read_attributes(self, fields: Fields) -> dict[str, Any]:
-        """Return the attributes that an entry gives a role."""
-        expiries = [time for time in (fields["password_valid_until"], fields["until"]) if isinstance(time, datetime)]
-        expiry = min(expiries) if expiries else fields["password_valid_until"]
-        given = {**fields.values, "valid_until": expiry}
-        return {name: given[name] for name in ATTRIBUTE_DEFAULTS if given.get(name) is not None}
-
-    # -- roles and memberships --
+    # Roles
 
     def add_role(self, fields: Fields) -> None:
         """Add an entry of ``roles``."""
         name: str | None = fields["name"]
         if name is None:
             return
-        external = bool(fields["external"])
-        if privileges.is_predefined(name) and not external and "external" not in fields.broken:
-            message = (
-                f"{show_value(name)} is reserved: names that begin with pg_ are PostgreSQL's own. It can be named in grants"
-                " and memberships without being declared, or be declared with external: true"
-            )
-            self._report.add(fields.path_of("name"), message, role=name)
-        for key in ROLE_OPTIONS:
-            if external and key not in EXTERNAL_ROLE_OPTIONS and not fields.omitted(key):
-                message = f"an external role takes no {key}: something else decides about it"
-                self._report.add(fields.path_of(key), message, role=name)
-        self._declared.add_role(
-            DesiredRole(
-                name,
-                fields.path,
-                external=external,
-                additive=fields["privilege_reconciliation"] == "additive",
-                comment=fields["comment"],
-                config=fields["config"],
-                attributes=self.read_attributes(fields),
-                until=fields["until"],
-                password_encryption=fields["password_encryption"] or "scram-sha-256",
-                has_password_source=bool(fields["password"]),
-                temporary_access=self._read_lending(fields["temporary_access"]),
-            )
+        if fields["external"]:
+            self._check_external_role(name, fields)
+        elif is_predefined(name) and "external" not in fields.invalid:
+            hint = "Refer to it in grants and memberships without declaring it, or set external: true."
+            self._report.add(fields.path_of("name"), describe_reserved_role(name), hint, role=name)
+        role = DesiredRole(
+            name=name,
+            source=fields.path,
+            external=bool(fields["external"]),
+            additive=fields["privilege_reconciliation"] == "additive",
+            comment=fields["comment"],
+            config=fields["config"],
+            attributes=_read_attributes(fields),
+            until=fields["until"],
+            password_encryption=fields["password_encryption"] or "scram-sha-256",
+            has_password_source=bool(fields["password"]),
+            temporary_access=self._read_temporary_access(fields["temporary_access"]),
         )
+        self._declared.add_role(role)
         if fields["member_of"] is not None:
-            self.add_groups(name, fields, "member_of")
+            self.add_group_list(name, fields, "member_of")
 
-    def _read_lending(self, fields: Fields | None) -> TemporaryAccessPolicy | None:
-        if fields is None or fields.broken:
+    def _check_external_role(self, name: str, fields: Fields) -> None:
+        for key in ROLE_OPTIONS:
+            if key not in EXTERNAL_ROLE_OPTIONS and not fields.is_omitted(key):
+                message = "is not allowed for an external role, which another tool manages"
+                self._report.add(fields.path_of(key), message, role=name)
+
+    def _read_temporary_access(self, fields: Fields | None) -> TemporaryAccessPolicy | None:
+        if fields is None or fields.invalid:
             return None
-        return TemporaryAccessPolicy(self.name_roles(fields, "eligible"), parse_duration(fields["max_duration"]))
-
-    def add_groups(self, name: str, fields: Fields, key: str) -> None:
-        """Add all memberships of a role."""
-        self._declared.member_of.setdefault(name, fields.path_of(key))
-        self._add_edges(fields.items(key), member=name)
-
-    def add_members(self, name: str, fields: Fields, key: str) -> None:
-        """Add all members of a role."""
-        self._declared.stanzas.setdefault(name, fields.path_of(key))
-        self._declared.exclusive.add(name)
-        self._add_edges(fields.items(key), group=name)
-
-    def add_membership(self, fields: Fields) -> None:
-        """Add an entry of ``memberships``."""
-        for group in self.name_roles(fields, "role"):
-            self._declared.stanzas.setdefault(group, fields.path)
-            if fields["exclusive"]:
-                self._declared.exclusive.add(group)
-            if fields["manage_logins"]:
-                people = DirectoryGroup(bool(fields["terminate_sessions"]), fields.texts("except"))
-                self._declared.people[group] = people.merge(self._declared.people.get(group))
-            self._add_edges(fields.items("members"), group=group)
-
-    def _add_edges(self, items: Iterable[Item], group: str | None = None, member: str | None = None) -> None:
-        for item in items:
-            options = item.value
-            if not isinstance(options, Fields):
-                options = Fields(item.path)
-                options.put("name", item.value, item.path)
-            name = self.name_role(options, "name")
-            if name is not None:
-                self._declared.add_edge(self.read_edge(group or name, member or name, options))
-
-    def read_edge(self, group: str, member: str, options: Fields) -> DesiredMembership:
-        """Return a membership with the options that are beside the name."""
-        admin = bool(options["admin"])
-        self._check_end(options, "admin", "set")
-        if options["until"] is not None and options["inherit"] is False:
-            message = "gives nothing beside until, because such members cannot SET ROLE: leave one out"
-            self._report.add(options.path_of("inherit"), message)
-        edge = DesiredMembership(group, member, options.path, admin, options["inherit"], options["set"])
-        return replace(edge, until=options["until"])
+        eligible = self.read_role_names(fields, "eligible")
+        return TemporaryAccessPolicy(eligible, parse_duration(fields["max_duration"]))
 
     def add_retirement(self, fields: Fields) -> None:
         """Add an entry of ``retirements``."""
         role: str | None = fields["role"]
-        heir: str | None = fields["reassign_owned_to"]
         if role is None:
             return
-        if privileges.is_predefined(role) or privileges.is_provider(role):
-            whose = "PostgreSQL's own" if privileges.is_predefined(role) else "one of a managed service"
-            self._report.add(fields.path_of("role"), f"{show_value(role)} cannot be retired: it is {whose}", role=role)
-        if heir == role:
-            message = f"{show_value(role)} cannot inherit from itself"
+        if is_predefined(role) or is_provider(role):
+            owner = "PostgreSQL" if is_predefined(role) else "a managed service"
+            message = f"role {show_value(role)} belongs to {owner} and cannot be retired"
+            self._report.add(fields.path_of("role"), message, role=role)
+
+        new_owner: str | None = fields["reassign_owned_to"]
+        if new_owner == role:
+            message = f"role {show_value(role)} cannot be the new owner of its own objects"
             self._report.add(fields.path_of("reassign_owned_to"), message, role=role)
         else:
-            self.name_role(fields, "reassign_owned_to")
-        drop_owned = heir is not None if fields["drop_owned"] is None else bool(fields["drop_owned"])
-        retirement = DesiredRetirement(role, fields.path, heir, drop_owned, bool(fields["terminate_sessions"]))
-        self._declared.retirements.setdefault(role, retirement)
-        self._declared.declare_once("retirement of", role, fields.path, role)
+            self.read_role_name(fields, "reassign_owned_to")
+        drop_owned = fields["drop_owned"]
+        if drop_owned is None:
+            drop_owned = new_owner is not None
+        retirement = DesiredRetirement(role, fields.path, new_owner, drop_owned, bool(fields["terminate_sessions"]))
+        self._declared.add_retirement(retirement)
 
-    def add_guarantee(self, fields: Fields) -> None:
-        """Add an entry of ``assertions``."""
-        given = {key for key in ("only", "may", "is", "role", "may_not", "tables_have") if not fields.omitted(key)}
-        valid = ({"only", "may"}, {"only", "is"}, {"role", "may_not"}, {"tables_have"}, {"only", "tables_have"})
-        if given not in valid:
-            forms = "only with may, only with is, role with may_not, or tables_have"
-            self._report.add(fields.path, f"must have {forms}, not {', '.join(sorted(given)) or 'none of them'}")
-            return
-        verb = next((fields[key] for key in ("may", "is", "may_not", "tables_have") if fields[key] is not None), None)
-        named = [item.value if isinstance(item.value, Fields) else None for item in fields.items("only")]
-        only = tuple(
-            name
-            for item, entry in zip(fields.items("only"), named)
-            for name in (self.name_roles(entry, "name") if entry else (item.value,))
+    # Memberships
+
+    def add_membership(self, fields: Fields) -> None:
+        """Add an entry of ``memberships``."""
+        for group in self.read_role_names(fields, "role"):
+            self._declared.member_lists.setdefault(group, fields.path)
+            if fields["exclusive"]:
+                self._declared.exclusive_groups.add(group)
+            if fields["manage_logins"]:
+                directory_group = DirectoryGroup(bool(fields["terminate_sessions"]), fields.elements("except"))
+                self._declared.add_directory_group(group, directory_group)
+            self._add_members(group, fields.items("members"))
+
+    def add_member_list(self, group: str, fields: Fields, key: str) -> None:
+        """Add the list under a key as the complete list of a group's members."""
+        self._declared.member_lists.setdefault(group, fields.path_of(key))
+        self._declared.exclusive_groups.add(group)
+        self._add_members(group, fields.items(key))
+
+    def add_group_list(self, member: str, fields: Fields, key: str) -> None:
+        """Add the list under a key as the complete list of a role's groups."""
+        self._declared.member_of.setdefault(member, fields.path_of(key))
+        for options in map(_to_fields, fields.items(key)):
+            group = self.read_role_name(options, "name")
+            if group is not None:
+                self._declared.add_membership(self.read_membership(group, member, options))
+
+    def _add_members(self, group: str, items: Iterable[Item]) -> None:
+        for options in map(_to_fields, items):
+            member = self.read_role_name(options, "name")
+            if member is not None:
+                self._declared.add_membership(self.read_membership(group, member, options))
+
+    def read_membership(self, group: str, member: str, options: Fields) -> DesiredMembership:
+        """Return the membership that an item of ``members`` or ``member_of`` declares."""
+        check_expiry_conflicts(self._report, options, ("admin", "set"))
+        if options["until"] is not None and options["inherit"] is False:
+            message = "cannot be false with until, because an expiring member cannot SET ROLE and would gain nothing"
+            self._report.add(options.path_of("inherit"), message, "Remove one of them.")
+        return DesiredMembership(
+            group=group,
+            member=member,
+            source=options.path,
+            admin=bool(options["admin"]),
+            inherit=options["inherit"],
+            set=options["set"],
+            until=options["until"],
         )
-        self._declared.named_roles += [(item.value, item.path) for item, e in zip(fields.items("only"), named) if not e]
-        ends = tuple((entry["name"], entry["until"]) for entry in named if entry and entry["until"] is not None)
-        role = self.name_role(fields, "role")
-        if verb is not None and not fields.broken:
-            places = _read_guaranteed([fields["object"]]) or (ObjectSelector(),)
-            allowed = _read_guaranteed(fields.texts("allow"))
-            self._declared.assertions.append(Assertion(fields.path, verb, only, role, places, allowed, ends))
 
-    # -- rules --
+    # Privileges
 
     def add_grant(self, fields: Fields) -> None:
         """Add an entry of ``grants``."""
-        roles = self.name_roles(fields, "role")
-        self.add_rules(self._read_rules(fields, roles))
+        roles = self.read_role_names(fields, "role")
+        self.record_grants(self._privileges.read_grants(fields, roles))
 
-    def add_rules(self, rules: Iterable[GrantEntry]) -> None:
-        """Add rules, and what they make managed in files of other tools."""
-        for rule in rules:
-            self._declared.rules.append(rule)
-            if self.foreign and rule.present and rule.roles != (privileges.PUBLIC,):
-                kind, name = (rule.kind, rule.name) if rule.schema is None else ("schema", rule.schema)
-                self._declared.claims.append((kind, name, rule.source))
+    def record_grants(self, grants: Iterable[GrantEntry]) -> None:
+        """Add finished grant records. In other tools' formats, they also make their schema or object managed."""
+        for grant in grants:
+            self._declared.grants.append(grant)
+            if not self.foreign or not grant.present or grant.roles == (PUBLIC,):
+                continue
+            if grant.schema is None:
+                self._declared.claims.append((grant.kind, grant.name, grant.source))
+            else:
+                self._declared.claims.append(("schema", grant.schema, grant.source))
 
     def add_default_privilege(self, fields: Fields) -> None:
         """Add an entry of ``default_privileges``."""
-        self.name_roles(fields, "owner")
-        if fields.omitted("owner"):
-            why = "default privileges belong to the role that creates the objects"
-            self._declared.ownerless.setdefault(fields.path_of("owner"), why)
-        for item in fields.items("grant"):
-            rules = self._read_default_rules(item.value, self.name_roles(item.value, "role"), fields)
-            self.add_default_rules([] if "owner" in fields.broken else rules)
+        self.read_role_names(fields, "owner")
+        if fields.is_omitted("owner"):
+            reason = "default privileges belong to the role that creates the objects"
+            self._declared.missing_owners.setdefault(fields.path_of("owner"), reason)
+        for grant in fields.elements("grant"):
+            roles = self.read_role_names(grant, "role")
+            entries = self._privileges.read_default_privileges(grant, roles, parent=fields)
+            if "owner" not in fields.invalid:
+                self.record_default_privileges(entries)
 
-    def add_default_rules(self, rules: Iterable[DefaultPrivilegeEntry]) -> None:
-        """Add default rules, and what they make managed in files of other tools."""
-        for rule in rules:
-            self._declared.default_rules.append(rule)
-            if self.foreign and rule.present and rule.role != privileges.PUBLIC and rule.schema is not None:
-                self._declared.claims.append(("schema", rule.schema, rule.source))
+    def record_default_privileges(self, entries: Iterable[DefaultPrivilegeEntry]) -> None:
+        """Add finished default privilege records. In other tools' formats, they also make their schema managed."""
+        for entry in entries:
+            self._declared.default_privileges.append(entry)
+            if self.foreign and entry.present and entry.role != PUBLIC and entry.schema is not None:
+                self._declared.claims.append(("schema", entry.schema, entry.source))
 
-    def _read_rules(self, fields: Fields, roles: tuple[str, ...], *, in_profile: bool = False) -> list[GrantEntry]:
-        """Return the rules of an entry: one for each type, schema and name."""
-        target: Fields | None = fields["object"]
-        types = () if target is None else target.texts("type")
-        columns = tuple(sorted(set(fields.texts("columns"))))
-        option = self._read_grant_option(fields, roles)
-        if not (roles or in_profile or fields["exclusive"] or "role" in fields.broken):
-            self._report.add(
-                fields.path_of("role"), "must not be empty, unless exclusive: true takes it from all roles"
-            )
-        rules: list[GrantEntry] = []
-        for type_ in types:
-            kinds = self.covers[type_]
-            if columns and not privileges.KINDS[kinds[0]].column_privileges:
-                listed = ", ".join(name for name, (kind, *_) in privileges.COVERS.items() if _has_columns(kind))
-                self._report.add(fields.path_of("columns"), f"is only for {listed}, not for the type {type_}")
-                continue
-            names = self._read_privileges(fields, type_, on_columns=not fields.omitted("columns"))
-            places = self._read_places(target or fields, type_, in_profile=in_profile)
-            if columns or fields.omitted("columns"):
-                present = fields["state"] != "absent"
-                rule = GrantEntry(
-                    roles, names, kinds, None, None, fields.path, present, columns, option, without_implied=self.foreign
-                )
-                rule = replace(rule, future=fields["future"], excepted=target.texts("except") if target else ())
-                rule = replace(rule, exclusive=bool(fields["exclusive"]), until=fields["until"])
-                rules += (replace(rule, schema=schema, name=name) for schema, name in places)
-        self._check_end(fields, "exclusive", "with_grant_option", "state")
-        if fields["exclusive"] and fields["state"] == "absent":
-            self._report.add(fields.path_of("exclusive"), "gives nothing beside state: absent: leave one out")
-        for rule in rules:
-            self._check_future(fields, rule, in_profile=in_profile)
-        return rules
+    # Assertions
 
-    def _check_end(self, fields: Fields, *keys: str) -> None:
-        """Report what makes no sense beside an end, or could outlive it."""
-        for key in keys if fields["until"] is not None else ():
-            if fields[key] not in (None, False, "present"):
-                self._report.add(fields.path_of(key), "does not go with until: leave one out")
+    def add_assertion(self, fields: Fields) -> None:
+        """Add an entry of ``assertions``."""
+        keys = {key for key in ("only", "role", *_ASSERTION_VERB_KEYS) if not fields.is_omitted(key)}
+        if keys not in _ASSERTION_FORMS:
+            message = f"invalid combination of keys in an assertion: {', '.join(sorted(keys)) or 'none'}"
+            hint = "Use only with may, only with is, role with may_not, or tables_have."
+            self._report.add(fields.path, message, hint)
+            return
 
-    def _check_future(self, fields: Fields, rule: GrantEntry, *, in_profile: bool) -> None:
-        """Report a line that cannot say what becomes of later objects, or has to and does not."""
-        if rule.excepted and not is_pattern(rule.name):
-            self._report.add(fields.path_of("object"), "except is only for a name with *: leave it out")
-        elif rule.future and not (replace(rule, schema="") if in_profile else rule).can_cover_future:
-            message = (
-                'is only for name: "*", without columns and with the type table, sequence, function or type, because'
-                " default privileges cannot tell more. Leave it out: later objects wait for the next run"
-            )
-            self._report.add(fields.path_of("future"), message)
-        elif rule.excepted and rule.future is None and rule.name == "*" and rule.present:
-            self._report.add(fields.path_of("future"), f"is required beside except: {explain_future(rule.kind)}")
-
-    def _read_places(self, fields: Fields, type_: str, *, in_profile: bool) -> list[_Place]:
-        """Return the schemas and names of the objects of a line, none if they are not usable."""
-        kind = privileges.COVERS[type_][0]
-        names: list[str | None] = []
-        wrong = dict(_find_misplaced(fields, type_, in_profile))
-        for item in () if "name" in wrong else fields.items("name"):
-            try:
-                names.append(_read_name(kind, item.value))
-            except InvalidValue as exc:
-                self._report.add(item.path, str(exc))
-        for key, message in wrong.items():
-            self._report.add(fields.path_of(key), message)
-        if wrong or fields.broken:
-            return []
-        if fields.omitted("name"):
-            names = [None]
-        schemas: Sequence[str | None] = fields.texts("schema") or (None,)
-        return list(product(schemas, names))
-
-    def _read_default_rules(
-        self, fields: Fields, roles: Sequence[str], entry: Fields | None
-    ) -> list[DefaultPrivilegeEntry]:
-        """Return the rules of an item of ``grant`` in ``default_privileges``, or of a profile if there is no entry."""
-        option = self._read_grant_option(fields, roles)
-        present = fields["state"] != "absent"
-        owners: Sequence[str] = () if entry is None else entry.texts("owner")
-        schemas: Sequence[str | None] = () if entry is None else entry.texts("schema")
-        in_schema = entry is None or not entry.omitted("schema")
-        rules: list[DefaultPrivilegeEntry] = []
-        for kind in fields.texts("on_type"):
-            names = self._read_privileges(fields, kind)
-            problem = self._find_default_problem(kind, roles, entry, in_schema=in_schema, present=present)
-            if problem is not None:
-                self._report.add(fields.path_of(problem[0]), problem[1])
-                continue
-            rules += (
-                DefaultPrivilegeEntry(owner, schema, kind, role, names, fields.path, present, option, self.foreign)
-                for owner, schema, role in product(owners or ("",), schemas or (None,), roles)
-            )
-        return rules
-
-    def _find_default_problem(
-        self, kind: str, roles: Sequence[str], entry: Fields | None, *, in_schema: bool, present: bool
-    ) -> tuple[str, str] | None:
-        """Return a key and what is wrong with it."""
-        built_in = ", ".join(sorted(privileges.KINDS[kind].public))
-        if in_schema and kind in ("schema", "large_object"):
-            one = kind.replace("_", " ")
-            advice = "write the line under default_privileges" if entry is None else "leave the schema out"
-            return "on_type", f"a {one} is not in a schema, so its default privileges are for all schemas: {advice}"
-        if in_schema and not present and privileges.PUBLIC in roles and built_in:
-            return (
-                "state",
-                f"the {built_in} that PUBLIC has on every new {kind} cannot be taken in one schema, because PostgreSQL"
-                " only adds default privileges there: leave the schema out",
-            )
-        return None
-
-    def _read_grant_option(self, fields: Fields, roles: Sequence[str]) -> bool | None:
-        option: bool | None = fields["with_grant_option"]
-        if option and privileges.PUBLIC in roles:
-            message = "PUBLIC cannot have the grant option, only a role can: leave it out"
-        elif option and fields["state"] == "absent":
-            message = (
-                "cannot be true with state: absent. To revoke only the grant option, remove state and set"
-                " with_grant_option: false. To revoke the privileges too, remove with_grant_option"
-            )
-        else:
-            return option
-        self._report.add(fields.path_of("with_grant_option"), message)
-        return None
-
-    def _read_privileges(self, fields: Fields, type_: str, *, on_columns: bool = False) -> frozenset[str]:
-        """Return the privileges of a line as the catalog spells them. ALL swallows the others.
-
-        On columns ALL is resolved here: they have the same privileges on every server.
-        """
-        names = {privileges.canonical_privilege(text) for text in fields.texts("privileges")}
-        table = privileges.KINDS[privileges.COVERS[type_][0]]
-        known = [name for name in table.privileges if not on_columns or name in table.column_privileges]
-        every = [*known, privileges.ALL]
-        for item in fields.items("privileges"):
-            if privileges.canonical_privilege(item.value) not in every:
-                what = "columns, which have" if on_columns else f"the type {type_}, which has"
-                message = f"{show_value(item.value)} is not a privilege of {what} {', '.join(every)}"
-                if "," in item.value:
-                    message = f"{show_value(item.value)} is one text: write a list, [{item.value}]"
-                self._report.add(item.path, message)
-        if privileges.ALL not in names:
-            return frozenset(names)
-        return frozenset(known if on_columns else {privileges.ALL})
-
-
-def _read_guaranteed(items: Iterable[Fields | None]) -> tuple[ObjectSelector, ...]:
-    """Return the places that objects of assertions mean."""
-    return tuple(
-        ObjectSelector(type_, schema, name, item.texts("except"))
-        for item in items
-        if item is not None
-        for type_, schema, name in product(*(item.texts(key) or (None,) for key in ("type", "schema", "name")))
-    )
-
-
-# ---- objects -------------------------------------------------------------------------------------------------------
-
-
-def _has_columns(kind: str) -> bool:
-    return bool(privileges.KINDS[kind].column_privileges)
-
-
-def _find_misplaced(fields: Fields, type_: str, in_profile: bool) -> Iterator[tuple[str, str]]:
-    """Return the keys that an object of this type must have and does not, or the other way round, with what to say."""
-    kind = privileges.KINDS[privileges.COVERS[type_][0]]
-    in_schema = kind.in_schema
-    if in_profile and type_ == "schema":
-        if not fields.omitted("name"):
-            yield "name", "in a profile, the type schema means the schema that uses it: leave the name out"
-    elif in_profile and not in_schema:
-        yield "type", f"a profile's objects are in its schema, a {type_} is not: write the line under grants"
-    else:
-        if in_schema and not in_profile and fields.omitted("schema"):
-            yield "schema", f"is required: a {type_} is in a schema"
-        if not in_schema and not fields.omitted("schema"):
-            advice = "write it as name" if type_ == "schema" else "leave it out"
-            yield "schema", f"a {type_} is not in a schema: {advice}"
-        if type_ != "database" and fields.omitted("name"):
-            every = ', or "*" for all in the schema' if in_schema else ""
-            yield "name", f"is required: the {type_}'s name{every}"
-
-
-def _read_name(kind: str, raw: str | int) -> str:
-    """Return an object's name as the catalog has it, or a pattern. Raises Refused."""
-    if isinstance(raw, int) and kind != "large_object":
-        raise InvalidValue(describe_non_string(raw))
-    if is_pattern(raw):
-        if "(" in str(raw) and kind == "function":
-            raise InvalidValue("a pattern for functions has no argument types: it matches their bare names")
-        if not privileges.KINDS[kind].in_schema and kind != "schema":
-            raise InvalidValue(f"a pattern is only for schemas and what is in them: write the {kind}'s name")
-        return str(raw)
-    return _NAMES.get(kind, check_name)(str(raw))
-
-
-def _routine(text: str) -> str:
-    # Which routine a signature means is the server's to say.
-    name = _routine_name(text)
-    if name is None:
-        raise InvalidValue(
-            f"{show_value(text)} is not a routine: write name(argument types), or a bare name where only one has it"
+        allowed_roles: list[str] = []
+        expiries = []
+        for entry in map(_to_fields, fields.items("only")):
+            allowed_roles += self.read_role_names(entry, "name")
+            if entry["until"] is not None:
+                expiries.append((entry["name"], entry["until"]))
+        role = self.read_role_name(fields, "role")
+        if fields.invalid:
+            return
+        # Every valid form has exactly one of these keys.
+        (verb_key,) = keys.intersection(_ASSERTION_VERB_KEYS)
+        assertion = Assertion(
+            source=fields.path,
+            verb=fields[verb_key],
+            only=tuple(allowed_roles),
+            role=role,
+            objects=_read_selectors(fields.elements("object")) or (ObjectSelector(),),
+            allow=_read_selectors(fields.elements("allow")),
+            expiries=tuple(expiries),
         )
-    check_name(name)
-    return text
+        self._declared.assertions.append(assertion)
 
 
-def _routine_name(text: str) -> str | None:
-    """Return the name before the arguments; None if the text is neither ``name`` nor ``name(...)``."""
-    for name, _arguments in split_signature(text):
-        if len(name) > 1 and name.startswith('"') and name.endswith('"'):
-            name = name[1:-1].replace('""', '"')
-        # f(int)(int) is a slip of the pen, not a routine called f(int).
-        return None if ")" in name else name.strip() or None
-    return None if "(" in text or ")" in text else text
+def _to_fields(item: Item) -> Fields:
+    """Return a list item as a dict. A plain name is short for ``{name: ...}``."""
+    if isinstance(item.value, Fields):
+        return item.value
+    fields = Fields(item.path)
+    fields.put("name", item.value, item.path)
+    return fields
 
 
-def _oid(text: str) -> str:
-    number = int(text) if re.fullmatch("[0-9]{1,20}", text) else 0
-    if not 1 <= number <= _OID_MAX:
-        raise InvalidValue(
-            f"{show_value(text)} is not a large object's OID: write a whole number between 1 and {_OID_MAX}"
-        )
-    return str(number)
+def _read_attributes(fields: Fields) -> dict[str, Any]:
+    """Return the role attributes that an entry sets. VALID UNTIL is the earlier of its two possible expiries."""
+    valid_until = fields["password_valid_until"]
+    until = fields["until"]
+    if until is not None:
+        if not isinstance(valid_until, datetime) or until < valid_until:
+            valid_until = until
+    values = {**fields.values, "valid_until": valid_until}
+    return {name: values[name] for name in ATTRIBUTE_DEFAULTS if values.get(name) is not None}
 
 
-#: How names are judged and spelled that are not just names.
-_NAMES: Mapping[str, Callable[[str], str]] = {
-    "function": _routine,
-    "parameter": parse_parameter_name,
-    "large_object": _oid,
-}
+def _read_selectors(objects: Iterable[Fields]) -> tuple[ObjectSelector, ...]:
+    """Return a selector for each combination of type, schema and name in an assertion's objects."""
+    selectors = []
+    for fields in objects:
+        types = fields.elements("type") or (None,)
+        schemas = fields.elements("schema") or (None,)
+        names = fields.elements("name") or (None,)
+        for object_type, schema, name in product(types, schemas, names):
+            selectors.append(ObjectSelector(object_type, schema, name, fields.elements("except")))
+    return tuple(selectors)

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What the sources of a manifest declare, before profiles are bound to schemas."""
+"""The entries from all parts of a manifest, before profiles are expanded."""
 
 from __future__ import annotations
 
@@ -28,131 +28,181 @@ from ..validation.report import Report
 
 @dataclass(frozen=True)
 class Profile:
-    """A profile: what each role has that is generated from it. The role has no name yet, and the rules have no role, no
-    schema and no owner.
-    """
+    """A template for generated roles. Role names, schemas and owners are filled in when a schema uses it."""
 
     role: DesiredRole
-    rules: tuple[GrantEntry, ...] = ()
-    default_rules: tuple[DefaultPrivilegeEntry, ...] = ()
+    grants: tuple[GrantEntry, ...] = ()
+    default_privileges: tuple[DefaultPrivilegeEntry, ...] = ()
 
 
 class Binding(NamedTuple):
-    """A profile that a schema lists. ``pattern``: what the schema calls the role, if it says so. ``owner_path``: where
-    the schema's owner is missing.
+    """The use of a profile by a schema.
+
+    Attributes:
+        profile: The name of the profile.
+        schema: The name or pattern of the schema.
+        source: The path of the item in the schema's ``profiles``.
+        role_pattern: The schema's own ``role_pattern``, if it has one.
+        missing_owner_path: The path of the schema's ``owner``, if that is omitted.
     """
 
     profile: str
     schema: str
     source: str
-    pattern: str | None = None
-    owner_path: str | None = None
+    role_pattern: str | None = None
+    missing_owner_path: str | None = None
 
 
-class Cluster(NamedTuple):
-    """What another tool calls the cluster that something is for. ``namespace`` is None where the file does not say."""
+class ClusterReference(NamedTuple):
+    """The ``clusterRef`` of an operator resource. ``namespace`` is None if the file does not specify one."""
 
     name: str
     namespace: str | None
     source: str
 
 
+class SourcedValue(NamedTuple):
+    """A value, and the path at which it was written."""
+
+    value: str
+    source: str
+
+
 class Declarations:
-    """Everything that the sources declare, and all that is wrong with it. Of two with one name the first counts."""
+    """Collects entries and their problems. If a name is declared twice, the first declaration is kept.
+
+    Attributes not listed here have the same meaning as in ``Policy``.
+
+    Attributes:
+        report: The problems found so far.
+        profiles: The profiles by name.
+        bindings: The uses of profiles by schemas.
+        default_privileges: An empty owner stands for the ``default_owner`` of a pgroles file.
+        missing_owners: The paths of omitted ``owner`` keys, each with the reason why it is required unless there is a
+            ``default_owner``.
+        clusters: The clusters to which operator resources refer.
+        named_roles: Every reference to a role.
+        incomplete_sections: The sections that could not be read completely. References into them are not checked.
+    """
 
     def __init__(self) -> None:
         self.report = Report()
-        #: ``role_pattern``, and ``default_owner`` in files of pgroles, which a manifest has once, with their paths.
-        self.shared: dict[str, tuple[str, str]] = {}
         self.profiles: dict[str, Profile] = {}
         self.bindings: list[Binding] = []
         self.schemas: dict[str, DesiredSchema] = {}
         self.roles: dict[str, DesiredRole] = {}
-        self.edges: dict[tuple[str, str], DesiredMembership] = {}
-        self.stanzas: dict[str, str] = {}
-        self.exclusive: set[str] = set()
+        self.memberships: dict[tuple[str, str], DesiredMembership] = {}
+        self.member_lists: dict[str, str] = {}
+        self.exclusive_groups: set[str] = set()
         self.member_of: dict[str, str] = {}
-        self.people: dict[str, DirectoryGroup] = {}
-        self.rules: list[GrantEntry] = []
-        #: Without an owner they are about the default owner.
-        self.default_rules: list[DefaultPrivilegeEntry] = []
-        #: Where an owner has to be if there is no default owner, and why.
-        self.ownerless: dict[str, str] = {}
+        self.directory_groups: dict[str, DirectoryGroup] = {}
+        self.grants: list[GrantEntry] = []
+        self.default_privileges: list[DefaultPrivilegeEntry] = []
+        self.missing_owners: dict[str, str] = {}
         self.retirements: dict[str, DesiredRetirement] = {}
         self.assertions: list[Assertion] = []
         self.ignore_roles: tuple[str, ...] = ()
-        #: What files of other tools make managed by naming it, see ``Policy.claims``.
         self.claims: list[tuple[str, str | None, str]] = []
         self.databases: list[ExpectedDatabase] = []
-        self.clusters: list[Cluster] = []
-        #: Every role that an entry names, with the path of the name.
-        self.named_roles: list[tuple[str, str]] = []
-        #: Sections of which something is missing that others may refer to.
-        self.unreadable: set[str] = set()
-        self._sources: dict[tuple[str, str | None, str], str] = {}
+        self.clusters: list[ClusterReference] = []
+        self.named_roles: list[SourcedValue] = []
+        self.incomplete_sections: set[str] = set()
+        self._globals: dict[str, SourcedValue] = {}
+        self._first_sources: dict[tuple[str, str | None, str], str] = {}
 
     def mark_incomplete(self) -> None:
-        """Remember that something could not be read which may declare what others refer to."""
-        self.unreadable |= {"roles", "profiles", "default_owner"}
+        """Record that a whole part is unreadable, so that references to its entries cause no follow-up errors."""
+        self.incomplete_sections |= {"roles", "profiles", "default_owner"}
 
-    def share(self, key: str, value: str, path: str) -> None:
-        """Add a value that a manifest has once. Several sources may give it if they give the same."""
-        first, first_path = self.shared.setdefault(key, (value, path))
-        if first != value:
-            message = f"{show_value(value)} differs from {show_value(first)} in {first_path}: a manifest has one {key}"
-            self.report.add(path, message)
+    def set_global(self, key: str, value: str, path: str) -> None:
+        """Set ``role_pattern`` or ``default_owner``. All parts of a manifest that set the key must agree."""
+        first = self._globals.setdefault(key, SourcedValue(value, path))
+        if first.value != value:
+            message = f"{show_value(value)} differs from {show_value(first.value)} in {first.source}"
+            self.report.add(path, message, f"Use the same {key} in all parts of the manifest.")
 
-    def get_shared(self, key: str) -> str | None:
-        """Return a value that a manifest has once, None if no source gives it."""
-        return self.shared.get(key, (None, ""))[0]
+    def get_global(self, key: str) -> str | None:
+        """Return the value from ``set_global``, or None if no part sets it."""
+        if key not in self._globals:
+            return None
+        return self._globals[key].value
 
-    def declare_once(self, what: str, name: str, source: str, role: str | None = None, file: str | None = None) -> bool:
-        """Return whether a thing is declared for the first time, in a file if one is given, and report it if not."""
-        first = self._sources.setdefault((what, file, name), source)
-        if first != source:
-            message = f"the {what} {show_value(name)} is declared twice: in {first} and in {source}"
-            self.report.add(source, message, role=role)
-        return first == source
+    def declare_once(self, kind: str, name: str, source: str, role: str | None = None, file: str | None = None) -> bool:
+        """Return whether this is the first declaration of a name, and report it if not.
+
+        Args:
+            kind: The words that precede the name in the message, such as ``role``.
+            name: The declared name.
+            source: The path of the declaration.
+            role: The role to which a problem is attributed.
+            file: If given, the name has to be unique only within this file.
+        """
+        first_source = self._first_sources.setdefault((kind, file, name), source)
+        if first_source == source:
+            return True
+        message = f"{kind} {show_value(name)} is declared twice: in {first_source} and in {source}"
+        self.report.add(source, message, role=role)
+        return False
 
     def add_role(self, role: DesiredRole) -> None:
-        """Add a role that only this run declares."""
+        """Add a role, and report a duplicate."""
         self.roles.setdefault(role.name, role)
         self.declare_once("role", role.name, role.source, role.name)
 
+    def add_retirement(self, retirement: DesiredRetirement) -> None:
+        """Add a retirement, and report a duplicate."""
+        self.retirements.setdefault(retirement.name, retirement)
+        self.declare_once("retirement of role", retirement.name, retirement.source, retirement.name)
+
+    def add_directory_group(self, name: str, group: DirectoryGroup) -> None:
+        """Mark a group's members as directory users, in combination with earlier entries for the group."""
+        self.directory_groups[name] = group.merge(self.directory_groups.get(name))
+
     def add_schema(self, schema: DesiredSchema, owner_path: str) -> None:
-        """Add a schema. Two files may bind different profiles to it; only one of them may say whose it is."""
+        """Add a schema. Several files may list it, for example with different profiles, but only one with an owner."""
         first = self.schemas.setdefault(schema.name, schema)
-        once = self.declare_once("schema", schema.name, schema.source, file=self.report.file_of(schema.source))
-        if once and schema.owner is not None:
-            self.declare_once("owner of the schema", schema.name, owner_path, schema.owner)
-            if first.owner is None:
-                self.schemas[schema.name] = replace(first, owner=schema.owner)
-
-    def add_edge(self, edge: DesiredMembership) -> None:
-        """Add a membership. It may be written in several ways, which say the same, but not in two files."""
-        key = edge.group, edge.member
-        first = self.edges.setdefault(key, edge)
-        if first is edge:
+        file = self.report.find_file(schema.source)
+        is_first_in_file = self.declare_once("schema", schema.name, schema.source, file=file)
+        if not is_first_in_file or schema.owner is None:
             return
-        what = f"the membership of {show_value(edge.member)} in {show_value(edge.group)}"
-        # The operator wants each membership at the group and at the member.
-        in_two_files = self.report.file_of(first.source) != self.report.file_of(edge.source)
-        if in_two_files and not (first.inherit_by_attribute and edge.inherit_by_attribute):
-            message = f"{what} is declared in two files: in {first.source} and in {edge.source}"
+        self.declare_once("owner of schema", schema.name, owner_path, schema.owner)
+        if first.owner is None:
+            self.schemas[schema.name] = replace(first, owner=schema.owner)
+
+    def add_membership(self, membership: DesiredMembership) -> None:
+        """Add a membership. It may be repeated with the same options, but only within one file."""
+        key = (membership.group, membership.member)
+        first = self.memberships.setdefault(key, membership)
+        if first is membership:
+            return
+
+        subject = f"membership of {show_value(membership.member)} in {show_value(membership.group)}"
+        in_two_files = self.report.find_file(first.source) != self.report.find_file(membership.source)
+        # The operator requires each membership in the resources of both the group and the member.
+        from_operator = first.inherit_by_attribute and membership.inherit_by_attribute
+        if in_two_files and not from_operator:
+            message = f"{subject} is declared in two files: in {first.source} and in {membership.source}"
             hint = "Remove one of them. If a directory lists the members, remove them from the file."
-            self.report.add(edge.source, message, role=edge.member, hint=hint)
-        elif (first.admin, first.inherit, first.set) != (edge.admin, edge.inherit, edge.set):
+            self.report.add(membership.source, message, hint, role=membership.member)
+        elif _get_options(first) != _get_options(membership):
             message = (
-                f"{what} has other options in {first.source} ({_show_options(first)}) than in {edge.source}"
-                f" ({_show_options(edge)})"
+                f"{subject} has conflicting options in {first.source} ({_format_options(first)})"
+                f" and in {membership.source} ({_format_options(membership)})"
             )
-            self.report.add(edge.source, message, role=edge.member)
-        elif first.inherit_omitted and not edge.inherit_omitted:
-            self.edges[key] = edge
+            self.report.add(membership.source, message, role=membership.member)
+        elif first.inherit_omitted and not membership.inherit_omitted:
+            self.memberships[key] = membership
 
 
-def _show_options(edge: DesiredMembership) -> str:
-    options = {"admin": edge.admin, "inherit": edge.inherit, "set": edge.set}
-    return ", ".join(
-        f"{name}: {show_value(value)}" if value is not None else f"no {name}" for name, value in options.items()
-    )
+def _get_options(membership: DesiredMembership) -> dict[str, bool | None]:
+    return {"admin": membership.admin, "inherit": membership.inherit, "set": membership.set}
+
+
+def _format_options(membership: DesiredMembership) -> str:
+    parts = []
+    for name, value in _get_options(membership).items():
+        if value is None:
+            parts.append(f"{name} omitted")
+        else:
+            parts.append(f"{name}: {show_value(value)}")
+    return ", ".join(parts)

@@ -4,130 +4,160 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Makes one policy of all that is declared: profiles become roles and rules, and everything has to fit together."""
+"""Turn declarations into a policy: expand profiles into roles and grants, and run the checks across entries."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from itertools import chain
 from typing import Any
 
-from ..common import privileges
 from ..common.formatting import show_value
 from ..common.patterns import is_pattern
+from ..common.privileges import KINDS, is_predefined
 from ..common.suggestions import Suggester
 from ..common.text_checks import InvalidValue, check_declared_role, fill_pattern
-from ..model.policy import DefaultPrivilegeEntry, DesiredSchema, GrantEntry, Policy, fill_settings
-from .declarations import Binding, Declarations
+from ..model.policy import DefaultPrivilegeEntry, DesiredRole, DesiredSchema, GrantEntry, Policy, fill_settings
+from .declarations import Binding, Declarations, Profile
 from .passwords import add_passwords
-from .policy_checks import check_future, check_memberships, check_retirements, check_schema_patterns, find_idle_rules
+from .policy_checks import (
+    check_future,
+    check_memberships,
+    check_retirements,
+    check_schema_patterns,
+    describe_reserved_role,
+    find_overridden_grants,
+)
 from .spec import DEFAULT_ROLE_PATTERN
 
 
 def expand(declared: Declarations, passwords: Any = None) -> Policy:
-    """Return the policy; what does not fit together goes into the report. ``passwords``: the option of this name."""
-    default_owner = declared.get_shared("default_owner")
-    schemas = {
-        name: replace(schema, create_owner=default_owner if schema.owner is None else schema.owner)
-        for name, schema in declared.schemas.items()
-    }
-    defaults = [rule if rule.owner else replace(rule, owner=default_owner or "") for rule in declared.default_rules]
-    profile_rules, profile_defaults = _bind_profiles(declared, schemas)
-    if default_owner is None and "default_owner" not in declared.unreadable:
-        for path, why in declared.ownerless.items():
-            declared.report.add(path, f"is required: {why}")
+    """Return the policy for a complete set of declarations. It is valid only if their report has no problems.
+
+    Args:
+        declared: The declarations. They receive the generated roles, the passwords and any further problems.
+        passwords: The unvalidated ``passwords`` option.
+    """
+    default_owner = declared.get_global("default_owner")
+    schemas = {}
+    for name, schema in declared.schemas.items():
+        schemas[name] = replace(schema, create_owner=schema.owner or default_owner)
+    defaults = []
+    for entry in declared.default_privileges:
+        defaults.append(replace(entry, owner=entry.owner or default_owner or ""))
+    grants = list(declared.grants)
+
+    profile_names = Suggester(declared.profiles)
+    for binding in declared.bindings:
+        role = _generate_role(declared, binding, profile_names)
+        if role is not None:
+            declared.add_role(role)
+            grants += _generate_grants(declared.profiles[binding.profile], binding.schema, role.name)
+            defaults += _generate_default_privileges(declared, binding, schemas[binding.schema], role.name)
+
+    _check_missing_owners(declared)
     warnings = add_passwords(declared, passwords)
     check_retirements(declared)
     check_memberships(declared)
-    defaults += profile_defaults
-    rules = (*declared.rules, *profile_rules)
-    check_future(declared.report, rules)
-    check_schema_patterns(declared.report, declared.rules, schemas)
-    idle = find_idle_rules(rules)
-    warnings += [f"{source} gives nothing, because {other} takes it" for source, other in idle.items()]
+    check_future(declared.report, grants)
+    check_schema_patterns(declared.report, declared.grants, schemas)
+    overridden = find_overridden_grants(grants)
+    for source, revoke_source in overridden.items():
+        warnings.append(f"{source} has no effect, because {revoke_source} revokes the same privileges")
+
     return Policy(
         roles=declared.roles,
-        memberships=declared.edges,
-        member_lists=declared.stanzas,
-        exclusive_groups=frozenset(declared.exclusive),
+        memberships=declared.memberships,
+        member_lists=declared.member_lists,
+        exclusive_groups=frozenset(declared.exclusive_groups),
         member_of=declared.member_of,
-        directory_groups=declared.people,
+        directory_groups=declared.directory_groups,
         schemas=schemas,
-        grants=tuple(rule for rule in rules if rule.source not in idle),
+        grants=tuple(grant for grant in grants if grant.source not in overridden),
         default_privileges=tuple(defaults),
         claims=tuple(declared.claims),
         retirements=declared.retirements,
         assertions=tuple(declared.assertions),
         ignore_roles=declared.ignore_roles,
         databases=tuple(declared.databases),
-        named_roles=_first(((role.name, role.source) for role in declared.roles.values()), declared.named_roles),
+        named_roles=_find_first_references(declared),
         named_as_nonmember=frozenset(name for name, path in declared.named_roles if ".members" not in path),
         line_numbers=declared.report.lines,
         warnings=tuple(warnings),
     )
 
 
-def _first(*pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
-    """Names with the first path of each."""
-    paths: dict[str, str] = {}
-    for name, path in chain(*pairs):
+def _find_first_references(declared: Declarations) -> dict[str, str]:
+    """Return the path of each role's declaration, or else of the first reference to it."""
+    paths = {name: role.source for name, role in declared.roles.items()}
+    for name, path in declared.named_roles:
         paths.setdefault(name, path)
     return paths
 
 
-def _bind_profiles(
-    declared: Declarations, schemas: Mapping[str, DesiredSchema]
-) -> tuple[list[GrantEntry], list[DefaultPrivilegeEntry]]:
-    """Add the roles that profiles generate, and return their rules."""
-    rules: list[GrantEntry] = []
-    defaults: list[DefaultPrivilegeEntry] = []
-    known = Suggester(declared.profiles)
-    for binding in declared.bindings:
-        profile = declared.profiles.get(binding.profile)
-        if profile is None:
-            if "profiles" not in declared.unreadable:
-                hint = known.hint(binding.profile)
-                declared.report.add(binding.source, f"unknown profile {show_value(binding.profile)}{hint}")
-            continue
-        name = _name_role(declared, binding)
-        if name is None:
-            continue
-        config = profile.role.config
-        if config and not is_pattern(binding.schema):
-            config = fill_settings(config, binding.schema, binding.profile)
-        role = replace(profile.role, name=name, source=binding.source, schema=binding.schema, config=config)
-        declared.add_role(replace(role, role_pattern=_find_pattern(declared, binding)))
-        for rule in profile.rules:
-            in_schema = privileges.KINDS[rule.kind].in_schema
-            schema, target = (binding.schema, rule.name) if in_schema else (None, binding.schema)
-            rules.append(replace(rule, roles=(name,), schema=schema, name=target, source=f"{rule.source} for {name}"))
-        owner = schemas[binding.schema].create_owner
-        if profile.default_rules and owner is None and binding.owner_path is not None:
-            why = (
-                f"the profile {show_value(binding.profile)} has default privileges, and they belong to the role that creates"
-                " the objects"
-            )
-            declared.ownerless.setdefault(binding.owner_path, why)
-        defaults += (
-            replace(rule, role=name, source=f"{rule.source} for {name}", owner=owner or "", schema=binding.schema)
-            for rule in profile.default_rules
-        )
-    return rules, defaults
+def _check_missing_owners(declared: Declarations) -> None:
+    if declared.get_global("default_owner") is not None or "default_owner" in declared.incomplete_sections:
+        return
+    for path, reason in declared.missing_owners.items():
+        declared.report.add(path, f"is required, because {reason}")
 
 
-def _find_pattern(declared: Declarations, binding: Binding) -> str:
-    return binding.pattern or declared.get_shared("role_pattern") or DEFAULT_ROLE_PATTERN
+def _generate_role(declared: Declarations, binding: Binding, profile_names: Suggester) -> DesiredRole | None:
+    """Return the role that a profile generates for a schema, or None if the profile or the role name is invalid."""
+    profile = declared.profiles.get(binding.profile)
+    if profile is None:
+        if "profiles" not in declared.incomplete_sections:
+            message = f"unknown profile {show_value(binding.profile)}"
+            declared.report.add(binding.source, message, profile_names.suggest(binding.profile))
+        return None
 
-
-def _name_role(declared: Declarations, binding: Binding) -> str | None:
-    """The name of the role that a profile generates for a schema, None if no role can have it."""
-    name = fill_pattern(_find_pattern(declared, binding), binding.schema, binding.profile)
+    role_pattern = binding.role_pattern or declared.get_global("role_pattern") or DEFAULT_ROLE_PATTERN
+    name = fill_pattern(role_pattern, binding.schema, binding.profile)
     try:
-        if privileges.is_predefined(name):
-            raise InvalidValue(f"{show_value(name)} is reserved, names that begin with pg_ are PostgreSQL's own")
-        return check_declared_role(name)
-    except InvalidValue as exc:
-        message = f"the role that the profile {show_value(binding.profile)} generates here cannot have its name: {exc}"
+        _check_generated_name(name)
+    except InvalidValue as error:
+        message = f"profile {show_value(binding.profile)} generates an invalid role name: {error.message}"
         declared.report.add(binding.source, message, role=name)
         return None
+
+    config = profile.role.config
+    # For a schema pattern, the planner fills in the settings once it knows the schemas.
+    if config and not is_pattern(binding.schema):
+        config = fill_settings(config, binding.schema, binding.profile)
+    return replace(
+        profile.role, name=name, source=binding.source, schema=binding.schema, config=config, role_pattern=role_pattern
+    )
+
+
+def _check_generated_name(name: str) -> None:
+    if is_predefined(name):
+        raise InvalidValue(describe_reserved_role(name))
+    check_declared_role(name)
+
+
+def _generate_grants(profile: Profile, schema: str, role: str) -> list[GrantEntry]:
+    grants = []
+    for template in profile.grants:
+        grant = replace(template, roles=(role,), source=f"{template.source} for {role}")
+        if KINDS[grant.kind].in_schema:
+            grants.append(replace(grant, schema=schema))
+        else:
+            grants.append(replace(grant, schema=None, name=schema))
+    return grants
+
+
+def _generate_default_privileges(
+    declared: Declarations, binding: Binding, schema: DesiredSchema, role: str
+) -> list[DefaultPrivilegeEntry]:
+    """Return a profile's default privileges for one schema, whose owner is taken to create the objects."""
+    templates = declared.profiles[binding.profile].default_privileges
+    if templates and schema.create_owner is None and binding.missing_owner_path is not None:
+        reason = (
+            f"profile {show_value(binding.profile)} has default privileges, which belong to the role that creates the"
+            " objects"
+        )
+        declared.missing_owners.setdefault(binding.missing_owner_path, reason)
+    entries = []
+    for template in templates:
+        source = f"{template.source} for {role}"
+        entries.append(replace(template, role=role, source=source, owner=schema.create_owner or "", schema=schema.name))
+    return entries

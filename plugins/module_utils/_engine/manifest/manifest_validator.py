@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Validate manifests, which can also contain role settings."""
+"""Validate manifests, which unlike module options can contain configuration parameters."""
 
 from __future__ import annotations
 
@@ -14,54 +14,55 @@ from typing import Any
 
 from ..common.formatting import RawNumber, describe_value, join_path, show_value
 from ..common.text_checks import InvalidValue
-from ..model import settings
-from ..validation.fields import BROKEN
+from ..model.settings import parse_declared_value, parse_parameter_name
+from ..validation.fields import INVALID
 from ..validation.options import Option
 from ..validation.validator import Validator
 
 
 class ManifestValidator(Validator):
-    """A validator that also reads options marked with ``settings``."""
+    """A validator that also supports options marked with ``settings``."""
 
-    def read_value(self, raw: Any, option: Option, path: str) -> Any:
-        """Return a converted value, or BROKEN after reporting why it is invalid."""
-        if option.get("settings") and raw is not BROKEN:
+    def _read_dict(self, raw: Any, option: Option, path: str) -> Any:
+        if option.get("settings"):
             return self._read_settings(raw, path)
-        return super().read_value(raw, option, path)
+        return super()._read_dict(raw, option, path)
 
-    def _read_settings(self, raw: Any, path: str) -> Any:
-        """Settings of a role by their folded names."""
+    def _read_settings(self, raw: Any, path: str) -> dict[str, tuple[str, ...]]:
+        """Return a role's settings by their case-folded names."""
         if not isinstance(raw, Mapping):
-            return self._refuse(path, f"must be a dict, not {describe_value(raw, secret=self._secret)}")
-        values: dict[str, tuple[str, ...]] = {}
-        written: dict[str, str] = {}
+            raise InvalidValue(f"must be a dict, not {describe_value(raw, secret=self._secret)}")
+        settings = {}
+        keys_by_name: dict[str, str] = {}
         for key, item in raw.items():
+            item_path = join_path(path, key)
             if not isinstance(key, str):
-                self._refuse(join_path(path, key), f"the name must be text, not {describe_value(key)}: quote it")
+                self._reject(item_path, f"the name must be a string, not {describe_value(key)}", "Quote it.")
                 continue
-            if item is None or item is BROKEN:
+            if item is None or item is INVALID:
                 continue
             try:
-                name = settings.parse_parameter_name(key)
-                if name in written:
-                    raise InvalidValue(f"is the setting {show_value(written[name])}, which is given too: leave one out")
-                written[name] = key
-                values[name] = settings.parse_declared_value(name, self._write_setting(item))
-            except InvalidValue as exc:
-                self._refuse(join_path(path, key), str(exc))
-        return values
+                name = parse_parameter_name(key)
+                first_key = keys_by_name.setdefault(name, key)
+                if first_key == key:
+                    settings[name] = parse_declared_value(name, self._format_setting(item))
+                else:
+                    self._reject(item_path, f"is the same parameter as {show_value(first_key)}", "Remove one of them.")
+            except InvalidValue as error:
+                self._reject(item_path, error.message, error.hint)
+        return settings
 
-    def _write_setting(self, raw: Any) -> str:
-        """A setting's value as text: a boolean as PostgreSQL writes it, a number as it was written."""
+    def _format_setting(self, raw: Any) -> str:
+        """Return a value as a string, with booleans in PostgreSQL's spelling and numbers in the user's."""
+        if isinstance(raw, str):
+            return raw
         if isinstance(raw, bool):
             return "on" if raw else "off"
         if isinstance(raw, RawNumber):
             return raw.text
         if isinstance(raw, int) or (isinstance(raw, float) and math.isfinite(raw)):
             return str(raw)
-        if isinstance(raw, str):
-            return raw
-        listed = ": write a list as one text, with commas" if isinstance(raw, (list, tuple)) else ""
-        raise InvalidValue(
-            f"must be text, a number or a boolean, not {describe_value(raw, secret=self._secret)}{listed}"
-        )
+        message = f"must be a string, a number or a boolean, not {describe_value(raw, secret=self._secret)}"
+        if isinstance(raw, (list, tuple)):
+            raise InvalidValue(message, "Write the list as one comma-separated string.")
+        raise InvalidValue(message)

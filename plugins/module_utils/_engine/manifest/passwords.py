@@ -4,89 +4,96 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Give the declared roles the passwords of the option ``passwords``. No message shows one."""
+"""Assign the passwords from the ``passwords`` option to the declared roles. No message shows a password."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from ..common.formatting import describe_non_string, describe_value, join_path, show_value
+from ..common.formatting import describe_value, join_path, show_value
 from ..common.secrets import could_be_coincidence
 from ..common.suggestions import Suggester
+from ..common.text_checks import TEMPLATE, InvalidValue, check_string
 from ..common.verifiers import detect_verifier_kind, find_password_problem
 from ..model.policy import DesiredRole, Password
 from ..validation.report import Report
 from .declarations import Declarations
 
-#: How a role whose name is in a variable is written as a key.
-_TEMPLATED_KEY = 'passwords: "{{ {app_role: secret} }}"'
-
 
 def add_passwords(declared: Declarations, option: Any) -> list[str]:
-    """Give the declared roles their passwords, and with them LOGIN. ``option`` is what ``passwords`` holds.
+    """Give the declared roles their passwords, and with them LOGIN.
+
+    Args:
+        declared: The declarations, which also receive the problems.
+        option: The unvalidated ``passwords`` option.
 
     Returns:
         A warning for each password that is ignored. Disabling a login must not fail because its secret still exists.
     """
-    known = Suggester(declared.roles)
+    role_names = Suggester(declared.roles)
     warnings = []
-    for name, password in read_option(declared.report, option).items():
+    for name, password in read_passwords(declared.report, option).items():
         role = declared.roles.get(name)
-        problem = _find_problem(role, name, known)
-        if role is not None and problem is None and role.login_disabled:
+        if role is None:
+            _report_unknown_role(declared, name, password.source, role_names)
+        elif role.external:
+            message = f"role {show_value(name)} is external, so another tool sets its password"
+            declared.report.add(password.source, message, role=name)
+        elif role.login_disabled:
             warnings.append(f"{password.source} is ignored, because {role.source} disables the login")
-        elif role is not None and problem is None:
-            problem = find_password_problem(password.text, name)
-            verifier = detect_verifier_kind(password.text) is not None
-            password = replace(password, encryption=role.password_encryption, verifier=verifier)
-            declared.roles[name] = replace(role, password=password, attributes={**role.attributes, "login": True})
-        if problem is None or (role is None and declared.unreadable & {"roles", "schemas", "profiles"}):
-            continue
-        if role is not None or known.nearest(name) or could_be_coincidence(name):
-            declared.report.add(password.source, problem, role=name)
         else:
-            # The key may be the password. Whether its value is a role's name is not asked: that would confirm a guess.
-            problem = "a key that may be a password is no role of the manifest: write {role: password}"
-            declared.report.add("passwords", problem)
+            _set_password(declared, role, password)
     return warnings
 
 
-def read_option(report: Report, raw: Any) -> dict[str, Password]:
-    """Return the passwords by role that the option gives. Its messages show no value."""
-    given = raw
+def _set_password(declared: Declarations, role: DesiredRole, password: Password) -> None:
+    problem = find_password_problem(password.text, role.name)
+    if problem is not None:
+        declared.report.add(password.source, problem, role=role.name)
+    is_verifier = detect_verifier_kind(password.text) is not None
+    password = replace(password, encryption=role.password_encryption, verifier=is_verifier)
+    declared.roles[role.name] = replace(role, password=password, attributes={**role.attributes, "login": True})
+
+
+def _report_unknown_role(declared: Declarations, name: str, path: str, role_names: Suggester) -> None:
+    if declared.incomplete_sections & {"roles", "schemas", "profiles"}:
+        # The role may be declared in the part that could not be read.
+        return
+    hint = role_names.suggest(name)
+    if hint is not None or could_be_coincidence(name):
+        declared.report.add(path, f"role {show_value(name)} is not declared in the manifest", hint, role=name)
+        return
+    # The key and the value may be swapped. Checking whether the value is a role name would confirm a password guess.
+    message = "a key is not a declared role, and is not shown because it may be a password"
+    declared.report.add("passwords", message, "Write {role: password}.")
+
+
+def read_passwords(report: Report, raw: Any) -> dict[str, Password]:
+    """Return the passwords by role name from the ``passwords`` option, which is a dict or a JSON string."""
     if isinstance(raw, str):
-        try:
-            given = json.loads(raw)
-        except ValueError:
-            pass
-    if not isinstance(given, Mapping):
-        if given is not None:
-            report.add("passwords", f"must be a dict of passwords by role, not {describe_value(given, secret=True)}")
+        with suppress(ValueError):
+            raw = json.loads(raw)
+    if raw is None:
         return {}
-    passwords: dict[str, Password] = {}
-    for role, secret in given.items():
+    if not isinstance(raw, Mapping):
+        report.add("passwords", f"must be a dict of passwords by role name, not {describe_value(raw, secret=True)}")
+        return {}
+
+    passwords = {}
+    for role, value in raw.items():
         path = join_path("passwords", role)
         if not isinstance(role, str):
-            report.add(path, f"the role's name must be text, not {describe_value(role)}: quote it")
-        elif "{{" in role or "{%" in role:
-            wrong = f"Ansible does not template keys, so the role would be called {show_value(role)}"
-            report.add(path, f"{wrong}: write {_TEMPLATED_KEY}")
-        elif secret is None:
-            continue  # null means omitted
-        elif not isinstance(secret, str):
-            report.add(path, describe_non_string(secret, secret=True), role=role)
-        else:
-            passwords[role] = Password(secret, path)
+            report.add(path, f"the role name must be a string, not {describe_value(role)}", "Quote it.")
+        elif TEMPLATE.search(role):
+            message = f"role name {show_value(role)} contains a template, but Ansible does not template keys"
+            report.add(path, message, 'Write passwords: "{{ {app_role: secret} }}".')
+        elif value is not None:
+            try:
+                passwords[role] = Password(check_string(value, secret=True), path)
+            except InvalidValue as error:
+                report.add(path, error.message, error.hint, role=role)
     return passwords
-
-
-def _find_problem(role: DesiredRole | None, name: str, known: Suggester) -> str | None:
-    """Return why a role gets no password from the option."""
-    if role is None:
-        return f"the manifest declares no role {show_value(name)}{known.hint(name)}"
-    if role.external:
-        return f"the role {show_value(name)} is external, so another tool sets its password"
-    return None

@@ -4,171 +4,220 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Checks that the parts of a manifest fit together: cycles, contradictions, undeclared names."""
+"""Find contradictions in a manifest, such as membership cycles and grants that another entry revokes."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-from ..common import privileges
 from ..common.formatting import show_value
 from ..common.patterns import is_pattern, matches
+from ..common.privileges import ALL
 from ..model.policy import GrantEntry
+from ..validation.fields import Fields
 from ..validation.report import Report
 from .declarations import Declarations
 
 
-def check_memberships(declared: Declarations) -> None:
-    """Report memberships that PostgreSQL refuses."""
-    groups: dict[str, list[str]] = {}
-    for (group, member), edge in declared.edges.items():
-        if "pg_database_owner" in (group, member):
-            verb = "has no members but the database's owner" if group == "pg_database_owner" else "cannot be a member"
-            message = f"pg_database_owner {verb}: PostgreSQL refuses the membership"
-            declared.report.add(edge.source, message, role=member)
-        elif group == member:
-            declared.report.add(edge.source, f"{show_value(group)} cannot be a member of itself", role=member)
-        else:
-            groups.setdefault(member, []).append(group)
-    for cycle in _find_cycles(groups):
-        printed = " -> ".join((*cycle, cycle[0]))
-        message = f"the memberships form a cycle, each role a member of the next: {printed}"
-        declared.report.add(declared.edges[cycle[0], cycle[-1]].source, message, role=cycle[-1])
+def describe_reserved_role(name: str) -> str:
+    """Return the message for an attempt to create a role whose name starts with ``pg_``."""
+    return f'role name {show_value(name)} is reserved, because it starts with "pg_"'
 
 
-def _find_cycles(groups: Mapping[str, list[str]]) -> Iterator[tuple[str, ...]]:
-    """The cycles that a walk from every role meets, each role on at most one path at a time."""
-    done: set[str] = set()
-    for start in groups:
-        if start in done:
-            continue
-        path: list[str] = [start]
-        positions: dict[str, int] = {start: 0}
-        walks: list[Iterator[str]] = [iter(groups[start])]
-        while walks:
-            following = next(walks[-1], None)
-            if following is None:
-                walks.pop()
-                last = path.pop()
-                del positions[last]
-                done.add(last)
-            elif following in positions:
-                yield tuple(path[positions[following] :])
-            elif following not in done and following in groups:
-                positions[following] = len(path)
-                path.append(following)
-                walks.append(iter(groups[following]))
-
-
-# ---- rules ---------------------------------------------------------------------------------------------------------
-
-
-def _list_takers(rules: Iterable[GrantEntry]) -> Mapping[str, list[GrantEntry]]:
-    """Return by role the rules that take something from it."""
-    taken: dict[str, list[GrantEntry]] = defaultdict(list)
-    for rule in rules:
-        for role in () if rule.present else rule.roles:
-            taken[role].append(rule)
-    return taken
-
-
-def find_idle_rules(rules: Iterable[GrantEntry]) -> dict[str, str]:
-    """Return the lines that give nothing, each with one that takes all of it."""
-    rules = list(rules)
-    taken = _list_takers(rules)
-    given: dict[str, set[str]] = defaultdict(set)
-    idle: dict[str, str] = {}
-    for rule in rules if taken else ():
-        for role in rule.roles if rule.present else ():
-            # What takes only the existing objects leaves the later ones.
-            covering = (other for other in taken[role] if _covers(other, rule))
-            others = [other for other in covering if other.covers_future or not rule.covers_future]
-            rest = rule.privileges.difference(*(other.privileges for other in others))
-            if others and (not rest or any(privileges.ALL in other.privileges for other in others)):
-                idle.setdefault(rule.source, others[0].source)
-            else:
-                given[rule.source].add(role)
-    return {source: other for source, other in idle.items() if source not in given}
-
-
-def check_future(report: Report, rules: Iterable[GrantEntry]) -> None:
-    """Report lines that must say what becomes of later objects, because another line takes a part of the existing."""
-    rules = list(rules)
-    taken = _list_takers(rule for rule in rules if not rule.without_implied)
-    for rule in rules if taken else ():
-        if not rule.present or not rule.covers_future or rule.future is not None:
-            continue
-        for other in (other for role in rule.roles for other in taken[role]):
-            common = rule.privileges & other.privileges or privileges.ALL in rule.privileges | other.privileges
-            if (
-                common
-                and set(other.kinds) & set(rule.kinds)
-                and _meet(rule.schema, other.schema)
-                and not _covers(other, rule)
-            ):
-                path = rule.source.partition(" for ")[0]
-                report.add(
-                    f"{path}.future", f"is required, because {other.source} takes a part: {explain_future(rule.kind)}"
-                )
-                break
-
-
-def check_schema_patterns(report: Report, rules: Iterable[GrantEntry], schemas: Collection[str]) -> None:
-    """Report patterns for schemas that can match nothing. ``schemas``: the names and patterns under ``schemas``."""
-    if any(map(is_pattern, schemas)):
-        return
-    for rule in rules:
-        about, key = (rule.name, "name") if rule.kind == "schema" else (rule.schema, "schema")
-        if about is not None and is_pattern(about) and not any(matches(name, about) for name in schemas):
-            hint = f"Add {{name: {show_value(about)}}} there. Then the manifest is complete for these schemas."
-            message = f"{show_value(about)} matches no schema under schemas, and a pattern is only about these"
-            report.add(f"{rule.source}.object.{key}", message, hint=hint)
-
-
-def _meet(one: str | None, other: str | None) -> bool:
-    return _reaches(one, other) or _reaches(other, one)
-
-
-def explain_future(kind: str) -> str:
-    """Return what to write for ``future``."""
-    return f"true (later {kind}s are open at once, also one with such a name) or false (they wait for the next run)"
-
-
-def _covers(taken: GrantEntry, given: GrantEntry) -> bool:
-    """Return whether one rule is about everything that another one is about."""
+def suggest_future(kind: str) -> str:
+    """Return the hint for an entry that has to set ``future``."""
     return (
-        set(given.kinds) <= set(taken.kinds)
-        and _reaches(taken.schema, given.schema)
-        and _reaches(taken.name, given.name)
-        and set(taken.excepted) <= set(given.excepted)
-        and (not taken.columns or (bool(given.columns) and set(given.columns) <= set(taken.columns)))
+        f"Set it to true to grant on all future {kind}s immediately, even those with an excluded name, or to false to"
+        " wait for the next run."
     )
 
 
-def _reaches(pattern: str | None, name: str | None) -> bool:
-    return pattern == name or (pattern is not None and name is not None and matches(name, pattern))
+def check_expiry_conflicts(report: Report, fields: Fields, keys: Iterable[str]) -> None:
+    """Report those of ``keys`` that are set in an entry with ``until``, because their effect could outlast it."""
+    if fields["until"] is None:
+        return
+    for key in keys:
+        if fields[key] not in (None, False, "present"):
+            report.add(fields.path_of(key), "cannot be combined with until", "Remove one of them.")
 
 
-# ---- names ---------------------------------------------------------------------------------------------------------
+def check_memberships(declared: Declarations) -> None:
+    """Report memberships that PostgreSQL would reject, including cycles."""
+    report = declared.report
+    groups_by_member: dict[str, list[str]] = {}
+    for (group, member), membership in declared.memberships.items():
+        if group == "pg_database_owner":
+            report.add(membership.source, 'role "pg_database_owner" cannot have explicit members', role=member)
+        elif member == "pg_database_owner":
+            report.add(membership.source, 'role "pg_database_owner" cannot be a member of any role', role=member)
+        elif group == member:
+            report.add(membership.source, f"role {show_value(group)} cannot be a member of itself", role=member)
+        else:
+            groups_by_member.setdefault(member, []).append(group)
+
+    for cycle in _find_cycles(groups_by_member):
+        chain = " -> ".join([*cycle, cycle[0]])
+        closing = declared.memberships[cycle[0], cycle[-1]]
+        message = f"memberships form a cycle, in which each role is a member of the next: {chain}"
+        report.add(closing.source, message, role=closing.member)
+
+
+def _find_cycles(groups_by_member: Mapping[str, list[str]]) -> Iterator[list[str]]:
+    """Yield a cycle for each back edge of a depth-first search. It is iterative, because chains can be very long."""
+    finished: set[str] = set()
+    for start in groups_by_member:
+        if start in finished:
+            continue
+        path = [start]
+        positions = {start: 0}
+        unvisited_groups = [iter(groups_by_member[start])]
+        while path:
+            group = next(unvisited_groups[-1], None)
+            if group is None:
+                unvisited_groups.pop()
+                role = path.pop()
+                del positions[role]
+                finished.add(role)
+            elif group in positions:
+                yield path[positions[group] :]
+            elif group not in finished and group in groups_by_member:
+                positions[group] = len(path)
+                path.append(group)
+                unvisited_groups.append(iter(groups_by_member[group]))
 
 
 def check_retirements(declared: Declarations) -> None:
-    """Report retired roles that are declared or named elsewhere."""
+    """Report retired roles that other entries declare or refer to."""
     for name, retirement in declared.retirements.items():
         role = declared.roles.get(name)
-        if role is not None and role.additive:
-            message = (
-                f"is retired here and carries privilege_reconciliation in {role.source}: a role cannot be kept from"
-                " losing privileges and be retired"
-            )
-        elif role is not None:
-            message = f"is retired here and declared in {role.source}: it can only be one"
-        else:
+        if role is None:
             continue
-        declared.report.add(f"{retirement.source}.role", f"the role {show_value(name)} {message}", role=name)
+        message = f"role {show_value(name)} is retired here, but declared in {role.source}"
+        if role.additive:
+            message += " with privilege_reconciliation: additive"
+        declared.report.add(f"{retirement.source}.role", message, "Remove one of the two entries.", role=name)
+
     for name, path in dict.fromkeys(declared.named_roles):
-        # Of a declared one the entry says enough.
+        # A declared role has been reported above.
         if name in declared.retirements and name not in declared.roles:
-            message = f"the role {show_value(name)} is named here and retired in {declared.retirements[name].source}"
+            message = f"role {show_value(name)} is used here, but retired in {declared.retirements[name].source}"
             declared.report.add(path, message, role=name)
+
+
+def check_schema_patterns(report: Report, grants: Iterable[GrantEntry], schemas: Collection[str]) -> None:
+    """Report schema patterns in grants that cannot match any of ``schemas``, the managed names and patterns."""
+    if any(map(is_pattern, schemas)):
+        # Only the server knows which schemas are managed.
+        return
+    for grant in grants:
+        key = "schema"
+        pattern = grant.schema
+        if grant.kind == "schema":
+            key = "name"
+            pattern = grant.name
+        if pattern is None or not is_pattern(pattern):
+            continue
+        if not any(matches(name, pattern) for name in schemas):
+            message = f"pattern {show_value(pattern)} matches no managed schema"
+            hint = f"Add {{name: {show_value(pattern)}}} to schemas, which also revokes undeclared privileges there."
+            report.add(f"{grant.source}.object.{key}", message, hint)
+
+
+def find_overridden_grants(grants: Sequence[GrantEntry]) -> dict[str, str]:
+    """Return the paths of entries that ``state: absent`` cancels completely, each with the path of such an entry."""
+    revokes_by_role = _group_revokes(grants)
+    if not revokes_by_role:
+        return {}
+    overridden: dict[str, str] = {}
+    effective = set()
+    for grant in grants:
+        if not grant.present:
+            continue
+        for role in grant.roles:
+            revoke = _find_overriding_revoke(grant, revokes_by_role.get(role, ()))
+            if revoke is None:
+                effective.add(grant.source)
+            else:
+                overridden.setdefault(grant.source, revoke.source)
+    # An entry expands into several records, and is overridden only if all of them are.
+    for source in effective:
+        overridden.pop(source, None)
+    return overridden
+
+
+def _find_overriding_revoke(grant: GrantEntry, revokes: Iterable[GrantEntry]) -> GrantEntry | None:
+    """Return the first of the revokes that together cancel all privileges of a grant, if they do."""
+    covering = []
+    revoked: set[str] = set()
+    for revoke in revokes:
+        misses_future_objects = grant.covers_future and not revoke.covers_future
+        if _covers(revoke, grant) and not misses_future_objects:
+            covering.append(revoke)
+            revoked |= revoke.privileges
+    if covering and (ALL in revoked or grant.privileges <= revoked):
+        return covering[0]
+    return None
+
+
+def check_future(report: Report, grants: Sequence[GrantEntry]) -> None:
+    """Report entries that must set ``future``, because another entry revokes privileges on some of their objects."""
+    revokes_by_role = _group_revokes(grant for grant in grants if not grant.without_implied)
+    if not revokes_by_role:
+        return
+    for grant in grants:
+        if not grant.present or not grant.covers_future or grant.future is not None:
+            continue
+        revoke = _find_partial_revoke(grant, revokes_by_role)
+        if revoke is not None:
+            # The source of a generated record is "<entry in the profile> for <role>".
+            entry_path = grant.source.partition(" for ")[0]
+            message = f"is required, because {revoke.source} revokes privileges on some of these objects"
+            report.add(f"{entry_path}.future", message, suggest_future(grant.kind))
+
+
+def _find_partial_revoke(grant: GrantEntry, revokes_by_role: Mapping[str, list[GrantEntry]]) -> GrantEntry | None:
+    for role in grant.roles:
+        for revoke in revokes_by_role.get(role, ()):
+            if _overlaps(revoke, grant) and not _covers(revoke, grant):
+                return revoke
+    return None
+
+
+def _group_revokes(grants: Iterable[GrantEntry]) -> dict[str, list[GrantEntry]]:
+    """Return the records with ``state: absent``, by role."""
+    revokes_by_role: dict[str, list[GrantEntry]] = {}
+    for grant in grants:
+        if grant.present:
+            continue
+        for role in grant.roles:
+            revokes_by_role.setdefault(role, []).append(grant)
+    return revokes_by_role
+
+
+def _overlaps(revoke: GrantEntry, grant: GrantEntry) -> bool:
+    """Return whether two records have a privilege, an object kind and a schema in common."""
+    has_all = ALL in revoke.privileges or ALL in grant.privileges
+    if not has_all and revoke.privileges.isdisjoint(grant.privileges):
+        return False
+    if set(revoke.kinds).isdisjoint(grant.kinds):
+        return False
+    return _includes(revoke.schema, grant.schema) or _includes(grant.schema, revoke.schema)
+
+
+def _covers(revoke: GrantEntry, grant: GrantEntry) -> bool:
+    """Return whether a revoke applies to every object and column of a grant."""
+    if not set(grant.kinds) <= set(revoke.kinds):
+        return False
+    if not _includes(revoke.schema, grant.schema) or not _includes(revoke.name, grant.name):
+        return False
+    if not set(revoke.excepted) <= set(grant.excepted):
+        return False
+    if not revoke.columns:
+        return True
+    return bool(grant.columns) and set(grant.columns) <= set(revoke.columns)
+
+
+def _includes(pattern: str | None, name: str | None) -> bool:
+    if pattern == name:
+        return True
+    return pattern is not None and name is not None and matches(name, pattern)

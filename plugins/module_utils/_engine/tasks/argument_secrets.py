@@ -4,10 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What no output may show: found in the raw input before anything can fail, and masked in everything that gets out.
+"""Find the secrets in a task's raw arguments.
 
-Ansible does not do it: it knows nothing of a password under a misspelt key, in JSON text, in a file or in the
-environment, and from ansible-core 2.22 on it no longer searches a module's result.
+This runs before validation, so that no error message can reveal a secret. The arguments can therefore have any shape,
+and a value counts as a secret if it could be a misplaced password.
 """
 
 from __future__ import annotations
@@ -20,114 +20,22 @@ from ..common.nested import iter_leaves, iter_scalars, parse_collection
 from ..common.secrets import KEY_VARIABLE, SECRET_PARAMETERS, could_be_coincidence, find_conninfo_passwords
 from ..validation.manifest_keys import ROLE_KEYS
 
+#: The environment variables that hold secrets of the task's own login.
 SECRET_VARIABLES = ("PGPASSWORD", KEY_VARIABLE)
 
-#: Keys that sound as if a secret stood under them.
-_SOUNDS_SECRET = re.compile(r"pass?w|secret|finger.*key$", re.IGNORECASE)
+#: The options that can hold secrets of the task's own login.
+_LOGIN_OPTIONS = ("login_password", "fingerprint_key", "connect_params")
 
-# Pairs in a text that is no list or dict: AnsibleModule takes key=value for a dict, and JSON may be broken.
+#: A key that suggests a secret, even if it is misspelled.
+_SECRET_KEY = re.compile(r"pass?w|secret|finger.*key$", re.IGNORECASE)
+
+#: Options that match ``_SECRET_KEY``, but are handled separately or hold no secret.
+_PASSWORD_OPTIONS = ("update_password", "passwords", "login_password")
+
+#: ``key=value``, which AnsibleModule accepts as a dict, or ``"key": "value"`` in malformed JSON.
 _PAIR = re.compile(r"""(\w+)["']?\s*[=:]\s*('[^']*'|"[^"]*"|[^\s,}]+)""")
 
-
-def _secrets_in(value: Any) -> Iterator[str]:
-    """The texts and numbers in something nested that may be secrets: a flag is none."""
-    return (str(item) for item in iter_scalars(value) if item is not None and not isinstance(item, bool))
-
-
-def _pairs(text: str) -> Iterator[tuple[str, str]]:
-    """The key=value and "key": "value" pairs of a text."""
-    for match in _PAIR.finditer(text):
-        yield match.group(1), match.group(2).strip("'\"")
-
-
-def find_role_secrets(roles: Any, *, unknown: bool = True) -> Iterator[str]:
-    """Return what stands under keys that roles do not have, as a password does that is in the wrong place.
-
-    ``unknown``: also if the key does not sound like one.
-    """
-    found = parse_collection(roles)
-    if isinstance(found, (Mapping, str)):
-        found = [found]
-    if not isinstance(found, (list, tuple)):
-        return
-    for entry in found:
-        role = parse_collection(entry)
-        if isinstance(role, str):
-            yield from (text for key, text in _pairs(role) if key not in ROLE_KEYS)
-        elif isinstance(role, Mapping):
-            for key, value in role.items():
-                if key not in ROLE_KEYS and (unknown or _SOUNDS_SECRET.search(str(key))):
-                    yield from _secrets_in(value)
-
-
-def find_secrets(raw: Mapping[str, Any], environment: Mapping[str, str], *, unknown: bool = True) -> Iterator[str]:
-    """The secrets in the module's raw arguments and in its environment. ``unknown``: see ``of_roles``."""
-    for name in ("login_password", "fingerprint_key"):
-        yield from _secrets_in(raw.get(name))
-    yield from _find_connection_secrets(raw, environment)
-    passwords = raw.get("passwords")
-    if isinstance(passwords, str):
-        yield passwords
-        yield from (text for _role, text in _pairs(passwords))
-    found = parse_collection(passwords)
-    if isinstance(found, Mapping):
-        names = {name for part in sections_of(raw) for name in find_names({"roles": part.get("roles")})}
-        for role, secret in found.items():
-            swapped = isinstance(role, str) and role not in names and str(secret) in names
-            yield from _secrets_in(role if swapped else secret)
-    else:
-        yield from _secrets_in(found)
-    yield from of_unknown(raw)
-    for part in sections_of(raw):
-        yield from find_role_secrets(part.get("roles"), unknown=unknown)
-        yield from of_unknown(part)
-
-
-def _find_connection_secrets(raw: Mapping[str, Any], environment: Mapping[str, str]) -> Iterator[str]:
-    """Yield the secrets in connection strings, ``connect_params`` and libpq's environment variables."""
-    parameters = parse_collection(raw.get("connect_params"))
-    databases = (raw.get("login_db"), parameters.get("dbname") if isinstance(parameters, Mapping) else None)
-    for database in databases:
-        if isinstance(database, str):
-            yield from find_conninfo_passwords(database)
-    if isinstance(parameters, Mapping):
-        for name in SECRET_PARAMETERS:
-            yield from _secrets_in(parameters.get(name))
-    elif isinstance(parameters, str):
-        yield from (text for name, text in _pairs(parameters) if name in SECRET_PARAMETERS)
-    yield from (environment[name] for name in SECRET_VARIABLES if environment.get(name))
-
-
-def sections_of(raw: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    """Return the dicts with sections that the option ``manifest`` has."""
-    manifest = parse_collection(raw.get("manifest"))
-    return [part for part in (manifest if isinstance(manifest, list) else [manifest]) if isinstance(part, Mapping)]
-
-
-def find_login_secrets(raw: Mapping[str, Any], environment: Mapping[str, str]) -> set[str]:
-    """The secrets of the run itself, which the author of a manifest need not know."""
-    own = {name: raw[name] for name in ("login_password", "fingerprint_key", "connect_params") if name in raw}
-    beside = {name: value for name, value in raw.items() if name not in own}
-    return set(find_secrets(own, environment)) - set(find_secrets(beside, {}))
-
-
-def find_maskable_secrets(raw: Mapping[str, Any], result: Mapping[str, Any]) -> set[str]:
-    """The secrets in a module's arguments that Ansible can mask in everything it prints from then on, without making it
-    unreadable. What stands under an unknown key is most likely no secret at all.
-
-    A result of this collection shows no secret, so a text in it is a name: masked, it would hide from an approver what
-    a statement is about. Only a module that broke off can show one.
-    """
-    found = {text for text in find_secrets(raw, {}, unknown=False) if not could_be_coincidence(text)}
-    names = "\0".join(find_names(raw)) if found else ""
-    if found and not {"sql", "error_code"}.isdisjoint(result):
-        names += "\0" + "\0".join(iter_leaves(result, keys=True))
-        # The summary is printed as one text, in which a secret could span several lines.
-        names += "\0" + "\n".join(result.get("summary", ())) + "\n"
-    return {text for text in found if text not in names}
-
-
-#: Keys of the arguments under which names stand, which a result has to show as they are.
+#: The keys whose values are names, which a result must show unmasked.
 _NAME_KEYS = frozenset(
     {
         "name", "role", "owner", "schema", "columns", "profiles", "default_owner", "reassign_owned_to", "role_pattern",
@@ -137,32 +45,176 @@ _NAME_KEYS = frozenset(
 )  # fmt: skip
 
 
-def find_names(raw: Mapping[str, Any]) -> Iterator[str]:
-    """Every name in the raw arguments. Other texts that equal a secret, comments and settings too, are masked."""
-    yield from _names_in(raw, "")
+def find_secrets(raw: Mapping[str, Any], environment: Mapping[str, str], *, unknown: bool = True) -> Iterator[str]:
+    """Yield every possible secret in a task's arguments and environment.
+
+    Args:
+        raw: The unvalidated arguments.
+        environment: The environment variables.
+        unknown: See ``find_role_secrets``.
+    """
+    yield from _iter_values(raw.get("login_password"))
+    yield from _iter_values(raw.get("fingerprint_key"))
+    yield from _find_connection_secrets(raw)
+    for name in SECRET_VARIABLES:
+        if environment.get(name):
+            yield environment[name]
+    yield from _find_role_passwords(raw)
+    yield from _find_misspelled_secrets(raw)
+    for manifest in _list_inline_manifests(raw):
+        yield from find_role_secrets(manifest.get("roles"), unknown=unknown)
+        yield from _find_misspelled_secrets(manifest)
 
 
-def _names_in(value: Any, key: str) -> Iterator[str]:
-    found = parse_collection(value)
-    if isinstance(found, Mapping):
-        if key in ("profiles", "config"):
-            yield from (str(name) for name in found)
-        for name, item in found.items():
-            yield from _names_in(item, str(name))
-    elif isinstance(found, (list, tuple)):
-        for item in found:
-            yield from _names_in(item, key)
-    elif isinstance(found, str) and key in _NAME_KEYS:
-        if key != "login_db" or not any(find_conninfo_passwords(found)):
-            yield found
-
-
-def of_unknown(raw: Mapping[str, Any]) -> Iterator[str]:
-    """What stands under a misspelt ``passwords`` or ``fingerprint_key``."""
+def find_login_secrets(raw: Mapping[str, Any], environment: Mapping[str, str]) -> set[str]:
+    """Return the secrets that belong only to the task's own login, which the manifest's author need not know."""
+    login_arguments = {}
+    other_arguments = {}
     for name, value in raw.items():
-        if _SOUNDS_SECRET.search(name) and name not in (
-            "update_password",
-            "passwords",
-            "login_password",
-        ):
-            yield from _secrets_in(parse_collection(value))
+        if name in _LOGIN_OPTIONS:
+            login_arguments[name] = value
+        else:
+            other_arguments[name] = value
+    return set(find_secrets(login_arguments, environment)) - set(find_secrets(other_arguments, {}))
+
+
+def find_maskable_secrets(raw: Mapping[str, Any], result: Mapping[str, Any]) -> set[str]:
+    """Return the secrets that Ansible can mask in all further output without making it unreadable.
+
+    This excludes values under unknown keys, which are rarely secrets, and any string that is also part of a name. A
+    result of this collection is already masked, so a secret that still appears in it is a name, and masking it would
+    hide from a reviewer what a statement does. Only the output of a crashed module can contain a real secret.
+    """
+    candidates = set()
+    for secret in find_secrets(raw, {}, unknown=False):
+        if not could_be_coincidence(secret):
+            candidates.add(secret)
+    if not candidates:
+        return candidates
+
+    public_strings = list(find_names(raw))
+    if "sql" in result or "error_code" in result:
+        public_strings += iter_leaves(result, keys=True)
+        # The summary is printed as one string, in which a secret could span several lines.
+        public_strings.append("\n".join(result.get("summary", ())) + "\n")
+    public_text = "\0".join(public_strings)
+    return {secret for secret in candidates if secret not in public_text}
+
+
+def find_role_secrets(roles: Any, *, unknown: bool = True) -> Iterator[str]:
+    """Yield the values under invalid keys in a ``roles`` section, which may be misplaced passwords.
+
+    Args:
+        roles: The unvalidated section.
+        unknown: Whether to include keys whose names do not suggest a secret.
+    """
+    entries = parse_collection(roles)
+    if isinstance(entries, (Mapping, str)):
+        entries = [entries]
+    if not isinstance(entries, (list, tuple)):
+        return
+    for entry in entries:
+        yield from _find_entry_secrets(parse_collection(entry), unknown)
+
+
+def _find_entry_secrets(entry: Any, unknown: bool) -> Iterator[str]:
+    if isinstance(entry, str):
+        for key, value in _iter_pairs(entry):
+            if key not in ROLE_KEYS:
+                yield value
+    elif isinstance(entry, Mapping):
+        for key, value in entry.items():
+            if key in ROLE_KEYS:
+                continue
+            if unknown or _SECRET_KEY.search(str(key)):
+                yield from _iter_values(value)
+
+
+def _find_role_passwords(raw: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the secrets in the ``passwords`` option."""
+    option = raw.get("passwords")
+    if isinstance(option, str):
+        yield option
+        for _role, password in _iter_pairs(option):
+            yield password
+    passwords = parse_collection(option)
+    if not isinstance(passwords, Mapping):
+        yield from _iter_values(passwords)
+        return
+
+    names: set[str] = set()
+    for manifest in _list_inline_manifests(raw):
+        names.update(find_names({"roles": manifest.get("roles")}))
+    for key, value in passwords.items():
+        is_swapped = isinstance(key, str) and key not in names and str(value) in names
+        if is_swapped:
+            yield key
+        else:
+            yield from _iter_values(value)
+
+
+def _find_connection_secrets(raw: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the secrets in ``connect_params``, and in connection strings that are given as a database name."""
+    if isinstance(raw.get("login_db"), str):
+        yield from find_conninfo_passwords(raw["login_db"])
+    parameters = parse_collection(raw.get("connect_params"))
+    if isinstance(parameters, Mapping):
+        if isinstance(parameters.get("dbname"), str):
+            yield from find_conninfo_passwords(parameters["dbname"])
+        for name in SECRET_PARAMETERS:
+            yield from _iter_values(parameters.get(name))
+    elif isinstance(parameters, str):
+        for name, value in _iter_pairs(parameters):
+            if name in SECRET_PARAMETERS:
+                yield value
+
+
+def _find_misspelled_secrets(raw: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the values under keys that look like a misspelled ``passwords`` or ``fingerprint_key``."""
+    for key, value in raw.items():
+        if _SECRET_KEY.search(str(key)) and key not in _PASSWORD_OPTIONS:
+            yield from _iter_values(parse_collection(value))
+
+
+def _list_inline_manifests(raw: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    """Return the dicts in the ``manifest`` option."""
+    parts = parse_collection(raw.get("manifest"))
+    if not isinstance(parts, list):
+        parts = [parts]
+    return [part for part in parts if isinstance(part, Mapping)]
+
+
+def _iter_values(value: Any) -> Iterator[str]:
+    """Yield the strings and numbers in a nested value. Booleans and nulls cannot be secrets."""
+    for scalar in iter_scalars(value):
+        if scalar is not None and not isinstance(scalar, bool):
+            yield str(scalar)
+
+
+def _iter_pairs(text: str) -> Iterator[tuple[str, str]]:
+    for key, value in _PAIR.findall(text):
+        yield key, value.strip("'\"")
+
+
+def find_names(raw: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the names of roles, objects and servers in the arguments. They stay unmasked even if one equals a secret.
+
+    Comments and the values of settings are not names.
+    """
+    return _find_names_under("", raw)
+
+
+def _find_names_under(key: str, raw: Any) -> Iterator[str]:
+    value = parse_collection(raw)
+    if isinstance(value, Mapping):
+        if key in ("profiles", "config"):
+            yield from map(str, value)
+        for inner_key, item in value.items():
+            yield from _find_names_under(str(inner_key), item)
+    elif isinstance(value, (list, tuple)):
+        for item in value:
+            yield from _find_names_under(key, item)
+    elif isinstance(value, str) and key in _NAME_KEYS:
+        has_password = key == "login_db" and any(find_conninfo_passwords(value))
+        if not has_password:
+            yield value

@@ -4,65 +4,74 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Validated values."""
+"""Validated values, with the paths at which the user wrote them."""
 
 from __future__ import annotations
 
 from typing import Any, NamedTuple
 
 
-class _Broken:
-    """What a value becomes that was given and cannot be used: its problem is reported, so nothing else should be."""
-
+class _Invalid:
     def __repr__(self) -> str:
-        return "BROKEN"
+        return "INVALID"
 
 
-BROKEN = _Broken()
+#: Replaces a value whose problem has been reported, so that it causes no follow-up errors.
+INVALID = _Invalid()
 
 
 class Item(NamedTuple):
-    """One usable element of a list, with the path it had before unusable ones were left out."""
+    """A valid list element. Its path has the original index, even if invalid elements were dropped."""
 
     path: str
     value: Any
 
 
 class Fields:
-    """The usable values of one dict by the options' own names, and in ``broken`` the names of the unusable ones."""
+    """The validated content of a dict, by canonical option name.
 
-    def __init__(self, path: str, values: dict[str, Any] | None = None) -> None:
+    Attributes:
+        path: The path of the dict.
+        values: The valid values. A list is a tuple of ``Item``, and a nested dict is another ``Fields``.
+        invalid: The options for which a problem has been reported.
+        paths: The paths of values that were written under an alias, or elsewhere in the file.
+    """
+
+    def __init__(self, path: str) -> None:
         self.path = path
-        self._prefix = path if not path or path.endswith(": ") else f"{path}."
-        self.values: dict[str, Any] = {} if values is None else values
-        self.broken: set[str] = set()
-        #: The paths of keys that stand elsewhere, or under another name.
+        self.values: dict[str, Any] = {}
+        self.invalid: set[str] = set()
         self.paths: dict[str, str] = {}
+        self._prefix = path
+        if path and not path.endswith(": "):
+            self._prefix += "."
 
     def __getitem__(self, name: str) -> Any:
-        """The value; None when it was omitted or unusable."""
+        """Return an option's value, or None if it is omitted or invalid."""
         return self.values.get(name)
 
     def items(self, name: str) -> tuple[Item, ...]:
-        """Return the usable elements of a list, or a single value as the only one."""
+        """Return the valid elements of a list. A single value counts as a list of one."""
         value = self.values.get(name)
-        if value is None or isinstance(value, tuple):
-            return value or ()
+        if value is None:
+            return ()
+        if isinstance(value, tuple):
+            return value
         return (Item(self.path_of(name), value),)
 
-    def texts(self, name: str) -> tuple[Any, ...]:
-        """Return the usable elements of a list, without their paths."""
+    def elements(self, name: str) -> tuple[Any, ...]:
+        """Return the values of ``items``, without their paths."""
         return tuple(item.value for item in self.items(name))
 
-    def omitted(self, name: str) -> bool:
-        """Return whether nothing was given, not even something unusable."""
-        return name not in self.values and name not in self.broken
+    def is_omitted(self, name: str) -> bool:
+        """Return whether an option has neither a valid nor an invalid value."""
+        return name not in self.values and name not in self.invalid
 
     def path_of(self, name: str) -> str:
-        """Return the path of one of the keys, as it was written."""
+        """Return the path at which an option was written, or would have to be."""
         return self.paths.get(name) or self._prefix + name
 
     def put(self, name: str, value: Any, path: str) -> None:
-        """Add a value that the file gives elsewhere."""
+        """Set an option to a value that was written at another path."""
         self.values[name] = value
         self.paths[name] = path

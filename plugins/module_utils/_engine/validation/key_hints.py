@@ -4,29 +4,40 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Answer words that people know from SQL and from community.postgresql with what to write here."""
+"""Hints for unknown keys that users know from SQL, community.postgresql or pgroles."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping
+from typing import NamedTuple
 
 _ROLES = "roles: [{name: app}]"
 _GRANTS = "grants: [{role: app, privileges: [SELECT], object: {type: table, schema: shop, name: orders}}]"
 _OBJECT = "object: {type: table, schema: shop, name: orders}"
+_ROLE_FLAGS = ("login", "superuser", "createdb", "createrole", "inherit", "replication", "bypassrls")
 _MEMBERS = "members: [app]"
-_EXISTING = "Remove it: a role that does not exist is always an error."
-_UNTRUSTED = "Remove it: every name and value is quoted."
-_NEVER_DROPPED = "Remove it: schemas are never dropped."
+_EXISTING = "Remove it, because a missing role is always an error."
+_UNTRUSTED = "Remove it, because all names and values are always quoted."
+_ALWAYS_CREATED = "Remove it, because listed roles are always created. To drop one, list it in retirements."
+_NEVER_DROPPED = "Remove it, because schemas are never dropped."
 
 
-def _each(words: str, advice: str) -> Mapping[str, str]:
-    return dict.fromkeys(words.split(), advice)
+class KeyHint(NamedTuple):
+    """A hint for an unknown key, and the valid key that the user most likely meant, if any."""
+
+    text: str
+    option: str | None
 
 
-#: By an option that only this place has: the word, and what to write instead of it or a whole sentence.
+def _each(keys: str, advice: str) -> Mapping[str, str]:
+    return dict.fromkeys(keys.split(), advice)
+
+
+#: Each kind of dict is identified by one of its valid keys, and maps unknown keys to advice. The advice is either a
+#: full sentence, or what to write instead of the key. The first match applies.
 KEY_HINTS: Mapping[str, Mapping[str, str]] = {
-    # Options for the connection
+    # Connection options
     "login_db": {
         **_each("db database dbname db_name", "login_db"),
         **_each("host hostname server", "login_host"),
@@ -38,10 +49,10 @@ KEY_HINTS: Mapping[str, Mapping[str, str]] = {
         "sslrootcert": "ca_cert",
         "trust_input": _UNTRUSTED,
     },
-    # Options of the module, and the sections of a manifest file
+    # Module options and manifest sections
     "retirements": {
         "mode": "reconciliation_mode",
-        "state": "Remove it: what is listed will exist, and retirements removes roles.",
+        "state": _ALWAYS_CREATED,
         **_each("name users role_attr_flags conn_limit expires comment configuration", _ROLES),
         "password": "login_password for this login, or passwords: {app: ...} for a role",
         **_each("privs priv privileges type objs obj object grant_option", _GRANTS),
@@ -51,48 +62,44 @@ KEY_HINTS: Mapping[str, Mapping[str, str]] = {
         **_each("reassign_owned_by new_owner", "retirements: [{role: old, reassign_owned_to: app}]"),
         **_each("fail_on_role fail_on_user", _EXISTING),
         "default_owner": "owner in each entry of schemas and default_privileges",
-        "scope": "Write ignore_roles here, patterns in schemas, and roles to drop in retirements.",
+        "scope": "Use ignore_roles, patterns in schemas, and retirements instead.",
     },
     # roles
     "connection_limit": {
         **_each("user username rolename role_name", "name"),
         **_each("role_attr_flags flags attributes options", "a key for each flag, such as login: true"),
-        "state": "Remove it: a listed role will exist. To drop one, list it in retirements.",
-        "ensure": "Remove it: a listed role will exist. To drop one, list it in retirements.",
+        **_each("state ensure", _ALWAYS_CREATED),
         **_each("expires valid expiry valid_until", "password_valid_until"),
         "conn_limit": "connection_limit",
         **_each("configuration settings set parameters", "config"),
-        "reset_unspecified_configuration": "Remove it: config always lists all settings.",
+        "reset_unspecified_configuration": "Remove it, because settings that config does not list are always reset.",
         "quote_configuration_values": _UNTRUSTED,
         **_each(
             "password pass password_from_env from_env",
-            "Remove it, and set the option passwords: a dict of passwords by role, from any lookup.",
+            "Remove it, and set the passwords option to a dict of passwords by role name.",
         ),
-        "encrypted": "Remove it: passwords are always hashed.",
-        "no_password_changes": "Remove it, and set the option update_password: on_create.",
+        "encrypted": "Remove it, because passwords are always hashed.",
+        "no_password_changes": "Remove it, and set the module option update_password: on_create.",
         **_each("priv privs privileges grants", f"Remove it, and write {_GRANTS}."),
         **_each("groups group in_role memberships", "member_of"),
         **_each("members role admin users", "memberships: [{role: readers, members: [app]}]"),
-        **{
-            f"no{name}": f"{name}: false"
-            for name in ("login", "superuser", "createdb", "createrole", "inherit", "replication", "bypassrls")
-        },
-        "fail_on_user": "Remove it: a role that cannot be dropped stops the run.",
+        **{f"no{name}": f"{name}: false" for name in _ROLE_FLAGS},
+        "fail_on_user": "Remove it, because a role that cannot be dropped is always an error.",
     },
     # memberships
     "exclusive": {
         **_each("group groups source_role source_roles name", "role"),
         **_each("target_role target_roles user users member to", _MEMBERS),
         **_each("admin admin_option with_admin_option", "members: [{name: app, admin: true}]"),
-        "state": "Remove it, and list in members who is to be one.",
+        "state": "Remove it, and list the intended members in members.",
         "fail_on_role": _EXISTING,
     },
-    # A member
+    # An item of members or member_of
     "admin": {
         **_each("admin_option with_admin_option", "admin"),
         **_each("role user member group", "name"),
     },
-    # default_privileges, and the rules in them
+    # default_privileges
     "grant": {
         **_each("target_roles for_role role_owner for", "owner"),
         **_each(
@@ -100,8 +107,9 @@ KEY_HINTS: Mapping[str, Mapping[str, str]] = {
             "grant: [{role: app, privileges: [SELECT], on_type: table}]",
         ),
         "state": "Remove it. To revoke, write state: absent in an item of grant.",
-        "scope": "Remove it: without schema it is for all schemas.",
+        "scope": "Remove it, because an entry without schema applies to all schemas.",
     },
+    # An item of default_privileges[].grant
     "on_type": {
         **_each("type objs obj object on", "on_type: table"),
         **_each("privs priv", "privileges: [SELECT]"),
@@ -119,7 +127,7 @@ KEY_HINTS: Mapping[str, Mapping[str, str]] = {
         ),
         **_each("db database", "object: {type: database}"),
         **_each("grant_option admin_option with_grant", "with_grant_option"),
-        "session_role": "Remove it, and set the option session_role, which is for the whole run.",
+        "session_role": "Remove it, and set the module option session_role, which applies to the whole task.",
         "fail_on_role": _EXISTING,
     },
     # The object of a grant
@@ -132,25 +140,28 @@ KEY_HINTS: Mapping[str, Mapping[str, str]] = {
         **_each("schema schema_name", "name"),
         "authorization": "owner",
         **_each("state cascade_drop ensure", _NEVER_DROPPED),
-        "comment": "Remove it: comments on schemas are not managed.",
-        "grants": "Remove it: grants are a section of their own, or a part of a profile.",
+        "comment": "Remove it, because comments on schemas are not managed.",
+        "grants": "Move it to the top-level grants, or to a profile.",
     },
     # retirements
     "reassign_owned_to": {
         **_each("name user reassign_owned_by", "role"),
         **_each("new_owner reassign_to owner", "reassign_owned_to"),
-        "state": "Remove it: a role in retirements is dropped.",
-        "all_databases": "Remove it: a role is dropped from every database.",
+        "state": "Remove it, because a retired role is always dropped.",
+        "all_databases": "Remove it, because a retirement always covers all databases.",
     },
 }
 
 
-def find_key_hint(word: str, options: Collection[str]) -> tuple[str | None, str | None]:
-    """Return the option that the word stands for and a hint, each None if unknown. ``options``: those of the place."""
-    for mark, words in KEY_HINTS.items():
-        advice = words.get(word.lower()) if mark in options else None
-        if advice is not None:
-            name = re.match(r"\w*", advice)
-            meant = name.group() if name else ""
-            return meant if meant in options else None, advice if advice.endswith(".") else f"Write {advice}."
-    return None, None
+def find_key_hint(key: str, options: Collection[str]) -> KeyHint | None:
+    """Return advice for an unknown key in a dict whose valid keys are ``options``, or None if there is none."""
+    for marker, advice_by_key in KEY_HINTS.items():
+        advice = advice_by_key.get(key.lower())
+        if advice is None or marker not in options:
+            continue
+        first_word = re.split(r"\W", advice)[0]
+        intended = first_word if first_word in options else None
+        if not advice.endswith("."):
+            advice = f"Write {advice}."
+        return KeyHint(advice, intended)
+    return None

@@ -4,28 +4,55 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Option specs."""
+"""The format of option specs, from which validation, argument specs and documentation are all derived.
+
+An option is a dict with the keys of Ansible's argument spec. It can also have these keys:
+
+- ``description``: Paragraphs in Ansible's markup.
+- ``in_effect``: For the documentation, the behavior if the option is omitted.
+- ``check``: The check for a string: a key of ``text_checks.CHECKS``, or a function.
+- ``or_number``: An integer is accepted in place of the string.
+- ``minimum``, ``maximum``: The range of an integer.
+- ``or_one``: A single value is accepted in place of the list.
+- ``nonempty``: An empty list is an error.
+- ``values``: For a dict with arbitrary keys, the options of each value.
+- ``of_dict``: For the type ``raw``, which is a string or a dict, the options of the dict.
+- ``settings``: The dict holds configuration parameters. Only ``ManifestValidator`` supports this.
+- ``about``: For a list of dicts, the key that names the role to which an item's problems are attributed.
+- ``secret``: A list item may contain a misplaced password, so messages must not show it.
+- ``refused``: Keys that are not allowed in the dict, each with a message and a hint.
+- ``choice_notes``: Hints for specific invalid choices.
+"""
 
 from __future__ import annotations
 
 from typing import Any
 
 Option = dict[str, Any]
-
 Options = dict[str, Option]
 
-#: What another tool's file has and nothing is read from.
+#: An option that accepts any value, for keys in other tools' files that have no effect here.
 IGNORED: Option = {"type": "any"}
 
 _ANSIBLE_KEYS = frozenset({"type", "elements", "required", "choices", "aliases", "no_log", "default"})
 
 
+def required(option: Option) -> Option:
+    """Return a copy of an option that must be given."""
+    return {**option, "required": True}
+
+
+def one_or_more(option: Option, *, nonempty: bool = True) -> Option:
+    """Return an option that accepts one such value or a list of them."""
+    return {**option, "type": "list", "elements": option["type"], "or_one": True, "nonempty": nonempty}
+
+
 def to_argument_spec(options: Options) -> dict[str, Any]:
-    """Options as AnsibleModule wants them: without the keys that only this collection reads."""
-    result: dict[str, Any] = {}
+    """Return options as an argument spec for AnsibleModule, without the keys that only this collection reads."""
+    argument_spec = {}
     for name, option in options.items():
-        plain = {key: value for key, value in option.items() if key in _ANSIBLE_KEYS}
+        argument = {key: value for key, value in option.items() if key in _ANSIBLE_KEYS}
         if "options" in option:
-            plain["options"] = to_argument_spec(option["options"])
-        result[name] = plain
-    return result
+            argument["options"] = to_argument_spec(option["options"])
+        argument_spec[name] = argument
+    return argument_spec

@@ -4,45 +4,60 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Collect problems."""
+"""Collect the problems that validation finds."""
 
 from __future__ import annotations
 
-from ..common import privileges
-from ..common.problems import MANIFEST_INVALID, Problem, find_line
+from ..common.privileges import PUBLIC
+from ..common.problems import Problem, find_line
 
-#: How many problems a manifest can have. More are never read.
-_MOST_PROBLEMS = 10000
+#: Further problems are dropped.
+_MAX_PROBLEMS = 10_000
 
 
 class Report:
-    """Collects what is wrong with a manifest. ``files``: the whole name of each file, by what its paths begin with."""
+    """The problems of a manifest or of a task's options, with their source locations.
+
+    Attributes:
+        problems: The problems, in the order in which they were found.
+        files: The full path of each manifest file, by the prefix of its entries' paths.
+        lines: The line number of each value in the files, by path.
+    """
 
     def __init__(self) -> None:
         self.problems: list[Problem] = []
         self.files: dict[str, str] = {}
-        #: The lines of what files hold, by path.
         self.lines: dict[str, int] = {}
 
-    def add(
-        self,
-        path: str,
-        message: str,
-        *,
-        role: str | None = None,
-        hint: str | None = None,
-        code: str = MANIFEST_INVALID,
-    ) -> None:
-        """Add a problem."""
-        if len(self.problems) > _MOST_PROBLEMS:
-            return
-        if len(self.problems) == _MOST_PROBLEMS:
-            message = f"there are more problems than these {_MOST_PROBLEMS}: correct them first"
-        who = None if role == privileges.PUBLIC else role
-        shown = path[:-2] if path.endswith(": ") else path
-        line = find_line(path, self.lines)
-        self.problems.append(Problem(shown, self.file_of(path), who, None, message, hint, code, line=line))
+    def add(self, path: str, message: str, hint: str | None = None, *, role: str | None = None) -> None:
+        """Add a problem.
 
-    def file_of(self, path: str) -> str | None:
-        """Return the whole name of the file that a path lies in, None for an option."""
-        return next((file for prefix, file in self.files.items() if path.startswith(prefix)), None)
+        Args:
+            path: The offending value, or a file's prefix for the file as a whole.
+            message: The fact, worded to follow the path.
+            hint: How to fix the problem, as a full sentence.
+            role: The role concerned.
+        """
+        if len(self.problems) > _MAX_PROBLEMS:
+            return
+        if len(self.problems) == _MAX_PROBLEMS:
+            message = f"validation stopped after {_MAX_PROBLEMS} problems"
+            hint = "Fix these first."
+        if role == PUBLIC:
+            role = None
+        problem = Problem(
+            path=path.removesuffix(": "),
+            file=self.find_file(path),
+            line=find_line(path, self.lines),
+            role=role,
+            message=message,
+            hint=hint,
+        )
+        self.problems.append(problem)
+
+    def find_file(self, path: str) -> str | None:
+        """Return the full path of the file that contains a value, or None if the value is in the task itself."""
+        for prefix, file in self.files.items():
+            if path.startswith(prefix):
+                return file
+        return None

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Report unknown module options."""
+"""Report task arguments that are not options of the module."""
 
 from __future__ import annotations
 
@@ -19,13 +19,17 @@ from .report import Report
 
 
 def report_unknown_options(report: Report, given: Iterable[Any], known: Sequence[str]) -> None:
-    """Report options that a module does not have."""
-    unknown = [name for name in map(str, given) if name not in known and not name.startswith("_ansible_")]
-    if unknown:
-        suggester = Suggester(known)
-        for name in unknown:
-            _meant, hint = find_key_hint(name, [*known, *SECTION_NAMES])
-            if name in SECTION_NAMES:
-                hint = f"Write it under manifest: manifest: {{{name}: ...}}."
-            near = "" if hint else suggester.hint(name)
-            report.add(join_path("", name), f"unknown option {show_value(name)}{near}", hint=hint)
+    """Add a problem for each name in ``given`` that is neither in ``known`` nor internal to Ansible."""
+    suggester = Suggester(known)
+    for name in map(str, given):
+        if name in known or name.startswith("_ansible_"):
+            continue
+        key_hint = find_key_hint(name, [*known, *SECTION_NAMES])
+        hint: str | None
+        if name in SECTION_NAMES:
+            hint = f"Move it into the manifest option: manifest: {{{name}: ...}}."
+        elif key_hint is not None:
+            hint = key_hint.text
+        else:
+            hint = suggester.suggest(name)
+        report.add(join_path("", name), f"unknown option {show_value(name)}", hint)

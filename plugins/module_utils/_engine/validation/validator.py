@@ -4,7 +4,11 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Reads raw values by the spec: every problem with its path, nothing coerced that a person did not mean."""
+"""Validate raw values against option specs.
+
+Unlike AnsibleModule, the validator reports every problem with its full path, and never converts a value in a way that
+the user may not have intended.
+"""
 
 from __future__ import annotations
 
@@ -13,258 +17,355 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..common.formatting import describe_non_string, describe_value, join_path, show_value
+from ..common.formatting import describe_value, join_path, show_value
 from ..common.nested import parse_collection
 from ..common.secrets import could_be_coincidence
 from ..common.suggestions import Suggester
-from ..common.text_checks import CHECKS, InvalidValue, check_name
-from .fields import BROKEN, Fields, Item
+from ..common.text_checks import CHECKS, InvalidValue, check_name, check_string
+from .fields import INVALID, Fields, Item
 from .key_hints import find_key_hint
 from .options import Option, Options
 from .report import Report
 
+_INTEGER = re.compile(r"0|-?[1-9][0-9]{0,18}")
 
-def _no_dict(raw: Any, secret: bool) -> str:
-    return f"must be a dict, not {describe_value(raw, secret=secret)}"
+#: A string that is clearly an attempt at a timestamp, and therefore not a password.
+_TIMESTAMP_LIKE = re.compile(r"[\d:.,+TZtz /-]{1,40}")
 
 
 class Validator:
-    """Reads the values of one source: the module's options, or one file.
+    """Validates the values from one source: a task's arguments, or one file.
 
-    ``native``: values have real types (a file), so that text is never taken for a boolean or a number. ``role``: whom
-    all of it is about. ``secret``: passwords may stand in it, in a wrong place.
+    Attributes:
+        report: Receives the problems.
     """
 
-    def __init__(
-        self,
-        report: Report,
-        *,
-        native: bool = False,
-        role: str | None = None,
-        secret: bool = False,
-    ) -> None:
+    def __init__(self, report: Report, *, native: bool = False, role: str | None = None, secret: bool = False) -> None:
+        """Create a validator.
+
+        Args:
+            report: Receives the problems.
+            native: The values come straight from YAML, so a string is never read as a boolean or an integer.
+            role: The role to which all problems are attributed.
+            secret: Any value may be a misplaced password, so messages show only harmless ones.
+        """
         self.report = report
         self._native = native
         self._role = role
         self._secret = secret
         self._suggesters: dict[tuple[str, ...], Suggester] = {}
-        self._requirements: dict[int, tuple[Options, tuple[str, ...]]] = {}
+        self._required_names: dict[int, tuple[Options, list[str]]] = {}
 
-    def _refuse(self, path: str, message: str, hint: str | None = None) -> Any:
-        self.report.add(path, message, role=self._role, hint=hint)
-        return BROKEN
+    def read_fields(self, raw: Any, holder: Option, path: str = "") -> Fields | None:
+        """Validate a dict against ``holder["options"]``. A null value counts as omitted.
 
-    def suggester(self, names: Iterable[str]) -> Suggester:
-        """Return what finds the nearest of some names, made once for all places that have them."""
+        Returns:
+            The valid values, or None after reporting that ``raw`` is not a dict.
+        """
+        options: Options = holder["options"]
+        if not isinstance(raw, Mapping):
+            self._reject_non_dict(raw, options, path)
+            return None
+
+        fields = Fields(path)
+        keys_by_name: dict[str, object] = {}
+        for key, item in raw.items():
+            name = self._resolve_key(key, item, holder, fields)
+            if name is None or item is None:
+                continue
+            if name in keys_by_name:
+                message = f"is an alias of {show_value(keys_by_name[name])}, which is also set"
+                self._reject(join_path(path, key), message, "Remove one of them.")
+                continue
+            keys_by_name[name] = key
+            if name != key:
+                fields.paths[name] = join_key(path, key)
+            value = self.read_value(item, options[name], fields.path_of(name))
+            if value is INVALID:
+                fields.invalid.add(name)
+            else:
+                fields.values[name] = value
+
+        for name in self._list_required(options):
+            if fields.is_omitted(name):
+                self._reject(fields.path_of(name), "is required")
+                fields.invalid.add(name)
+        return fields
+
+    def read_value(self, raw: Any, option: Option, path: str) -> Any:
+        """Return the converted form of a value other than None, or INVALID after reporting its problem."""
+        if raw is INVALID:
+            return INVALID
+        try:
+            return self._convert(raw, option, path)
+        except InvalidValue as error:
+            self._reject(path, error.message, error.hint)
+            return INVALID
+
+    def _convert(self, raw: Any, option: Option, path: str) -> Any:
+        """Convert a value. Problems of nested values are reported, and those of the value itself raise InvalidValue."""
+        option_type = option["type"]
+        if option_type == "any":
+            return raw
+        if option_type == "dict":
+            return self._read_dict(raw, option, path)
+        if option_type == "raw":
+            return self._read_name_or_dict(raw, option, path)
+        if option.get("or_number") and _is_integer(raw):
+            # Whether a number is acceptable depends on other keys, so the caller decides.
+            return raw
+        if option_type == "bool":
+            return self._read_bool(raw)
+        if option_type == "int":
+            return self._read_int(raw, option)
+        if option_type == "list":
+            return self._read_list(raw, option, path)
+        return self._read_string(raw, option)
+
+    def _reject(self, path: str, message: str, hint: str | None = None) -> None:
+        self.report.add(path, message, hint, role=self._role)
+
+    def _may_be_password(self, raw: Any) -> bool:
+        return self._secret and isinstance(raw, str) and not could_be_coincidence(raw)
+
+    def _get_suggester(self, names: Iterable[str]) -> Suggester:
+        """Return the suggester for a set of names. Sharing it keeps its cache and its budget in effect."""
         key = tuple(names)
         if key not in self._suggesters:
             self._suggesters[key] = Suggester(key)
         return self._suggesters[key]
 
-    # -- dicts --
+    def _list_required(self, options: Options) -> list[str]:
+        if id(options) not in self._required_names:
+            names = [name for name in options if options[name].get("required")]
+            # Holding a reference keeps Python from reusing the ID for other options.
+            self._required_names[id(options)] = (options, names)
+        return self._required_names[id(options)][1]
 
-    def read_fields(self, raw: Any, holder: Option, path: str = "") -> Fields | None:
-        """Return a dict whose keys are ``holder['options']``, or None if it is unusable as a whole."""
-        options: Options = holder["options"]
-        if not isinstance(raw, Mapping):
-            secret = self._secret or (isinstance(raw, str) and not could_be_coincidence(raw))
-            first = next(iter(self._required(options)), None)
-            hint = f"Write {{{first}: ...}}." if first and isinstance(raw, str) else None
-            self._refuse(path, _no_dict(raw, secret), hint)
-            return None
-        fields = Fields(path)
-        written: dict[str, object] = {}
-        for key, item in raw.items():
-            name = self._find_option(key, item, holder, fields)
-            if name is None or item is None:
-                continue
-            if name in written:
-                message = f"says the same as {show_value(written[name])}, which is given too: leave one out"
-                self._refuse(join_path(path, key), message)
-                continue
-            written[name] = key
-            if name != key:
-                fields.paths[name] = join_path(path, "on" if key is True else key)
-            value = self.read_value(item, options[name], fields.path_of(name))
-            if value is BROKEN:
-                fields.broken.add(name)
-            else:
-                fields.values[name] = value
-        for name in self._required(options):
-            if fields.omitted(name):
-                self._refuse(fields.path_of(name), "is required")
-                fields.broken.add(name)
-        return fields
+    # Dicts
 
-    def _required(self, options: Options) -> tuple[str, ...]:
-        """The names of the required ones among some options, worked out once for all dicts that have them."""
-        known = self._requirements.get(id(options))
-        if known is None:
-            names = tuple(name for name, option in options.items() if option.get("required"))
-            # Kept together, so that no other options can come to have this identity.
-            known = self._requirements[id(options)] = (options, names)
-        return known[1]
+    def _reject_non_dict(self, raw: Any, options: Options, path: str) -> None:
+        secret = self._secret
+        hint = None
+        if isinstance(raw, str):
+            secret = secret or not could_be_coincidence(raw)
+            required_names = self._list_required(options)
+            if required_names:
+                hint = f"Write {{{required_names[0]}: ...}}."
+        self._reject(path, f"must be a dict, not {describe_value(raw, secret=secret)}", hint)
 
-    def _find_option(self, key: Any, item: Any, holder: Option, fields: Fields) -> str | None:
-        """The option that a key means, or None (after saying why). What was probably meant counts as broken."""
+    def _resolve_key(self, key: Any, item: Any, holder: Option, fields: Fields) -> str | None:
+        """Return the name of the option that a key sets, or None after reporting the key."""
         options: Options = holder["options"]
         if isinstance(key, str) and key in options:
             return key
+        # YAML reads an unquoted "on" as true, and JSON turns that key into a string.
         if key is True or key in ("true", "True"):
-            key = "on"  # YAML reads it as true without quotes
+            key = "on"
+        names = _map_keys_to_names(options)
+        if key in names:
+            return names[key]
+
         path = join_path(fields.path, key)
-        aliases = {alias: name for name, option in options.items() for alias in option.get("aliases", ())}
-        if isinstance(key, str):
-            if key in options or key in aliases:
-                return aliases.get(key, key)
-            if key in holder.get("refused", {}):
-                if item is not None:
-                    self._refuse(path, holder["refused"][key])
-                return None
-        self._refuse_unknown_key(key, path, options, aliases, fields)
+        refused = holder.get("refused", {})
+        if key not in refused:
+            self._reject_unknown_key(key, path, options, fields)
+        elif item is not None:
+            message, hint = refused[key]
+            self._reject(path, message, hint)
         return None
 
-    def _refuse_unknown_key(
-        self, key: Any, path: str, options: Options, aliases: Mapping[str, str], fields: Fields
-    ) -> None:
-        """Report an unknown key, with the option that was probably intended."""
-        near = None
+    def _reject_unknown_key(self, key: Any, path: str, options: Options, fields: Fields) -> None:
+        """Report an unknown key. The option that was probably meant counts as invalid, not as missing."""
+        hint = f"Valid keys are: {', '.join(options)}."
+        intended = None
         if isinstance(key, str):
-            meant, hint = find_key_hint(key, options)
-            if hint is not None:
-                self._refuse(path, f"unknown key {show_value(key)}", hint)
-                fields.broken.update([meant] if meant else ())
-                return
-            near = self.suggester([*options, *aliases]).nearest(key)
-        advice = f"known here: {', '.join(options)}" if near is None else f"did you mean {show_value(near)}?"
-        self._refuse(path, f"unknown key {show_value(key)}; {advice}")
-        if near is not None:
-            fields.broken.add(aliases.get(near, near))
+            key_hint = find_key_hint(key, options)
+            if key_hint is not None:
+                hint = key_hint.text
+                intended = key_hint.option
+            else:
+                names = _map_keys_to_names(options)
+                suggester = self._get_suggester(names)
+                hint = suggester.suggest(key) or hint
+                intended = names.get(suggester.nearest(key) or "")
+        self._reject(path, f"unknown key {show_value(key)}", hint)
+        if intended is not None:
+            fields.invalid.add(intended)
 
-    # -- values --
-
-    def read_value(self, raw: Any, option: Option, path: str) -> Any:
-        """Return one value that is not null as the option wants it, BROKEN if it is unusable."""
-        kind = option["type"]
-        if raw is BROKEN or kind == "any":
-            return raw
-        if kind == "dict" and not ({"values", "options"} & option.keys()):
-            found = parse_collection(raw)
+    def _read_dict(self, raw: Any, option: Option, path: str) -> Any:
+        if "values" in option:
+            return self._read_named_dicts(raw, option, path)
+        if "options" in option:
+            return self.read_fields(raw, option, path) or INVALID
+        parsed = parse_collection(raw)
+        if not isinstance(parsed, Mapping):
             secret = self._secret or isinstance(raw, str)
-            return found if isinstance(found, Mapping) else self._refuse(path, _no_dict(raw, secret))
-        if kind == "dict" and "values" in option:
-            return self._read_named(raw, option, path)
-        if kind == "dict" or (kind == "raw" and isinstance(raw, Mapping)):
-            fields = self.read_fields(raw, option if kind == "dict" else {"options": option["of_dict"]}, path)
-            return BROKEN if fields is None else fields
-        if kind == "raw" and not isinstance(raw, str):
-            advice = "" if isinstance(raw, (list, tuple)) else ": quote a name"
-            listed = ", ".join(option["of_dict"])
-            return self._refuse(path, f"must be a name, or a dict with {listed}, not {describe_value(raw)}{advice}")
-        if option.get("or_number") and isinstance(raw, int) and not isinstance(raw, bool):
-            # Which texts may be numbers depends on other keys: the builder judges that.
-            return raw
-        read = {"bool": self._read_bool, "int": self._read_int, "list": self._read_list}.get(kind, self._read_text)
-        return read(raw, option, path)
+            raise InvalidValue(f"must be a dict, not {describe_value(raw, secret=secret)}")
+        return parsed
 
-    def _describe(self, raw: Any) -> str:
-        """A value as a message shows it. Where passwords stand, a longer text may be one in the wrong place."""
-        return describe_value(raw, secret=self._secret and isinstance(raw, str) and not could_be_coincidence(raw))
+    def _read_named_dicts(self, raw: Any, option: Option, path: str) -> dict[str, Fields]:
+        """Validate a dict whose keys are user-defined names, such as ``profiles``."""
+        if not isinstance(raw, Mapping):
+            raise InvalidValue(f"must be a dict, not {describe_value(raw)}")
+        holder: Option = {"options": option["values"]}
+        entries = {}
+        for key, item in raw.items():
+            entry_path = join_path(path, key)
+            try:
+                check_name(check_string(key))
+            except InvalidValue as error:
+                self._reject(entry_path, f"the name {error.message}", error.hint)
+                continue
+            fields = None
+            if item is None:
+                fields = self.read_fields({}, holder, entry_path)
+            elif item is not INVALID:
+                fields = self.read_fields(item, holder, entry_path)
+            if fields is None:
+                # The name stays defined, so that references to it cause no follow-up errors.
+                fields = Fields(entry_path)
+                fields.invalid.update(holder["options"])
+            entries[key] = fields
+        return entries
 
-    def _read_bool(self, raw: Any, _option: Option, path: str) -> Any:
-        # ansible-core before native types renders a templated boolean as text.
-        if isinstance(raw, str) and not self._native and raw.lower() in ("true", "false"):
-            return raw.lower() == "true"
+    def _read_name_or_dict(self, raw: Any, option: Option, path: str) -> Any:
+        if isinstance(raw, Mapping):
+            return self.read_fields(raw, {"options": option["of_dict"]}, path)
+        if isinstance(raw, str):
+            return self._read_string(raw, option)
+        message = f"must be a name or a dict with {', '.join(option['of_dict'])}, not {describe_value(raw)}"
+        if isinstance(raw, (list, tuple)):
+            raise InvalidValue(message)
+        raise InvalidValue(message, "Quote the name.")
+
+    # Scalars
+
+    def _read_bool(self, raw: Any) -> bool:
         if isinstance(raw, bool):
             return raw
-        return self._refuse(path, f"must be true or false, not {self._describe(raw)}; write true or false")
+        # Without native types, ansible-core renders a templated boolean as a string.
+        if isinstance(raw, str) and not self._native and raw.lower() in ("true", "false"):
+            return raw.lower() == "true"
+        raise InvalidValue(f"must be true or false, not {describe_value(raw, secret=self._may_be_password(raw))}")
 
-    def _read_int(self, raw: Any, option: Option, path: str) -> Any:
+    def _read_int(self, raw: Any, option: Option) -> Any:
         value = raw
-        if isinstance(raw, str) and not self._native and re.fullmatch(r"0|-?[1-9][0-9]{0,18}", raw):
+        if isinstance(raw, str) and not self._native and _INTEGER.fullmatch(raw):
             value = int(raw)
-        if not isinstance(value, int) or isinstance(value, bool):
-            return self._refuse(path, f"must be a whole number in decimal digits, not {self._describe(raw)}")
-        low, high = option.get("minimum"), option.get("maximum")
-        if (low is not None and value < low) or (high is not None and value > high):
-            allowed = f"between {low} and {high}" if high is not None else f"at least {low}"
-            return self._refuse(path, f"must be {allowed}, not {show_value(value)}")
-        return value
+        if not _is_integer(value):
+            description = describe_value(raw, secret=self._may_be_password(raw))
+            raise InvalidValue(f"must be a decimal integer, not {description}")
 
-    def _read_text(self, raw: Any, option: Option, path: str) -> Any:
+        minimum = option.get("minimum")
+        maximum = option.get("maximum")
+        too_small = minimum is not None and value < minimum
+        too_large = maximum is not None and value > maximum
+        if not too_small and not too_large:
+            return value
+        if maximum is None:
+            raise InvalidValue(f"must be at least {minimum}, not {show_value(value)}")
+        raise InvalidValue(f"must be between {minimum} and {maximum}, not {show_value(value)}")
+
+    def _read_string(self, raw: Any, option: Option) -> Any:
         check = option.get("check")
-        dated = check in ("instant", "end") and isinstance(raw, datetime.date)
-        text = raw.isoformat() if dated else raw
-        if not isinstance(text, str):
-            return self._refuse(path, describe_non_string(raw, secret=bool(option.get("no_log"))))
-        choices = option.get("choices")
-        if choices is not None and text not in choices:
-            listed = ", ".join(choices)
-            must = f"must be one of {listed}" if len(choices) > 1 else f"must be {listed} where it is given"
-            note = option.get("choice_notes", {}).get(text)
-            shown = show_value(text) if not self._secret or could_be_coincidence(text) else "this text"
-            advice = f": {note}" if note else self.suggester(choices).hint(text)
-            return self._refuse(path, f"{must}, not {shown}{advice}")
+        # YAML parses an unquoted date or timestamp.
+        if check in ("timestamp", "expiry") and isinstance(raw, datetime.date):
+            raw = raw.isoformat()
+        text = check_string(raw, secret=bool(option.get("no_log")))
+        if "choices" in option:
+            self._check_choice(text, option)
         if check is None:
             return text
+        if callable(check):
+            return check(text)
         try:
-            return (CHECKS[check] if isinstance(check, str) else check)(text)
-        except InvalidValue as exc:
-            dated = could_be_coincidence(text) or re.fullmatch(r"[\d:.,+TZtz /-]{1,40}", text) is not None
-            hidden = check == "instant" and self._secret and not dated
-            return self._refuse(path, "is not a point in time" if hidden else str(exc))
+            return CHECKS[check](text)
+        except InvalidValue as error:
+            # A password can end up under password_valid_until.
+            if check == "timestamp" and self._may_be_password(text) and not _TIMESTAMP_LIKE.fullmatch(text):
+                raise InvalidValue("is not a valid timestamp", error.hint) from None
+            raise
+
+    def _check_choice(self, text: str, option: Option) -> None:
+        choices = option["choices"]
+        if text in choices:
+            return
+        expected = ", ".join(choices)
+        if len(choices) > 1:
+            expected = f"one of {expected}"
+        shown = show_value(text)
+        if self._may_be_password(text):
+            shown = "the given string"
+        hint = option.get("choice_notes", {}).get(text) or self._get_suggester(choices).suggest(text)
+        raise InvalidValue(f"must be {expected}, not {shown}", hint)
+
+    # Lists
 
     def _read_list(self, raw: Any, option: Option, path: str) -> Any:
         element: Option = {**option, "type": option["elements"]}
-        if option.get("or_one") and not isinstance(raw, (list, tuple)):
-            value = self.read_value(raw, element, path)
-            return BROKEN if value is BROKEN else (Item(path, value),)
         if not isinstance(raw, (list, tuple)):
-            # Text in the place of a list may be a whole manifest, which holds passwords.
-            manifest = option["elements"] == "dict" or (isinstance(raw, str) and ":" in raw)
-            secret = self._secret or bool(option.get("secret")) or manifest
-            word = isinstance(raw, str) and not secret and re.fullmatch(r"\w+", raw)
-            hint = f"Write [{raw}]." if word else None
-            return self._refuse(path, f"must be a list, not {describe_value(raw, secret=secret)}", hint)
+            if not option.get("or_one"):
+                raise self._describe_non_list(raw, option)
+            value = self.read_value(raw, element, path)
+            if value is INVALID:
+                return INVALID
+            return (Item(path, value),)
         if not raw and option.get("nonempty"):
-            return self._refuse(path, "must not be empty")
-        items: list[Item] = []
-        outer = self._role, self._secret
-        about = option.get("about")
-        for number, entry in enumerate(raw):
-            item_path = f"{path}[{number}]"
+            raise InvalidValue("must not be empty")
+
+        items = []
+        for index, entry in enumerate(raw):
+            item_path = f"{path}[{index}]"
             if entry is None:
-                self._refuse(item_path, "must not be null: leave the item out")
+                self._reject(item_path, "must not be null", "Remove the item.")
                 continue
-            if about is not None:
-                name = entry.get(about) if isinstance(entry, Mapping) else None
-                self._role = name if isinstance(name, str) else outer[0]
-            self._secret = outer[1] or bool(option.get("secret"))
-            value = self.read_value(entry, element, item_path)
-            self._role, self._secret = outer
-            if value is not BROKEN:
+            value = self._read_element(entry, element, item_path)
+            if value is not INVALID:
                 items.append(Item(item_path, value))
         return tuple(items)
 
-    def _read_named(self, raw: Any, option: Option, path: str) -> Any:
-        """A dict of dicts by names that people choose."""
-        if not isinstance(raw, Mapping):
-            return self._refuse(path, f"must be a dict, not {describe_value(raw)}")
-        holder: Option = {"options": option["values"]}
-        entries: dict[str, Fields] = {}
-        for key, item in raw.items():
-            entry_path = join_path(path, key)
-            if not isinstance(key, str):
-                self._refuse(entry_path, f"the name must be text, not {describe_value(key)}: quote it")
-                continue
-            try:
-                check_name(key)
-            except InvalidValue as exc:
-                self._refuse(entry_path, f"the name {exc}")
-                continue
-            fields = None if item is BROKEN else self.read_fields({} if item is None else item, holder, entry_path)
-            if fields is None:
-                fields = Fields(entry_path)
-                fields.broken.update(holder["options"])
-            entries[key] = fields
-        return entries
+    def _read_element(self, raw: Any, element: Option, path: str) -> Any:
+        """Validate a list element, with the list's ``about`` and ``secret`` in effect."""
+        outer_role = self._role
+        outer_secret = self._secret
+        if "about" in element and isinstance(raw, Mapping):
+            role = raw.get(element["about"])
+            if isinstance(role, str):
+                self._role = role
+        if element.get("secret"):
+            self._secret = True
+        value = self.read_value(raw, element, path)
+        self._role = outer_role
+        self._secret = outer_secret
+        return value
+
+    def _describe_non_list(self, raw: Any, option: Option) -> InvalidValue:
+        is_string = isinstance(raw, str)
+        # A string in place of a list can be a whole manifest, including passwords.
+        may_be_manifest = option["elements"] == "dict" or (is_string and ":" in raw)
+        secret = self._secret or bool(option.get("secret")) or may_be_manifest
+        message = f"must be a list, not {describe_value(raw, secret=secret)}"
+        if is_string and not secret and re.fullmatch(r"\w+", raw):
+            return InvalidValue(message, f"Write [{raw}].")
+        return InvalidValue(message)
+
+
+def join_key(path: str, key: Any) -> str:
+    """Return the path of a dict key as the user wrote it. YAML reads an unquoted ``on`` as true."""
+    if key is True:
+        return join_path(path, "on")
+    return join_path(path, key)
+
+
+def _is_integer(value: Any) -> bool:
+    return isinstance(value, int) and not isinstance(value, bool)
+
+
+def _map_keys_to_names(options: Options) -> dict[str, str]:
+    """Map each option name and each alias to the option name."""
+    names = {name: name for name in options}
+    for name, option in options.items():
+        for alias in option.get("aliases", ()):
+            names.setdefault(alias, name)
+    return names

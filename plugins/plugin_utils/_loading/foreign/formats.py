@@ -9,88 +9,123 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
+from enum import Enum, auto
 from typing import Any
 
-from .pgroles import MANIFEST
+from .pgroles_spec import MANIFEST
 
-NATIVE = "native"
-#: Documents with ``apiVersion`` and ``kind``.
-RESOURCES = "Kubernetes resources"
-PGROLES = "a pgroles manifest"
-#: The root of a pgroles bundle, or one of its parts. These are recognized only to give a clear error.
-BUNDLE = "a pgroles bundle"
-
-#: Kinds of Kubernetes itself (``v1``) that stand beside other resources and say nothing on a database. Nothing is read
-#: from them: a password comes from the option ``passwords``.
+#: Core Kubernetes kinds that often share a file with operator resources, and that do not affect the database. Even a
+#: Secret is ignored, because passwords come from the ``passwords`` option.
 IGNORED_KINDS = frozenset({"Secret", "Namespace", "ConfigMap", "Service", "ServiceAccount"})
 
-#: Keys at the top of other tools' files that no native manifest has.
+#: Top-level keys of other tools' files that a native manifest never has.
 FOREIGN_KEYS = ("apiVersion", "kind", "sources", "shared", "policy", "auth_providers")
 
+#: The pgroles alias of ``object``. YAML reads it as true unless it is quoted.
+_ON_KEYS = frozenset({"on", True})
 
-def format_title(kind: Any, name: Any) -> str:
-    """Return what paths call a resource: its kind and its name."""
-    title = " ".join(word for word in (kind, name) if isinstance(word, str) and word)
-    return title if re.fullmatch(r"[\w.@ -]{1,150}", title) else "resource"
+
+class Format(Enum):
+    """The format of a manifest file."""
+
+    NATIVE = auto()
+    #: Kubernetes resources, which have ``apiVersion`` and ``kind``.
+    RESOURCES = auto()
+    PGROLES = auto()
+    #: The root of a pgroles bundle, or one of its parts. These are recognized only to give a clear error.
+    PGROLES_BUNDLE = auto()
+
+
+def detect_format(content: Any) -> Format:
+    """Return the format of a file, given its first document."""
+    if not isinstance(content, Mapping):
+        return Format.NATIVE
+    if is_resource(content):
+        return Format.RESOURCES
+    if _is_bundle(content):
+        return Format.PGROLES_BUNDLE
+    if _has_pgroles_only_keys(content):
+        return Format.PGROLES
+    if _has_ambiguous_keys(content) and _has_only_pgroles_syntax(content):
+        return Format.PGROLES
+    return Format.NATIVE
 
 
 def is_resource(content: Any) -> bool:
-    """Whether a document is a Kubernetes resource."""
+    """Return whether a document is a Kubernetes resource."""
     return isinstance(content, Mapping) and "apiVersion" in content and "kind" in content
 
 
-def detect_format(content: Any) -> str:
-    """Return the format of a file by its first document. A file with several is only read if each is a resource."""
-    if not isinstance(content, Mapping):
-        return NATIVE
-    if is_resource(content):
-        return RESOURCES
-    if isinstance(content.get("sources"), list) or isinstance(content.get("shared"), Mapping):
-        return BUNDLE
-    scope = content.get("scope")
-    facets = any("name" in item for item in _dicts(scope, "schemas"))
-    if isinstance(content.get("policy"), Mapping) or facets:
-        return BUNDLE
-    return PGROLES if _has_marks(content) else NATIVE
+def format_title(kind: Any, name: Any) -> str:
+    """Return the label of a resource in paths, such as ``Role app``. Unusual input yields ``resource``."""
+    words = [word for word in (kind, name) if isinstance(word, str) and word]
+    title = " ".join(words)
+    if re.fullmatch(r"[\w.@ -]{1,150}", title):
+        return title
+    return "resource"
 
 
-def _has_marks(content: Mapping[Any, Any]) -> bool:
-    """Whether something is in it that only pgroles writes so."""
-    if "auth_providers" in content or (_has_old_words(content) and _is_known_to_pgroles(content)):
+def _is_bundle(content: Mapping[Any, Any]) -> bool:
+    if isinstance(content.get("sources"), list):
         return True
-    for role in _dicts(content, "roles"):
-        password = role.get("password")
-        if "preserve_undeclared_grants" in role or (isinstance(password, Mapping) and "from_env" in password):
+    if isinstance(content.get("shared"), Mapping) or isinstance(content.get("policy"), Mapping):
+        return True
+    return any("name" in schema for schema in _list_entries(content.get("scope"), "schemas"))
+
+
+def _has_pgroles_only_keys(content: Mapping[Any, Any]) -> bool:
+    if "auth_providers" in content:
+        return True
+    for role in _list_entries(content, "roles"):
+        if "preserve_undeclared_grants" in role:
             return True
-    for rule in _dicts(content, "default_privileges"):
-        scope = rule.get("scope")
+        password = role.get("password")
+        if isinstance(password, Mapping) and "from_env" in password:
+            return True
+    for entry in _list_entries(content, "default_privileges"):
+        scope = entry.get("scope")
         if isinstance(scope, Mapping) and scope.get("type") == "schema":
             return True
     return False
 
 
-def _has_old_words(content: Mapping[Any, Any]) -> bool:
-    """Whether a word is in it that a native manifest could have by mistake."""
-    profiles = content.get("profiles")
-    holders = [content, *(profiles.values() if isinstance(profiles, Mapping) else ())]
-    rules = [rule for holder in holders for rule in (*_dicts(holder, "grants"), *_dicts(holder, "default_privileges"))]
-    items = [item for rule in rules for item in _dicts(rule, "grant")]
-    return "default_owner" in content or any({"on", True} & rule.keys() for rule in (*rules, *items))
+def _has_ambiguous_keys(content: Mapping[Any, Any]) -> bool:
+    """Return whether a file has ``default_owner`` or ``on``, which could also be mistakes in a native manifest."""
+    if "default_owner" in content:
+        return True
+    parents = [content]
+    if isinstance(content.get("profiles"), Mapping):
+        parents += content["profiles"].values()
+    entries = []
+    for parent in parents:
+        entries += _list_entries(parent, "grants")
+        entries += _list_entries(parent, "default_privileges")
+    for entry in entries:
+        for candidate in [entry, *_list_entries(entry, "grant")]:
+            if not _ON_KEYS.isdisjoint(candidate):
+                return True
+    return False
 
 
-def _is_known_to_pgroles(content: Mapping[Any, Any]) -> bool:
-    """Whether pgroles has every key of a file."""
-    if any(not isinstance(rule.get("privileges"), list) for rule in _dicts(content, "grants")):
-        return False  # a habit in a native file, which may have a single value there
-    return all(
-        name in MANIFEST
-        and all(item.keys() <= {*MANIFEST[name]["options"], "on", True} for item in _dicts(content, name))
-        for name in content
-    )
+def _has_only_pgroles_syntax(content: Mapping[Any, Any]) -> bool:
+    """Return whether pgroles knows every section of a file, and every key of its entries."""
+    for grant in _list_entries(content, "grants"):
+        # Only a native manifest accepts a single privilege in place of a list.
+        if not isinstance(grant.get("privileges"), list):
+            return False
+    for section in content:
+        if section not in MANIFEST:
+            return False
+        known_keys = _ON_KEYS.union(MANIFEST[section].get("options", ()))
+        for entry in _list_entries(content, section):
+            if not known_keys.issuperset(entry):
+                return False
+    return True
 
 
-def _dicts(holder: Any, name: str) -> Iterator[Mapping[Any, Any]]:
-    items = holder.get(name) if isinstance(holder, Mapping) else None
-    if isinstance(items, list):
-        yield from (item for item in items if isinstance(item, Mapping))
+def _list_entries(parent: Any, key: str) -> list[Mapping[Any, Any]]:
+    """Return the dicts in the list under a key of unvalidated input."""
+    if not isinstance(parent, Mapping) or not isinstance(parent.get(key), list):
+        return []
+    return [item for item in parent[key] if isinstance(item, Mapping)]

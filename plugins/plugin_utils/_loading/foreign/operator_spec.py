@@ -4,85 +4,26 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What the resources of the operator postgresql.aboutbits.it may contain, in the terms of ``manifest/spec.py``.
+"""The keys of the ``postgresql.aboutbits.it`` operator's resources, in the format of ``validation/options.py``.
 
-Only what the operator itself takes: what it refuses has no meaning that could be carried over.
+Only input that the operator accepts is valid, because anything else has no meaning to preserve.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ....module_utils._engine.manifest.spec import ROLE_OPTIONS
-from ....module_utils._engine.validation.options import Option, Options
+from ....module_utils._engine.manifest.spec_roles import ROLE_OPTIONS
+from ....module_utils._engine.validation.options import Option, required
 
 GROUP = "postgresql.aboutbits.it"
 API_VERSION = f"{GROUP}/v1"
 
-_NAMES: Option = {"type": "list", "elements": "str", "check": "role"}
+#: This kind is accepted and ignored, because the module's options define the connection.
+CONNECTION_KIND = "ClusterConnection"
 
-_REFERENCE: Option = {
-    "type": "dict",
-    "options": {
-        "name": {"type": "str", "required": True, "check": "name"},
-        "namespace": {"type": "str", "check": "name"},
-    },
-}
-
-_CLUSTER: Options = {"clusterRef": {**_REFERENCE, "required": True}}
-_DATABASE: Option = {"type": "str", "check": "name"}
-#: The operator quotes every role's name, so that even public is none that could exist.
-_ROLE: Option = {"type": "str", "required": True, "check": "declared_role"}
-_PRIVILEGES: Option = {"type": "list", "elements": "str", "required": True, "nonempty": True}
-_RECLAIM: Option = {
-    "type": "str",
-    "choices": ["Retain"],
-    "choice_notes": {
-        "Delete": "it drops it with its resource, and this collection never drops schemas or databases: write Retain"
-    },
-}
-
-_NO_PASSWORD = (
-    "a password does not stand in such a file: name its Secret in passwordSecretRef, and give it in the option"
-    " passwords under the role's name"
-)
-
-ROLE: Option = {
-    "options": {
-        **_CLUSTER,
-        "name": _ROLE,
-        "comment": {"type": "str", "check": "comment"},
-        "passwordSecretRef": _REFERENCE,
-        "passwordEncryption": {"type": "str", "choices": ["scram-sha-256", "server"]},
-        "flags": {
-            "type": "dict",
-            "options": {
-                **{
-                    name: {"type": "bool"}
-                    for name in ("superuser", "createdb", "createrole", "inherit", "replication", "bypassrls")
-                },
-                "connectionLimit": {
-                    name: ROLE_OPTIONS["connection_limit"][name] for name in ("type", "minimum", "maximum")
-                },
-                "validUntil": {"type": "str", "check": "instant"},
-                "inRole": _NAMES,
-                "role": _NAMES,
-            },
-            "refused": {
-                "login": "is not a flag of the operator: passwordSecretRef says that the role may log in",
-                "password": _NO_PASSWORD,
-            },
-        },
-    },
-    "refused": {
-        "password": _NO_PASSWORD,
-        "reclaimPolicy": "a Role has none: the operator drops the role with its resource, and this collection where"
-        " retirements says so",
-    },
-}
-
-#: Where each of a role's flags goes.
-FLAGS: Mapping[str, str] = {
+#: The role attribute for each key in ``flags``.
+FLAG_ATTRIBUTES: Mapping[str, str] = {
     "superuser": "superuser",
     "createdb": "createdb",
     "createrole": "createrole",
@@ -93,37 +34,86 @@ FLAGS: Mapping[str, str] = {
     "validUntil": "valid_until",
 }
 
+_FLAG: Option = {"type": "bool"}
+_NAME: Option = {"type": "str", "check": "name"}
+#: The operator quotes every role name, so "public" is not the pseudo-role.
+_ROLE_NAME: Option = {"type": "str", "check": "declared_role"}
+_ROLE_NAMES: Option = {"type": "list", "elements": "str", "check": "role"}
+#: Older versions of the operator require an empty string where no schema applies, so the builder checks the name.
+_OPTIONAL_SCHEMA: Option = {"type": "str"}
+_REFERENCE: Option = {"type": "dict", "options": {"name": required(_NAME), "namespace": _NAME}}
+_PRIVILEGES: Option = {"type": "list", "elements": "str", "required": True, "nonempty": True}
+_RECLAIM_POLICY: Option = {
+    "type": "str",
+    "choices": ["Retain"],
+    "choice_notes": {"Delete": "Use Retain, because this collection never drops schemas or databases."},
+}
+
+_REFUSED_PASSWORD = (
+    "passwords are not allowed in resources",
+    "Name a Secret in passwordSecretRef, and pass the password in the passwords option.",
+)
+
+ROLE: Option = {
+    "options": {
+        "clusterRef": required(_REFERENCE),
+        "name": required(_ROLE_NAME),
+        "comment": {"type": "str", "check": "comment"},
+        "passwordSecretRef": _REFERENCE,
+        "passwordEncryption": {"type": "str", "choices": ["scram-sha-256", "server"]},
+        "flags": {
+            "type": "dict",
+            "options": {
+                **dict.fromkeys(("superuser", "createdb", "createrole", "inherit", "replication", "bypassrls"), _FLAG),
+                "connectionLimit": ROLE_OPTIONS["connection_limit"],
+                "validUntil": {"type": "str", "check": "timestamp"},
+                "inRole": _ROLE_NAMES,
+                "role": _ROLE_NAMES,
+            },
+            "refused": {
+                "login": ("is not a flag of the operator", "Set passwordSecretRef to let the role log in."),
+                "password": _REFUSED_PASSWORD,
+            },
+        },
+    },
+    "refused": {
+        "password": _REFUSED_PASSWORD,
+        "reclaimPolicy": ("is not allowed for a Role", "To drop a role, list it in retirements."),
+    },
+}
+
 SCHEMA: Option = {
     "options": {
-        **_CLUSTER,
-        "database": _DATABASE,
+        "clusterRef": required(_REFERENCE),
+        "database": _NAME,
         "name": {"type": "str", "required": True, "check": "declared_schema"},
-        "owner": {"type": "str", "check": "declared_role"},
-        "reclaimPolicy": _RECLAIM,
+        "owner": _ROLE_NAME,
+        "reclaimPolicy": _RECLAIM_POLICY,
     },
 }
 
 GRANT: Option = {
     "options": {
-        **_CLUSTER,
-        "database": {**_DATABASE, "required": True},
-        "role": _ROLE,
-        # Older versions of the operator want an empty one where there is none.
-        "schema": {"type": "str"},
+        "clusterRef": required(_REFERENCE),
+        "database": required(_NAME),
+        "role": required(_ROLE_NAME),
+        "schema": _OPTIONAL_SCHEMA,
         "objectType": {"type": "str", "required": True, "choices": ["database", "schema", "table", "sequence"]},
         "objects": {"type": "list", "elements": "str", "check": "name"},
         "privileges": _PRIVILEGES,
     },
-    "refused": {"withGrantOption": "the operator gives no grant option: write the rule in a manifest of our own"},
+    "refused": {
+        "withGrantOption": ("the operator does not support grant options", "Move the grant to a native manifest."),
+    },
 }
 
 DEFAULT_PRIVILEGE: Option = {
     "options": {
-        **_CLUSTER,
-        "database": {**_DATABASE, "required": True},
-        "role": _ROLE,
-        "owner": _ROLE,
-        "schema": {"type": "str"},
+        "clusterRef": required(_REFERENCE),
+        "database": required(_NAME),
+        "role": required(_ROLE_NAME),
+        "owner": required(_ROLE_NAME),
+        "schema": _OPTIONAL_SCHEMA,
         "objectType": {"type": "str", "required": True, "choices": ["schema", "table", "sequence"]},
         "privileges": _PRIVILEGES,
     },
@@ -131,14 +121,14 @@ DEFAULT_PRIVILEGE: Option = {
 
 DATABASE: Option = {
     "options": {
-        **_CLUSTER,
-        "name": {"type": "str", "required": True, "check": "name"},
-        "owner": {"type": "str", "check": "declared_role"},
-        "reclaimPolicy": _RECLAIM,
+        "clusterRef": required(_REFERENCE),
+        "name": required(_NAME),
+        "owner": _ROLE_NAME,
+        "reclaimPolicy": _RECLAIM_POLICY,
     },
 }
 
-#: The kinds that say something on access.
+#: The ``spec`` of each kind that affects access.
 KINDS: Mapping[str, Option] = {
     "Role": ROLE,
     "Schema": SCHEMA,
@@ -146,6 +136,3 @@ KINDS: Mapping[str, Option] = {
     "DefaultPrivilege": DEFAULT_PRIVILEGE,
     "Database": DATABASE,
 }
-
-#: How to connect is said by the module's options.
-CONNECTION = "ClusterConnection"

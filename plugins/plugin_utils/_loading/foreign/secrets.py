@@ -4,12 +4,11 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What no output may show of other tools' files. It is found before anything in them is judged."""
+"""Find possible secrets in other tools' files, before validation can quote them in a message."""
 
 from __future__ import annotations
 
 import base64
-import binascii
 import json
 import re
 from collections.abc import Iterator, Mapping
@@ -18,55 +17,69 @@ from typing import Any
 from ....module_utils._engine.common.nested import iter_leaves
 from ....module_utils._engine.validation.options import Options
 
-#: What kubectl leaves of a resource's own text in its annotations.
+#: The annotation in which kubectl keeps a copy of the resource.
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
-def find_texts(value: Any) -> Iterator[str]:
-    """Return the texts and numbers in something nested: each may be a secret."""
-    return (text for text in iter_leaves(value) if text not in ("None", "True", "False"))
-
-
-def find_misplaced(raw: Any, options: Options) -> Iterator[str]:
-    """Return the texts under keys that a dict does not have, as a password in a wrong place is."""
+def find_misplaced_values(raw: Any, options: Options) -> Iterator[str]:
+    """Yield the values that do not fit the structure of ``options``, which may be misplaced passwords."""
     if not isinstance(raw, Mapping):
-        yield from find_texts(raw)
+        yield from _iter_values(raw)
         return
     for key, value in raw.items():
-        option = options.get(key) or (options.get(_to_snake_case(key)) if isinstance(key, str) else None)
+        option = options.get(key)
+        if option is None and isinstance(key, str):
+            option = options.get(_to_snake_case(key))
         if option is None:
-            yield from find_texts(value)
+            yield from _iter_values(value)
         elif "options" in option:
-            yield from find_misplaced(value, option["options"])
+            yield from find_misplaced_values(value, option["options"])
 
 
-def find_in_resource(content: Mapping[Any, Any]) -> Iterator[str]:
-    """Return the secrets of a resource that nothing is read from."""
-    for section in ("stringData", "data"):
-        values = content.get(section)
-        if isinstance(values, Mapping):
-            # A username is a name: masked, it would be missing all over the result.
-            values = {key: value for key, value in values.items() if key != "username"}
-        for text in find_texts(values):
-            yield text
-            if section == "data":
-                try:
-                    yield base64.b64decode(text, validate=True).decode("utf-8")
-                except (binascii.Error, ValueError):
-                    continue
-    metadata = content.get("metadata")
-    annotations = metadata.get("annotations") if isinstance(metadata, Mapping) else None
-    applied = annotations.get(_LAST_APPLIED) if isinstance(annotations, Mapping) else None
-    if isinstance(applied, str):
+def find_resource_secrets(content: Mapping[Any, Any]) -> Iterator[str]:
+    """Yield the values of a Kubernetes Secret, both encoded and decoded, including those of its last applied copy."""
+    yield from _iter_secret_data(content.get("stringData"))
+    for encoded in _iter_secret_data(content.get("data")):
+        yield encoded
         try:
-            before = json.loads(applied)
-        except (ValueError, RecursionError):
-            yield applied
-            return
-        if isinstance(before, Mapping):
-            yield from find_in_resource({**before, "metadata": {}})
+            yield base64.b64decode(encoded, validate=True).decode("utf-8")
+        except ValueError:
+            continue
+
+    annotation = _get_last_applied(content)
+    if not isinstance(annotation, str):
+        return
+    try:
+        previous = json.loads(annotation)
+    except (ValueError, RecursionError):
+        yield annotation
+        return
+    if isinstance(previous, Mapping):
+        yield from find_resource_secrets({**previous, "metadata": {}})
+
+
+def _iter_secret_data(data: Any) -> Iterator[str]:
+    if isinstance(data, Mapping):
+        # The username is a role name, which the result must show.
+        data = [value for key, value in data.items() if key != "username"]
+    return _iter_values(data)
+
+
+def _get_last_applied(content: Mapping[Any, Any]) -> Any:
+    value: Any = content
+    for key in ("metadata", "annotations", _LAST_APPLIED):
+        if not isinstance(value, Mapping):
+            return None
+        value = value.get(key)
+    return value
+
+
+def _iter_values(value: Any) -> Iterator[str]:
+    """Yield the strings and numbers in a nested value."""
+    for text in iter_leaves(value):
+        if text not in ("None", "True", "False"):
+            yield text
 
 
 def _to_snake_case(key: str) -> str:
-    """Return a key in camel case as it is written with underscores."""
     return re.sub("(?<=[a-z0-9])([A-Z])", r"_\1", key).lower()

@@ -4,32 +4,49 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Whether everything is for one database of one cluster: each resource says for itself where it belongs."""
+"""Check that all entries of a manifest refer to the same cluster and the same database."""
 
 from __future__ import annotations
 
 from ....module_utils._engine.common.formatting import show_value
-from ....module_utils._engine.manifest.declarations import Cluster, Declarations
+from ....module_utils._engine.manifest.declarations import ClusterReference, Declarations
 
 
-def check_whereabouts(declared: Declarations) -> None:
-    """Report each place that is for another cluster or another database than the first one."""
-    first: Cluster | None = None
+def check_targets(declared: Declarations) -> None:
+    """Report each entry from another tool's file that names a different cluster or database than the first one."""
+    _check_clusters(declared)
+    _check_databases(declared)
+
+
+def _check_clusters(declared: Declarations) -> None:
+    if not declared.clusters:
+        return
+    expected = declared.clusters[0]
     for cluster in declared.clusters:
-        first = first or cluster
-        if cluster.name == first.name and None in (cluster.namespace, first.namespace):
-            # No namespace may be any: the first that has one counts.
-            first = first if first.namespace is not None else cluster
-        elif cluster[:2] != first[:2]:
-            one, other = (f"{item.namespace}/{item.name}" if item.namespace else item.name for item in (cluster, first))
-            _report(declared, cluster.source, one, f"{show_value(other)} of {first.source}", "cluster")
-    connected = [database for database in declared.databases if database.connected]
-    for database in connected:
-        if database.name != connected[0].name:
-            of_first = f"{show_value(connected[0].name)} of {connected[0].source}"
-            _report(declared, database.source, database.name, of_first, "database")
+        # An omitted namespace matches any, so the first explicit one becomes the expected one.
+        if cluster.name == expected.name and expected.namespace is None:
+            expected = cluster
+        elif cluster.name != expected.name or cluster.namespace not in (None, expected.namespace):
+            message = (
+                f"cluster {_format_cluster(cluster)} differs from {_format_cluster(expected)} in {expected.source}"
+            )
+            declared.report.add(cluster.source, message, "Use a separate manifest for each cluster.")
 
 
-def _report(declared: Declarations, path: str, name: str, first: str, what: str) -> None:
-    advice = f"a run is for one {what}, so what belongs to another one stands in files of its own"
-    declared.report.add(path, f"{show_value(name)} is not {first}: {advice}")
+def _format_cluster(cluster: ClusterReference) -> str:
+    if cluster.namespace:
+        return show_value(f"{cluster.namespace}/{cluster.name}")
+    return show_value(cluster.name)
+
+
+def _check_databases(declared: Declarations) -> None:
+    databases = [database for database in declared.databases if database.connected]
+    if not databases:
+        return
+    expected = databases[0]
+    for database in databases:
+        if database.name != expected.name:
+            message = (
+                f"database {show_value(database.name)} differs from {show_value(expected.name)} in {expected.source}"
+            )
+            declared.report.add(database.source, message, "Use a separate manifest for each database.")

@@ -26,10 +26,10 @@ def test_statements_that_solve_most_problems_come_first() -> None:
         Problem(path="grants[3].object", message="table s.x does not exist", code="object_missing"),
     ]
     assert summarize_problems(problems, "shop") == [
-        "2 statements solve 17 of 18 problems. Run as a superuser in database shop:",
+        'missing privileges cause 17 problems (listed in "problems"). Hint: Run as a superuser in database "shop":',
         'GRANT "o" TO "adm" WITH SET TRUE;',
         'ALTER ROLE "adm" CREATEROLE CREATEDB;',
-        "Not solved by that:",
+        "1 other problem:",
         "grants[3].object: table s.x does not exist",
     ]
 
@@ -66,18 +66,39 @@ def test_any_number_of_problems_fits_on_a_screen() -> None:
     lines = summarize_problems(problems)
     assert len(lines) == 15
     assert not any("\n" in line for line in lines)
-    assert lines[-1] == "and 47 more, see 'problems'"
+    assert lines[-1] == 'and 47 more (see "problems")'
 
 
-def test_the_same_mistake_in_many_places_is_one_line() -> None:
-    problems = [
-        Problem(path=f"grants[{n}].{key}", message="is required") for n in range(3) for key in ("role", "object")
-    ]
+def test_the_same_mistake_in_many_places_does_not_hide_other_mistakes() -> None:
+    problems = [Problem(path=f"grants[{n}].role", message="is required") for n in range(30)]
+    problems.append(Problem(path="grants[30].object", message="is required"))
     assert summarize_problems(problems) == [
-        "6 problems:",
-        "grants[0].role and 2 more places: is required",
-        "grants[0].object and 2 more places: is required",
+        "31 problems:",
+        "grants[0].role: is required",
+        "grants[30].object: is required",
+        'and 29 more (see "problems")',
     ]
+
+
+def test_a_few_problems_are_all_listed_and_their_hint_is_given_once() -> None:
+    problems = [Problem(path=f"roles[{n}].name", message="must be a string", hint="Quote it.") for n in range(3)]
+    assert summarize_problems(problems) == [
+        "3 problems:",
+        "roles[0].name: must be a string. Hint: Quote it.",
+        "roles[1].name: must be a string",
+        "roles[2].name: must be a string",
+    ]
+
+
+@pytest.mark.parametrize("count", [2, 13, 14, 100])
+@pytest.mark.parametrize("distinct", [1, 2, 100])
+def test_listed_and_omitted_problems_add_up(count: int, distinct: int) -> None:
+    problems = [Problem(path=f"roles[{n}]", message=f"mistake {n % distinct}") for n in range(count)]
+    heading, *lines = summarize_problems(problems)
+    listed = sum(line.startswith("roles[") for line in lines)
+    omitted = sum(int(line.split()[1]) for line in lines if line.startswith("and "))
+    assert heading == f"{count} problems:"
+    assert listed + omitted == count
 
 
 @pytest.mark.parametrize(

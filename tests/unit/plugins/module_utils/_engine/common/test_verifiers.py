@@ -171,7 +171,7 @@ def test_ordinary_passwords_are_no_verifiers(text: str) -> None:
 def test_white_space_around_a_verifier_is_refused(verifier: str, around: str) -> None:
     text = around.format(verifier)
     assert detect_verifier_kind(text) is None
-    assert "white space" in (find_password_problem(text, "app") or "")
+    assert "leading or trailing whitespace" in (find_password_problem(text, "app") or "")
 
 
 def test_verifiers_have_at_most_512_bytes() -> None:
@@ -194,7 +194,7 @@ def test_impossible_passwords_are_refused(text: str, words: str) -> None:
 
 @pytest.mark.parametrize("count", ["0", "-1", "-4096", "10000001", "4294967297", "9223372036854775807"])
 def test_iterations_out_of_range_are_refused(count: str) -> None:
-    assert "iterations" in (find_password_problem(scram(count), "app") or "")
+    assert "iteration count" in (find_password_problem(scram(count), "app") or "")
 
 
 def test_the_verifier_of_an_empty_password() -> None:
@@ -314,8 +314,8 @@ def test_a_host_that_refuses_weak_hashes(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 def test_a_repr_shows_no_key() -> None:
-    parsed = passwords._parse(scram())
-    assert repr(parsed) == "_Scram(iterations=4096)"
+    parsed = passwords._parse_scram(scram())
+    assert repr(parsed) == "_ScramVerifier(iterations=4096)"
 
 
 # --- fingerprints ---

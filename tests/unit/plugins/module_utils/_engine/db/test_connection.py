@@ -147,13 +147,13 @@ def test_psycopgs_version_is_compared_as_numbers(monkeypatch: pytest.MonkeyPatch
 
 
 #: The one problem of a failure that names none.
-ONLY = {"path": None, "file": None, "line": None, "role": None, "object": None, "message": "x"}
+ONLY = {"path": None, "file": None, "line": None, "role": None, "object": None, "message": "x", "hint": None}
 
 
 def test_a_failure_returns_only_what_it_knows() -> None:
     assert Failure("concurrent_update", "x", hint="y").as_result() == {
         "error_code": "concurrent_update",
-        "problems": [{**ONLY, "hint": "y"}],
+        "problems": [ONLY],
         "sql": [],
         "hint": "y",
     }
@@ -175,7 +175,7 @@ def test_a_failure_returns_all_that_it_knows() -> None:
     full = Failure("database_error", "x", sqlstate="42501", statement="GRANT", detail="d", hint="", plan=[])
     assert full.as_result() == {
         "error_code": "database_error",
-        "problems": [{**ONLY, "hint": ""}],
+        "problems": [ONLY],
         "sql": [],
         "sqlstate": "42501",
         "statement": "GRANT",
@@ -188,10 +188,10 @@ def test_a_failure_returns_all_that_it_knows() -> None:
 def test_one_failure_stands_for_all_problems() -> None:
     first = Problem(path="roles[0]", message="is wrong", hint="Mend it.", code="object_missing", role="a")
     one = as_failure([first])
-    assert (one.code, one.message) == ("object_missing", "roles[0]: is wrong (Mend it.)")
+    assert (one.code, one.message) == ("object_missing", "roles[0]: is wrong. Hint: Mend it.")
     both = as_failure([first, Problem(message="other", code="unsafe_plan")], plan=["SELECT"])
     assert (both.code, both.message) == ("object_missing", "2 problems:")
-    assert both.text == "2 problems:\nroles[0]: is wrong (Mend it.)\nother"
+    assert both.text == "2 problems:\nroles[0]: is wrong. Hint: Mend it.\nother"
     assert both.plan == ["SELECT"]
     assert both.as_result()["problems"][0] == {
         "path": "roles[0]",
@@ -240,18 +240,18 @@ def test_a_connection_is_private_where_no_network_sees_it(mode: str, host: str, 
     ("options", "path", "message"),
     [
         ({"login_user": "a\0b"}, "login_user", "must not contain a NUL character"),
-        ({"login_host": "\ud800"}, "login_host", "is not valid Unicode text"),
+        ({"login_host": "\ud800"}, "login_host", "is not valid Unicode"),
         ({"session_role": "x" * 64}, "session_role", "is 64 bytes long"),
         ({"connect_params": {"options": "-c a=b\0"}}, "connect_params.options", "must not contain a NUL character"),
-        ({"connect_params": {"options": ["x"]}}, "connect_params.options", "must be text, not a list"),
-        ({"connect_params": {"keepalives": True}}, "connect_params.keepalives", "must be text, not a boolean"),
+        ({"connect_params": {"options": ["x"]}}, "connect_params.options", "must be a string, not a list"),
+        ({"connect_params": {"keepalives": True}}, "connect_params.keepalives", "must be a string, not a boolean"),
         # 0123 may have become another database's name.
-        ({"connect_params": {"dbname": 83}}, "connect_params.dbname", "must be text, not the number 83"),
-        ({"connect_params": {"user": 83}}, "connect_params.user", "must be text, not the number 83"),
+        ({"connect_params": {"dbname": 83}}, "connect_params.dbname", "must be a string, not the number 83"),
+        ({"connect_params": {"user": 83}}, "connect_params.user", "must be a string, not the number 83"),
         ({"connect_params": {"autocommit": "x"}}, "connect_params.autocommit", "libpq has no such parameter"),
         ({"connect_params": {"conninfo": "x"}}, "connect_params.conninfo", "libpq has no such parameter"),
-        ({"connect_params": {"sslmod": "x"}}, "connect_params.sslmod", "did you mean 'sslmode'?"),
-        ({"connect_params": {"a b": "x"}}, "connect_params.'a b'", "libpq has no such parameter"),
+        ({"connect_params": {"sslmod": "x"}}, "connect_params.sslmod", 'did you mean "sslmode"?'),
+        ({"connect_params": {"a b": "x"}}, 'connect_params."a b"', "libpq has no such parameter"),
     ],
 )
 def test_options_that_libpq_cannot_take_are_refused(options: dict[str, Any], path: str, message: str) -> None:

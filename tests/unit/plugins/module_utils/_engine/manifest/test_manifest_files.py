@@ -76,46 +76,46 @@ def test_a_file_holds_the_sections(tmp_path: Path) -> None:
         "connection_limit": 5,
         "valid_until": from_microseconds(1801350000 * 10**6),
     }
-    assert manifest.rules[0].name == "public"
+    assert manifest.grants[0].name == "public"
 
 
 # Each: the file, where the message points, what it says.
 RULES: list[tuple[str, str, str]] = [
-    ("roles: [{name: 010}]", "roles[0].name", "must be text, not the number 010: quote it"),
-    ("roles: [{name: 12:30}]", "roles[0].name", "must be text, not the number 12:30: quote it"),
-    ("roles: [{name: 1.10}]", "roles[0].name", "must be text, not the number 1.10"),
-    ("roles: [{name: no}]", "roles[0].name", "must be text, not the boolean false"),
-    ("roles: [{name: 2027-01-31}]", "roles[0].name", "must be text, not the date 2027-01-31"),
-    ("roles: [{name: app, comment: 2027-01-31 10:00:00}]", "roles[0].comment", "must be text, not the date"),
+    ("roles: [{name: 010}]", "roles[0].name", "must be a string, not the number 010. Hint: Quote it"),
+    ("roles: [{name: 12:30}]", "roles[0].name", "must be a string, not the number 12:30. Hint: Quote it"),
+    ("roles: [{name: 1.10}]", "roles[0].name", "must be a string, not the number 1.10"),
+    ("roles: [{name: no}]", "roles[0].name", "must be a string, not the boolean false"),
+    ("roles: [{name: 2027-01-31}]", "roles[0].name", "must be a string, not the date 2027-01-31"),
+    ("roles: [{name: app, comment: 2027-01-31 10:00:00}]", "roles[0].comment", "must be a string, not the date"),
     ("roles: [{name: app, connection_limit: 010}]", "roles[0].connection_limit", "not the number 010"),
     ("roles: [{name: app, connection_limit: 12:30}]", "roles[0].connection_limit", "not the number 12:30"),
     ("roles: [{name: app, connection_limit: 0x10}]", "roles[0].connection_limit", "not the number 0x10"),
-    ("roles: [{name: app, connection_limit: '5'}]", "roles[0].connection_limit", "must be a whole number"),
+    ("roles: [{name: app, connection_limit: '5'}]", "roles[0].connection_limit", "must be a decimal integer"),
     ("roles: [{name: app, connection_limit: 1_0}]", "roles[0].connection_limit", "not the number 1_0"),
     (
         "grants: [{role: PUBLIC, privileges: [SELECT], object: {type: large_object, name: 010}}]",
         "grants[0].object.name",
-        "must be text, not the number 010: quote it",
+        "must be a string, not the number 010. Hint: Quote it",
     ),
     (
         "grants: [{role: PUBLIC, privileges: [SELECT], object: {type: large_object, name: 0}}]",
         "grants[0].object.name",
-        "'0' is not a large object's OID",
+        '"0" is not a valid large object OID',
     ),
-    (f"roles: [{{name: {'9' * 5000}}}]", "roles[0].name", f"must be text, not the number {'9' * 70}...: quote it"),
-    ("roles: [{name: app, login: 'true'}]", "roles[0].login", "must be true or false, not the text 'true'"),
+    (f"roles: [{{name: {'9' * 5000}}}]", "roles[0].name", f"must be a string, not the number {'9' * 70}..."),
+    ("roles: [{name: app, login: 'true'}]", "roles[0].login", 'must be true or false, not the string "true"'),
     *(
         (f"roles: [{{name: app, password_valid_until: {text}}}]", "roles[0].password_valid_until", words)
         for text, words in (
-            ("2027-01-31", "is not a point in time"),
+            ("2027-01-31", "is not a valid timestamp"),
             ("2027-01-31 10:00:00", "has no time zone"),
-            ("2027-13-31T10:00:00Z", "is not a point in time"),
+            ("2027-13-31T10:00:00Z", "is not a valid timestamp"),
         )
     ),
     # keys
-    ("roles: [{name: app, login: true, login: false}]", "roles[0].login", "duplicate key 'login' (lines 1 and 1)"),
-    ("roles: []\ngrants: []\nroles: []", "roles", "duplicate key 'roles' (lines 1 and 3)"),
-    ("profiles:\n  a: {}\n  a: {}", "profiles.a", "duplicate key 'a' (lines 2 and 3)"),
+    ("roles: [{name: app, login: true, login: false}]", "roles[0].login", 'duplicate key "login" (lines 1 and 1)'),
+    ("roles: []\ngrants: []\nroles: []", "roles", 'duplicate key "roles" (lines 1 and 3)'),
+    ("profiles:\n  a: {}\n  a: {}", "profiles.a", 'duplicate key "a" (lines 2 and 3)'),
     (
         "grants: [{role: PUBLIC, privileges: [USAGE], on: {type: schema, name: s}, yes: 1}]",
         "grants[0].on",
@@ -124,39 +124,39 @@ RULES: list[tuple[str, str, str]] = [
     (
         "grants: [{role: PUBLIC, privileges: [USAGE], on: {type: schema, name: s}, object: {type: schema, name: s}}]",
         "grants[0].object",
-        "says the same as true, which is given too",
+        "is an alias of true, which is also set",
     ),
     ("roles: [{name: app, on: 1}]", "roles[0].on", "unknown key"),
     ("roles: [{name: app, 5: 1}]", "roles[0].5", "unknown key 5"),
     ("roles: [{name: app, null: 1}]", "roles[0].null", "unknown key null"),
-    ("roles: [{name: app, [a]: 1}]", "roles[0]", "has a key that is not text"),
-    ("rolez: []", "rolez", "unknown key 'rolez'; did you mean 'roles'?"),
-    ("databases: {}", "databases", "'databases' is an option of the module, not a section of a manifest"),
-    ("reconciliation_mode: adopt", "reconciliation_mode", "is an option of the module, not a section"),
-    ("login_password: x", "login_password", "is an option of the module, not a section"),
+    ("roles: [{name: app, [a]: 1}]", "roles[0]", "has a key that is not a string"),
+    ("rolez: []", "rolez", 'unknown key "rolez". Hint: Did you mean "roles"?'),
+    ("databases: {}", "databases", "is a module option, not a manifest section"),
+    ("reconciliation_mode: adopt", "reconciliation_mode", "is a module option, not a manifest section"),
+    ("login_password: x", "login_password", "is a module option, not a manifest section"),
     # templates, vault and other tags
-    ("roles: [{name: '{{ name }}'}]", "roles[0].name", "contains a template: manifest files are not templated"),
+    ("roles: [{name: '{{ name }}'}]", "roles[0].name", "contains a template. Hint: Manifest files are not templated"),
     ("roles: [{name: app, comment: 'a {% if x %}'}]", "roles[0].comment", "contains a template"),
-    ("roles: [{name: {{ name }}}]", "roles[0].name", "has a key that is not text; if it is meant as a template"),
+    ("roles: [{name: {{ name }}}]", "roles[0].name", "has a key that is not a string, possibly an unquoted template"),
     ("'{{ x }}': 1\nroles: []", "", "contains a template"),
     (
         "roles:\n  - name: !vault |\n      $ANSIBLE_VAULT;1.1;AES256\n      61\n",
         "roles[0].name",
-        "is encrypted with ansible-vault",
+        "is an inline !vault value",
     ),
-    ("roles: [{name: !unsafe app}]", "roles[0].name", "has a YAML tag"),
-    ("roles: [{name: !!binary YQ==}]", "roles[0].name", "has the YAML type binary"),
-    ("roles: !!set {a, b}", "roles", "has the YAML type set"),
-    ("roles: &r [*r]", "roles[0]", "is an alias of something that contains it"),
+    ("roles: [{name: !unsafe app}]", "roles[0].name", "which YAML reads as a tag"),
+    ("roles: [{name: !!binary YQ==}]", "roles[0].name", "has the unsupported YAML type binary"),
+    ("roles: !!set {a, b}", "roles", "has the unsupported YAML type set"),
+    ("roles: &r [*r]", "roles[0]", "is an alias of a value that contains it"),
     # the file as a whole
     ("", "", "is empty"),
     ("# only a comment\n", "", "is empty"),
     ("{}", "", "is empty"),
-    ("- roles", "", "must be a dict with the sections as its keys"),
-    ("just text", "", "must be a dict with the sections as its keys"),
+    ("- roles", "", "must be a dict of sections"),
+    ("just text", "", "must be a dict of sections"),
     ("roles: [", "", "is not valid YAML (line "),
-    ("roles: []\n---\nroles: []", "", "has several documents, as only a file of Kubernetes resources may"),
-    ("{% for r in x %}\nroles: []\n", "", "it contains a template"),
+    ("roles: []\n---\nroles: []", "", "Only a file of Kubernetes resources can have several documents"),
+    ("{% for r in x %}\nroles: []\n", "", "Manifest files are not templated"),
     ("roles: [{name: app, comment: *nope}]", "", "is not valid YAML"),
 ]
 
@@ -165,7 +165,7 @@ RULES: list[tuple[str, str, str]] = [
 def test_a_mistake_is_one_problem_at_its_place(tmp_path: Path, text: str, path: str, message: str) -> None:
     problem = only(tmp_path, text)
     assert problem.path == (f"access.yml: {path}" if path else "access.yml")
-    assert message in problem.message
+    assert message in f"{problem.message}. Hint: {problem.hint}"
     assert problem.file == str(tmp_path / "access.yml")
     assert problem.text.startswith("access.yml")
 
@@ -175,7 +175,7 @@ def test_without_the_parser_in_c_it_is_the_same(tmp_path: Path, monkeypatch: pyt
     for text, path, message in RULES:
         problem = only(tmp_path, text)
         assert problem.path == (f"access.yml: {path}" if path else "access.yml")
-        assert message in problem.message
+        assert message in f"{problem.message}. Hint: {problem.hint}"
 
 
 def test_anchors_and_merge_keys_work_and_the_mapping_itself_wins(tmp_path: Path) -> None:
@@ -194,7 +194,7 @@ def test_anchors_and_merge_keys_work_and_the_mapping_itself_wins(tmp_path: Path)
         "a": {"login": True, "inherit": False},
         "b": {"login": True, "inherit": True},
     }
-    assert manifest.rules[1].name == "s"
+    assert manifest.grants[1].name == "s"
 
 
 def test_no_message_quotes_the_text_of_a_broken_file(tmp_path: Path) -> None:
@@ -210,7 +210,7 @@ def test_what_is_not_utf8_or_has_a_mark(tmp_path: Path) -> None:
     path.write_bytes(b"roles: [{name: \xff}]")
     with pytest.raises(ManifestInvalid) as caught:
         read_files([str(path)])
-    assert "is not UTF-8 text" in caught.value.problems[0].message
+    assert "is not valid UTF-8" in caught.value.problems[0].message
 
 
 def test_deep_nesting_is_a_problem_and_not_a_crash(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -245,7 +245,7 @@ def test_a_folder_stands_for_its_files(tmp_path: Path) -> None:
     write(tmp_path, "not for us", "notes.txt")
     assert set(read_files([str(tmp_path)]).roles) == {"app", "bi"}
     (tmp_path / "empty").mkdir()
-    assert "has no files" in failed({"manifest": [str(tmp_path / "empty")]})[0][1]
+    assert "contains no .yml or .yaml files" in failed({"manifest": [str(tmp_path / "empty")]})[0][1]
 
 
 def test_files_and_sections_are_one_manifest(tmp_path: Path) -> None:
@@ -253,17 +253,6 @@ def test_files_and_sections_are_one_manifest(tmp_path: Path) -> None:
     assert set(read_policy({"manifest": [path], "roles": [{"name": "bi"}]}).roles) == {"app", "bi"}
     found = failed({"manifest": [path], "roles": [{"name": "app"}], "passwords": {"app": 1}})
     assert [place for place, _text in found] == ["access.yml: roles[0]", "passwords.app"]
-
-
-def test_missing_pyyaml_has_its_own_code(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(yaml_documents, "HAS_YAML", False)
-    with pytest.raises(ManifestInvalid) as caught:
-        read_policy({"manifest": [write(tmp_path, "roles: []")]})
-    assert caught.value.code == "missing_library"
-    assert "pip install PyYAML" in str(caught.value)
-
-
-# ---- several files -------------------------------------------------------------------------------------------------
 
 
 def test_several_files_are_one_manifest(tmp_path: Path) -> None:
@@ -298,37 +287,37 @@ TWICE: list[tuple[str, str, str, str]] = [
         "roles: [{name: x}]",
         "roles: [{name: y}, {name: x}]",
         "roles[1]",
-        "the role 'x' is declared twice: in a.yml: roles[0] and",
+        'role "x" is declared twice: in a.yml: roles[0] and',
     ),
     (
         "profiles: {p: {}}",
         "profiles: {p: {}}",
         "profiles.p",
-        "the profile 'p' is declared twice: in a.yml: profiles.p and",
+        'profile "p" is declared twice: in a.yml: profiles.p and',
     ),
     (
         "schemas: [{name: s, owner: a}]",
         "schemas: [{name: s, owner: a}]",
         "schemas[0].owner",
-        "the owner of the schema 's' is declared twice: in a.yml: schemas[0].owner and in b.yml: schemas[0].owner",
+        'owner of schema "s" is declared twice: in a.yml: schemas[0].owner and in b.yml: schemas[0].owner',
     ),
     (
         "memberships: [{role: g, members: [{name: m}]}]",
         "memberships: [{role: g, members: [{name: n}, {name: m}]}]",
         "memberships[0].members[1]",
-        "the membership of 'm' in 'g' is declared in two files: in a.yml: memberships[0].members[0] and",
+        'membership of "m" in "g" is declared in two files: in a.yml: memberships[0].members[0] and',
     ),
     (
         "memberships: [{role: g, members: [{name: m}]}]",
         "roles: [{name: m, member_of: [g]}]",
         "roles[0].member_of[0]",
-        "the membership of 'm' in 'g' is declared in two files: in a.yml: memberships[0].members[0] and",
+        'membership of "m" in "g" is declared in two files: in a.yml: memberships[0].members[0] and',
     ),
     (
         "role_pattern: '{profile}'",
         "role_pattern: 'x{profile}'",
         "role_pattern",
-        "'x{profile}' differs from '{profile}' in a.yml: role_pattern",
+        '"x{profile}" differs from "{profile}" in a.yml: role_pattern',
     ),
 ]
 
@@ -348,7 +337,7 @@ def test_what_two_files_declare_names_both(tmp_path: Path, one: str, other: str,
     (problem,) = between(tmp_path, one, other)
     assert problem.path == f"b.yml: {path}"
     assert problem.file == str(tmp_path / "b.yml")
-    assert message in problem.message
+    assert message in f"{problem.message}. Hint: {problem.hint}"
 
 
 @pytest.mark.parametrize(
@@ -380,9 +369,9 @@ def test_problems_of_all_files_and_between_them_come_at_once(tmp_path: Path) -> 
         write(tmp_path, "profiles: {editor: {}}\nroles: [{name: ''}]", "b.yml"),
     ]
     assert failed({"manifest": paths}) == [
-        ("a.yml: roles[0].lgin", "unknown key 'lgin'; did you mean 'login'?"),
+        ("a.yml: roles[0].lgin", 'unknown key "lgin"'),
         ("b.yml: roles[0].name", "must not be empty"),
-        ("a.yml: schemas[0].profiles[0]", "unknown profile 'edtor'; did you mean 'editor'?"),
+        ("a.yml: schemas[0].profiles[0]", 'unknown profile "edtor"'),
     ]
 
 
@@ -393,7 +382,10 @@ def test_an_unreadable_file_does_not_make_its_roles_unknown(tmp_path: Path) -> N
 
 @pytest.mark.parametrize(
     ("value", "message"),
-    [("!!bool x", "must be true or false, not the text 'x'"), ("!!bool ''", "must be true or false, not the text ''")],
+    [
+        ("!!bool x", 'must be true or false, not the string "x"'),
+        ("!!bool ''", 'must be true or false, not the string ""'),
+    ],
 )
 def test_an_explicit_tag_makes_no_value(tmp_path: Path, value: str, message: str) -> None:
     path = tmp_path / "access.yml"
@@ -405,7 +397,7 @@ def test_an_explicit_tag_makes_no_value(tmp_path: Path, value: str, message: str
 def test_a_timestamp_that_is_none(tmp_path: Path, value: str) -> None:
     path = tmp_path / "access.yml"
     path.write_text(f"roles: [{{name: app, password_valid_until: {value}}}]\n", encoding="utf-8")
-    assert ["is not a point in time" in problem.message for problem in file_problems(path)] == [True]
+    assert ["is not a valid timestamp" in problem.message for problem in file_problems(path)] == [True]
 
 
 @pytest.mark.parametrize(
@@ -420,7 +412,7 @@ def test_a_few_lines_that_stand_for_a_billion_values(tmp_path: Path, last: str) 
     path = tmp_path / "access.yml"
     path.write_text("\n".join([*lines, last]), encoding="utf-8")
     (problem,) = file_problems(path)
-    assert problem.message == "stands for too much: its aliases add more than 500000 values to what is written"
+    assert problem.message == "has aliases that expand to more than 500000 values"
 
 
 def test_rules_may_share_what_they_have_in_common(tmp_path: Path) -> None:
@@ -429,7 +421,7 @@ def test_rules_may_share_what_they_have_in_common(tmp_path: Path) -> None:
     first = "- {role: r0, privileges: &rw [SELECT, INSERT], object: &t {type: table, schema: s, name: '*'}}"
     path = tmp_path / "access.yml"
     path.write_text(f"roles: [{roles}]\ngrants:\n{first}\n{rules}", encoding="utf-8")
-    assert len(read_files([str(path)]).rules) == 2001
+    assert len(read_files([str(path)]).grants) == 2001
 
 
 def test_a_link_stays_in_its_folder(tmp_path: Path) -> None:

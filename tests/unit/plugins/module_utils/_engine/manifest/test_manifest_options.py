@@ -16,14 +16,20 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     Problem,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import CHECKS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import from_microseconds
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest import spec
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest import (
+    spec,
+    spec_privileges,
+    spec_roles,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import (
     DefaultPrivilegeEntry,
     DesiredMembership,
     DesiredRole,
     GrantEntry,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.export import EXPORT_OPTIONS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.reconcile import (
     MANIFEST_OPTIONS,
     RUN_OPTIONS,
@@ -91,17 +97,33 @@ OUTSIDE = ("language", "foreign_data_wrapper", "foreign_server", "tablespace", "
 # Each: what is given, where the message points, what it says.
 RULES: list[tuple[dict[str, Any], str, str]] = [
     # names are text
-    (role(name=123), "roles[0].name", "must be text, not the number 123: quote it, or use | string in a template"),
-    (role(name=True), "roles[0].name", "must be text, not the boolean true: quote it, or use | string in a template"),
-    (role(name=1.5), "roles[0].name", "must be text, not the number 1.5: quote it, or use | string in a template"),
-    (role(name=["app"]), "roles[0].name", "must be text, not a list"),
-    (role(name={"a": 1}), "roles[0].name", "must be text, not a dict"),
-    (role(comment=5), "roles[0].comment", "must be text, not the number 5: quote it, or use | string in a template"),
+    (
+        role(name=123),
+        "roles[0].name",
+        "must be a string, not the number 123. Hint: Quote it, or use | string in a template",
+    ),
+    (
+        role(name=True),
+        "roles[0].name",
+        "must be a string, not the boolean true. Hint: Quote it, or use | string in a template",
+    ),
+    (
+        role(name=1.5),
+        "roles[0].name",
+        "must be a string, not the number 1.5. Hint: Quote it, or use | string in a template",
+    ),
+    (role(name=["app"]), "roles[0].name", "must be a string, not a list"),
+    (role(name={"a": 1}), "roles[0].name", "must be a string, not a dict"),
+    (
+        role(comment=5),
+        "roles[0].comment",
+        "must be a string, not the number 5. Hint: Quote it, or use | string in a template",
+    ),
     # names that PostgreSQL can hold
     (role(name=""), "roles[0].name", "must not be empty"),
     (role(name="a\0b"), "roles[0].name", "must not contain a NUL character"),
-    (role(name="\ud800"), "roles[0].name", "is not valid Unicode text"),
-    (role(name=LONG), "roles[0].name", f"'{LONG}' is 64 bytes long, and PostgreSQL's names have at most 63"),
+    (role(name="\ud800"), "roles[0].name", "is not valid Unicode"),
+    (role(name=LONG), "roles[0].name", f'"{LONG}" is 64 bytes long, but PostgreSQL allows at most 63'),
     (role(name="é" * 32), "roles[0].name", "is 64 bytes long"),
     ({"schemas": [{"name": LONG}]}, "schemas[0].name", "is 64 bytes long"),
     ({"schemas": [{"name": "s", "owner": LONG}]}, "schemas[0].owner", "is 64 bytes long"),
@@ -110,20 +132,20 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
     (target(type="table", schema="s", name=LONG), "grants[0].object.name", "is 64 bytes long"),
     (target(type="table", schema="s", name=""), "grants[0].object.name", "must not be empty"),
     (target(type="table", schema="s", name="a\0"), "grants[0].object.name", "must not contain a NUL character"),
-    (target(type="table", schema="s", name="\ud800"), "grants[0].object.name", "is not valid Unicode text"),
+    (target(type="table", schema="s", name="\ud800"), "grants[0].object.name", "is not valid Unicode"),
     (target(type="function", schema="s", name=f"{LONG}(int)"), "grants[0].object.name", "is 64 bytes long"),
     (default({"owner": LONG}), "default_privileges[0].owner", "is 64 bytes long"),
     (default({"schema": LONG, "owner": "o"}), "default_privileges[0].schema", "is 64 bytes long"),
     (role(comment="a\0b"), "roles[0].comment", "must not contain a NUL character"),
-    (role(comment="a\udce4"), "roles[0].comment", "is not valid Unicode text"),
+    (role(comment="a\udce4"), "roles[0].comment", "is not valid Unicode"),
     # reserved names
-    (role(name="public"), "roles[0].name", "'public' is a reserved word"),
-    (role(name="Public"), "roles[0].name", "'Public' is a reserved word"),
-    (role(name="NONE"), "roles[0].name", "'NONE' is a reserved word"),
-    (role(name="pg_mine"), "roles[0].name", "'pg_mine' is reserved: names that begin with pg_ are PostgreSQL's own"),
-    (grant(role="None"), "grants[0].role", "'None' is a reserved word"),
-    ({"schemas": [{"name": "pg_x"}]}, "schemas[0].name", "'pg_x' is reserved for PostgreSQL's own schemas"),
-    ({"schemas": [{"name": "information_schema"}]}, "schemas[0].name", "is reserved for PostgreSQL's own schemas"),
+    (role(name="public"), "roles[0].name", 'role name "public" is reserved'),
+    (role(name="Public"), "roles[0].name", 'role name "Public" is reserved'),
+    (role(name="NONE"), "roles[0].name", 'role name "NONE" is reserved'),
+    (role(name="pg_mine"), "roles[0].name", '"pg_mine" is reserved, because it starts with "pg_"'),
+    (grant(role="None"), "grants[0].role", 'role name "None" is reserved'),
+    ({"schemas": [{"name": "pg_x"}]}, "schemas[0].name", '"pg_x" is reserved for PostgreSQL'),
+    ({"schemas": [{"name": "information_schema"}]}, "schemas[0].name", "is reserved for PostgreSQL"),
     # PUBLIC is a grantee only
     ({"schemas": [{"name": "s", "owner": "public"}]}, "schemas[0].owner", "can only be a grantee"),
     ({"memberships": [{"role": "Public"}]}, "memberships[0].role", "can only be a grantee"),
@@ -134,16 +156,16 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
     ),
     (default({"owner": "PUBLIC"}), "default_privileges[0].owner", "can only be a grantee"),
     # lists and dicts
-    ({"roles": "app"}, "roles", "must be a list, not text"),
+    ({"roles": "app"}, "roles", "must be a list, not a string"),
     ({"roles": {"app": {}}}, "roles", "must be a list, not a dict"),
-    ({"roles": ["app"]}, "roles[0]", "must be a dict, not text"),
+    ({"roles": ["app"]}, "roles[0]", "must be a dict, not a string"),
     ({"roles": [None]}, "roles[0]", "must not be null"),
     ({"profiles": []}, "profiles", "must be a dict, not a list"),
     ({"profiles": {"editor": ["x"]}}, "profiles.editor", "must be a dict, not a list"),
-    ({"profiles": {"": {}}}, "profiles.''", "the name must not be empty"),
-    ({"profiles": {5: {}}}, "profiles.5", "the name must be text, not the number 5: quote it"),
-    (grant(privileges="SELECT, INSERT"), "grants[0].privileges", "write a list, [SELECT, INSERT]"),
-    (grant(object="table t"), "grants[0].object", "must be a dict, not the text 'table t'"),
+    ({"profiles": {"": {}}}, 'profiles.""', "the name must not be empty"),
+    ({"profiles": {5: {}}}, "profiles.5", "the name must be a string, not the number 5. Hint: Quote it"),
+    (grant(privileges="SELECT, INSERT"), "grants[0].privileges", "Write a list: [SELECT, INSERT]"),
+    (grant(object="table t"), "grants[0].object", 'must be a dict, not the string "table t"'),
     # required
     ({"roles": [{}]}, "roles[0].name", "is required"),
     ({"roles": [{"name": None}]}, "roles[0].name", "is required"),
@@ -163,75 +185,75 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
     (grant(privileges=[]), "grants[0].privileges", "must not be empty"),
     ({"default_privileges": [{"owner": "o", "grant": []}]}, "default_privileges[0].grant", "must not be empty"),
     # unknown keys
-    (role(superusr=True), "roles[0].superusr", "unknown key 'superusr'; did you mean 'superuser'?"),
-    (role(Login=True), "roles[0].Login", "unknown key 'Login'; did you mean 'login'?"),
-    (role(zzz=1), "roles[0].zzz", "unknown key 'zzz'; known here: name, comment, login"),
+    (role(superusr=True), "roles[0].superusr", 'unknown key "superusr". Hint: Did you mean "superuser"?'),
+    (role(Login=True), "roles[0].Login", 'unknown key "Login". Hint: Did you mean "login"?'),
+    (role(zzz=1), "roles[0].zzz", 'unknown key "zzz". Hint: Valid keys are: name, comment, login'),
     (
         {"grants": [{"role": "app", "privilege": ["x"], "object": {"type": "schema", "name": "s"}}]},
         "grants[0].privilege",
-        "unknown key 'privilege'; did you mean 'privileges'?",
+        'unknown key "privilege". Hint: Did you mean "privileges"?',
     ),
-    (target(type="table", shema="s", name="t"), "grants[0].object.shema", "did you mean 'schema'?"),
-    (grant(privilege="x"), "grants[0].privilege", "unknown key 'privilege'; did you mean 'privileges'?"),
-    (target(type="table", schema="s", name="t", nam="x"), "grants[0].object.nam", "did you mean 'name'?"),
+    (target(type="table", shema="s", name="t"), "grants[0].object.shema", 'Did you mean "schema"?'),
+    (grant(privilege="x"), "grants[0].privilege", 'unknown key "privilege". Hint: Did you mean "privileges"?'),
+    (target(type="table", schema="s", name="t", nam="x"), "grants[0].object.nam", 'Did you mean "name"?'),
     (
         {"memberships": [{"role": "a", "members": [{"name": "b", "admn": True}]}]},
         "memberships[0].members[0].admn",
-        "did you mean 'admin'?",
+        'Did you mean "admin"?',
     ),
-    (profile(grant=[]), "profiles.editor.grant", "unknown key 'grant'; did you mean 'grants'?"),
-    ({"grant": []}, "grant", "unknown key 'grant'; did you mean 'grants'?"),
-    ({"rolez": []}, "rolez", "unknown key 'rolez'; did you mean 'roles'?"),
+    (profile(grant=[]), "profiles.editor.grant", 'unknown key "grant". Hint: Did you mean "grants"?'),
+    ({"grant": []}, "grant", 'unknown key "grant". Hint: Did you mean "grants"?'),
+    ({"rolez": []}, "rolez", 'unknown key "rolez". Hint: Did you mean "roles"?'),
     # booleans and numbers
-    (role(login="yes"), "roles[0].login", "must be true or false, not the text 'yes'; write true or false"),
-    (role(login=1), "roles[0].login", "must be true or false, not the number 1; write true or false"),
+    (role(login="yes"), "roles[0].login", 'must be true or false, not the string "yes"'),
+    (role(login=1), "roles[0].login", "must be true or false, not the number 1"),
     (role(login=0), "roles[0].login", "must be true or false"),
     (role(external="on"), "roles[0].external", "must be true or false"),
     (role(superuser=[]), "roles[0].superuser", "must be true or false, not a list"),
     (
         {"memberships": [{"role": "a", "exclusive": "no"}]},
         "memberships[0].exclusive",
-        "must be true or false, not the text 'no'",
+        'must be true or false, not the string "no"',
     ),
-    (role(connection_limit=True), "roles[0].connection_limit", "must be a whole number in decimal digits"),
-    (role(connection_limit="010"), "roles[0].connection_limit", "must be a whole number in decimal digits"),
-    (role(connection_limit="12:30"), "roles[0].connection_limit", "not the text '12:30'"),
-    (role(connection_limit="-0"), "roles[0].connection_limit", "must be a whole number"),
-    (role(connection_limit=" 5"), "roles[0].connection_limit", "must be a whole number"),
-    (role(connection_limit="٣"), "roles[0].connection_limit", "must be a whole number"),
-    (role(connection_limit=2.0), "roles[0].connection_limit", "must be a whole number"),
+    (role(connection_limit=True), "roles[0].connection_limit", "must be a decimal integer"),
+    (role(connection_limit="010"), "roles[0].connection_limit", "must be a decimal integer"),
+    (role(connection_limit="12:30"), "roles[0].connection_limit", 'not the string "12:30"'),
+    (role(connection_limit="-0"), "roles[0].connection_limit", "must be a decimal integer"),
+    (role(connection_limit=" 5"), "roles[0].connection_limit", "must be a decimal integer"),
+    (role(connection_limit="٣"), "roles[0].connection_limit", "must be a decimal integer"),
+    (role(connection_limit=2.0), "roles[0].connection_limit", "must be a decimal integer"),
     (role(connection_limit=-2), "roles[0].connection_limit", "must be between -1 and 2147483647, not -2"),
     (role(connection_limit=99999999999), "roles[0].connection_limit", "must be between -1 and 2147483647"),
     # choices
     (
         role(privilege_reconciliation="authoritative"),
         "roles[0].privilege_reconciliation",
-        "must be additive where it is given, not 'authoritative'",
+        'must be additive, not "authoritative"',
     ),
     (
         grant(state="Present"),
         "grants[0].state",
-        "must be one of present, absent, not 'Present'; did you mean 'present'?",
+        'must be one of present, absent, not "Present". Hint: Did you mean "present"?',
     ),
-    (target(type="tabel", schema="s", name="t"), "grants[0].object.type", "not 'tabel'; did you mean 'table'?"),
-    (default({"owner": "o"}, on_type="view"), "default_privileges[0].grant[0].on_type", "on table cover all of them"),
+    (target(type="tabel", schema="s", name="t"), "grants[0].object.type", 'not "tabel". Hint: Did you mean "table"?'),
+    (default({"owner": "o"}, on_type="view"), "default_privileges[0].grant[0].on_type", "Use table, which covers"),
     # points in time
     *(
         (role(password_valid_until=given), "roles[0].password_valid_until", message)
         for given, message in (
-            ("tomorrow", "'tomorrow' is not a point in time: write ISO 8601"),
-            ("2027-01-31", "is not a point in time"),
-            ("-infinity", "is not a point in time"),
+            ("tomorrow", '"tomorrow" is not a valid timestamp. Hint: Use ISO 8601'),
+            ("2027-01-31", "is not a valid timestamp"),
+            ("-infinity", "is not a valid timestamp"),
             ("2027-01-31T10:00:00", "has no time zone"),
-            ("2027-02-30T10:00:00Z", "is not a point in time"),
-            ("2027-01-31T10:00:00+99", "has an impossible time zone"),
-            ("2027-01-31T10:00:00.1234567Z", "is not a point in time"),
-            (20270131, "must be text"),
+            ("2027-02-30T10:00:00Z", "is not a valid timestamp"),
+            ("2027-01-31T10:00:00+99", "has a time zone offset that is out of range"),
+            ("2027-01-31T10:00:00.1234567Z", "is not a valid timestamp"),
+            (20270131, "must be a string"),
         )
     ),
     # external roles
     *(
-        (role(external=True, **{key: value}), f"roles[0].{key}", f"an external role takes no {key}")
+        (role(external=True, **{key: value}), f"roles[0].{key}", "is not allowed for an external role")
         for key, value in (
             ("login", True),
             ("superuser", False),
@@ -244,86 +266,98 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
     (
         {"roles": [{"name": "x"}, {"name": "y"}, {"name": "x"}]},
         "roles[2]",
-        "the role 'x' is declared twice: in roles[0] and in roles[2]",
+        'role "x" is declared twice: in roles[0] and in roles[2]',
     ),
     (
         {"schemas": [{"name": "s", "owner": "a"}, {"name": "s", "owner": "b"}]},
         "schemas[1]",
-        "the schema 's' is declared twice: in schemas[0] and in schemas[1]",
+        'schema "s" is declared twice: in schemas[0] and in schemas[1]',
     ),
     # patterns
-    ({"role_pattern": "{schema}"}, "role_pattern", "'{schema}' must contain {profile}"),
-    ({"role_pattern": "{database}-{profile}"}, "role_pattern", "contains {database}; only {schema} and {profile}"),
+    ({"role_pattern": "{schema}"}, "role_pattern", '"{schema}" must contain {profile}'),
+    (
+        {"role_pattern": "{database}-{profile}"},
+        "role_pattern",
+        "contains the unknown placeholder {database}. Hint: Use only {schema} and {profile}",
+    ),
     ({"role_pattern": ""}, "role_pattern", "must contain {profile}"),
     ({"schemas": [{"name": "s", "role_pattern": "x"}]}, "schemas[0].role_pattern", "must contain {profile}"),
     # privileges
     (
         grant(privileges=["SELECT", "EXECUTE"]),
         "grants[0].privileges[1]",
-        "'EXECUTE' is not a privilege of the type table, which has SELECT, INSERT",
+        '"EXECUTE" is not a valid privilege for the type table. Hint: Valid privileges are: SELECT, INSERT',
     ),
-    (grant(privileges=["USAGE"]), "grants[0].privileges[0]", "is not a privilege of the type table"),
-    (grant(privileges=["CREATE"]), "grants[0].privileges[0]", "is not a privilege of the type table"),
-    (grant(privileges=[1]), "grants[0].privileges[0]", "must be text"),
+    (grant(privileges=["USAGE"]), "grants[0].privileges[0]", "is not a valid privilege for the type table"),
+    (grant(privileges=["CREATE"]), "grants[0].privileges[0]", "is not a valid privilege for the type table"),
+    (grant(privileges=[1]), "grants[0].privileges[0]", "must be a string"),
     (
         grant(object={"type": "sequence", "schema": "s", "name": "q"}, privileges=["TRUNCATE"]),
         "grants[0].privileges[0]",
-        "'TRUNCATE' is not a privilege of the type sequence, which has USAGE, SELECT, UPDATE, ALL",
+        '"TRUNCATE" is not a valid privilege for the type sequence. Hint: Valid privileges are: USAGE, SELECT, UPDATE, ALL',
     ),
     (
         grant(object={"type": "schema", "name": "s"}),
         "grants[0].privileges[0]",
-        "'SELECT' is not a privilege of the type schema",
+        '"SELECT" is not a valid privilege for the type schema',
     ),
     (
         default({"owner": "o"}, privileges=["SELECT", "usage"]),
         "default_privileges[0].grant[0].privileges[1]",
-        "'usage' is not a privilege of the type table",
+        '"usage" is not a valid privilege for the type table',
     ),
     (
         profile_grant(privileges=["SELECT"]),
         "profiles.editor.grants[0].privileges[0]",
-        "is not a privilege of the type schema",
+        "is not a valid privilege for the type schema",
     ),
     # objects
-    (target(type="table", name="t"), "grants[0].object.schema", "is required: a table is in a schema"),
-    (target(type="view", schema="s"), "grants[0].object.name", 'is required: the view\'s name, or "*" for all'),
-    (target(type="schema"), "grants[0].object.name", "is required: the schema's name"),
-    (target(type="schema", schema="s", name="s"), "grants[0].object.schema", "a schema is not in a schema"),
-    (target(type="database", name="*"), "grants[0].object.name", "a pattern is only for schemas and what is in them"),
+    (target(type="table", name="t"), "grants[0].object.schema", "is required for the type table"),
+    (target(type="view", schema="s"), "grants[0].object.name", 'is required for the type view. Hint: Use "*" for all'),
+    (target(type="schema"), "grants[0].object.name", "is required for the type schema"),
+    (target(type="schema", schema="s", name="s"), "grants[0].object.schema", "a schema does not belong to a schema"),
+    (
+        target(type="database", name="*"),
+        "grants[0].object.name",
+        "patterns are allowed only for schemas and the objects in them",
+    ),
     (
         target(type="database", schema="s", name="d"),
         "grants[0].object.schema",
-        "a database is not in a schema: leave it out",
+        "a database does not belong to a schema. Hint: Remove it",
     ),
-    (target(type="function", schema="s", name="f("), "grants[0].object.name", "'f(' is not a routine"),
-    (target(type="function", schema="s", name="f)"), "grants[0].object.name", "is not a routine"),
-    (target(type="function", schema="s", name="f(int) x"), "grants[0].object.name", "is not a routine"),
-    (target(type="function", schema="s", name="f(int)(int)"), "grants[0].object.name", "is not a routine"),
-    (target(type="function", schema="s", name="(int)"), "grants[0].object.name", "is not a routine"),
-    (target(type="function", schema="s", name='f("int)'), "grants[0].object.name", "is not a routine"),
+    (target(type="function", schema="s", name="f("), "grants[0].object.name", '"f(" is not a valid routine signature'),
+    (target(type="function", schema="s", name="f)"), "grants[0].object.name", "is not a valid routine signature"),
+    (target(type="function", schema="s", name="f(int) x"), "grants[0].object.name", "is not a valid routine signature"),
+    (
+        target(type="function", schema="s", name="f(int)(int)"),
+        "grants[0].object.name",
+        "is not a valid routine signature",
+    ),
+    (target(type="function", schema="s", name="(int)"), "grants[0].object.name", "is not a valid routine signature"),
+    (target(type="function", schema="s", name='f("int)'), "grants[0].object.name", "is not a valid routine signature"),
     (
         target(type="table", schema="s", name=5),
         "grants[0].object.name",
-        "must be text, not the number 5: quote it, or use | string in a template",
+        "must be a string, not the number 5. Hint: Quote it, or use | string in a template",
     ),
-    (target(schema="s", name=5, type="tabel"), "grants[0].object.type", "did you mean 'table'?"),
-    (target(type="type", name="t"), "grants[0].object.schema", "is required: a type is in a schema"),
-    (target(type="domain", schema="s", name="d"), "grants[0].object.type", "not 'domain': write type"),
+    (target(schema="s", name=5, type="tabel"), "grants[0].object.type", 'Did you mean "table"?'),
+    (target(type="type", name="t"), "grants[0].object.schema", "is required for the type type"),
+    (target(type="domain", schema="s", name="d"), "grants[0].object.type", 'not "domain". Hint: Use type'),
     (
         grant(object={"type": "type", "schema": "s", "name": "t"}),
         "grants[0].privileges[0]",
-        "'SELECT' is not a privilege of the type type, which has USAGE, ALL",
+        '"SELECT" is not a valid privilege for the type type. Hint: Valid privileges are: USAGE, ALL',
     ),
     (
         grant(object={"type": "parameter", "name": "work_mem"}, privileges=["SET", "ALTER"]),
         "grants[0].privileges[1]",
-        "'ALTER' is not a privilege of the type parameter, which has SET, ALTER SYSTEM, ALL",
+        '"ALTER" is not a valid privilege for the type parameter. Hint: Valid privileges are: SET, ALTER SYSTEM, ALL',
     ),
     (
         grant(object={"type": "large_object", "name": 16}, privileges=["USAGE"]),
         "grants[0].privileges[0]",
-        "'USAGE' is not a privilege of the type large_object, which has SELECT, UPDATE, ALL",
+        '"USAGE" is not a valid privilege for the type large_object. Hint: Valid privileges are: SELECT, UPDATE, ALL',
     ),
     *(
         case
@@ -332,21 +366,21 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
             (
                 target(type=kind, schema="s", name="1" if kind == "large_object" else "x"),
                 "grants[0].object.schema",
-                f"a {kind} is not in a schema: leave it out",
+                f"a {kind} does not belong to a schema. Hint: Remove it",
             ),
-            (target(type=kind), "grants[0].object.name", f"is required: the {kind}'s name"),
-            (target(type=kind, name="a*"), "grants[0].object.name", "a pattern is only for schemas"),
+            (target(type=kind), "grants[0].object.name", f"is required for the type {kind}"),
+            (target(type=kind, name="a*"), "grants[0].object.name", "patterns are allowed only for schemas"),
             (
                 profile_grant(
                     object={"type": kind, "name": "1" if kind == "large_object" else "x"}, privileges=["ALL"]
                 ),
                 "profiles.editor.grants[0].object.type",
-                f"a profile's objects are in its schema, a {kind} is not: write the line under grants",
+                f"{kind} is not allowed in a profile, which covers only a schema and its objects. Hint: Move the entry",
             ),
         )
     ),
     *(
-        (target(type=kind, name=5), "grants[0].object.name", "must be text, not the number 5")
+        (target(type=kind, name=5), "grants[0].object.name", "must be a string, not the number 5")
         for kind in OUTSIDE
         if kind != "large_object"
     ),
@@ -357,31 +391,35 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
     ),
     (target(type="parameter", name=f"ext.{LONG}"), "grants[0].object.name", "is 64 bytes long"),
     *(
-        (target(type="parameter", name=name), "grants[0].object.name", f"{name!r} is not a valid parameter name")
+        (
+            target(type="parameter", name=name),
+            "grants[0].object.name",
+            f"{json.dumps(name)} is not a valid parameter name",
+        )
         for name in ("a b", "a..b", ".a", "a.", "1a", "a-b", "a.$b", 'a"b', "work_mem = 1")
     ),
     *(
         (
             target(type="large_object", name=name),
             "grants[0].object.name",
-            f"{str(name)!r} is not a large object's OID: write a whole number between 1 and 4294967295",
+            f'"{name}" is not a valid large object OID. Hint: Use an integer between 1 and 4294967295',
         )
         for name in (0, -1, 4294967296, 2**70, "0", "000", "-1", "+5", "4294967296", "5 ", "1e3", "0x10", "٣", "lo")
     ),
-    (target(type="large_object", name=5.0), "grants[0].object.name", "must be text, not the number 5.0"),
-    (target(type="large_object", name=True), "grants[0].object.name", "must be text, not the boolean true"),
+    (target(type="large_object", name=5.0), "grants[0].object.name", "must be a string, not the number 5.0"),
+    (target(type="large_object", name=True), "grants[0].object.name", "must be a string, not the boolean true"),
     # columns
     (grant(columns=[]), "grants[0].columns", "must not be empty"),
-    (grant(columns=[5]), "grants[0].columns[0]", "must be text, not the number 5"),
+    (grant(columns=[5]), "grants[0].columns[0]", "must be a string, not the number 5"),
     (grant(columns=["a", None]), "grants[0].columns[1]", "must not be null"),
     (grant(columns=["a", ""]), "grants[0].columns[1]", "must not be empty"),
     (grant(columns=["a", LONG]), "grants[0].columns[1]", "is 64 bytes long"),
-    (grant(columns=["*"]), "grants[0].columns[0]", "'*' is only for an object's name"),
+    (grant(columns=["*"]), "grants[0].columns[0]", '"*" is not allowed as a column name'),
     *(
         (
             grant(object=object_, columns=["a"], privileges=["ALL"]),
             "grants[0].columns",
-            f"is only for table, base_table, view, materialized_view, not for the type {object_['type']}",
+            f"is allowed only for table, base_table, view, materialized_view, not for the type {object_['type']}",
         )
         for object_ in (
             {"type": "sequence", "schema": "s", "name": "q"},
@@ -395,18 +433,18 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
     (
         grant(columns=["a"], privileges=["SELECT", "DELETE"]),
         "grants[0].privileges[1]",
-        "'DELETE' is not a privilege of columns, which have SELECT, INSERT, UPDATE, REFERENCES, ALL",
+        '"DELETE" is not a valid privilege for columns. Hint: Valid privileges are: SELECT, INSERT, UPDATE, REFERENCES, ALL',
     ),
-    (grant(columns=["a"], privileges=["MAINTAIN"]), "grants[0].privileges[0]", "is not a privilege of columns"),
-    (grant(columns=["a"], privileges=["USAGE"]), "grants[0].privileges[0]", "is not a privilege of columns"),
-    (profile_grant(columns=["a"]), "profiles.editor.grants[0].columns", "is only for table, base_table, view"),
+    (grant(columns=["a"], privileges=["MAINTAIN"]), "grants[0].privileges[0]", "is not a valid privilege for columns"),
+    (grant(columns=["a"], privileges=["USAGE"]), "grants[0].privileges[0]", "is not a valid privilege for columns"),
+    (profile_grant(columns=["a"]), "profiles.editor.grants[0].columns", "is allowed only for table, base_table, view"),
     (
         profile_grant(columns=["a"], object={"type": "view", "name": "*"}, privileges=["TRIGGER"]),
         "profiles.editor.grants[0].privileges[0]",
-        "'TRIGGER' is not a privilege of columns",
+        '"TRIGGER" is not a valid privilege for columns',
     ),
     # the grant option
-    (grant(with_grant_option="yes"), "grants[0].with_grant_option", "must be true or false, not the text 'yes'"),
+    (grant(with_grant_option="yes"), "grants[0].with_grant_option", 'must be true or false, not the string "yes"'),
     (
         grant(with_grant_option=True, role="Public"),
         "grants[0].with_grant_option",
@@ -442,7 +480,7 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
         (
             default({"owner": "o"}, on_type=kind),
             "default_privileges[0].grant[0].on_type",
-            f"a {kind} has no default privileges",
+            f"no default privileges for the type {kind}",
         )
         for kind in ("database", *OUTSIDE)
         if kind != "large_object"
@@ -451,7 +489,7 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
         (
             default({"owner": "o", "schema": "s"}, on_type=kind, privileges=["ALL"]),
             "default_privileges[0].grant[0].on_type",
-            "is not in a schema, so its default privileges are for all schemas: leave the schema out",
+            "cannot be limited to a schema. Hint: Remove schema",
         )
         for kind in ("schema", "large_object")
     ),
@@ -459,31 +497,35 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
         (
             default({"owner": "o", "schema": "s"}, on_type=kind, privileges=[name], role="public", state="absent"),
             "default_privileges[0].grant[0].state",
-            f"PUBLIC has on every new {kind} cannot be taken in one schema",
+            f"PUBLIC on new {kind}s cannot be revoked per schema",
         )
         for kind, name in (("type", "USAGE"), ("function", "EXECUTE"), ("function", "ALL"))
     ),
     # profiles
-    (profile_grant(role="app"), "profiles.editor.grants[0].role", "a profile names no role"),
+    (
+        profile_grant(role="app"),
+        "profiles.editor.grants[0].role",
+        "is not allowed in a profile, whose privileges go to",
+    ),
     (
         profile_grant(object={"type": "schema", "name": "s"}),
         "profiles.editor.grants[0].object.name",
-        "the type schema means the schema that uses it",
+        "the type schema refers to the schema that uses the profile",
     ),
     (
         profile_grant(object={"type": "table", "schema": "s", "name": "*"}, privileges=["SELECT"]),
         "profiles.editor.grants[0].object.schema",
-        "a profile's objects are in the schema that uses the profile",
+        "is not allowed in a profile, whose objects are in the schema",
     ),
     (
         profile_grant(object={"type": "table"}, privileges=["SELECT"]),
         "profiles.editor.grants[0].object.name",
-        'is required: the table\'s name, or "*" for all',
+        'is required for the type table. Hint: Use "*" for all',
     ),
     (
         profile_grant(object={"type": "database"}, privileges=["CONNECT"]),
         "profiles.editor.grants[0].object.type",
-        "a profile's objects are in its schema, a database is not",
+        "database is not allowed in a profile",
     ),
     (profile(login="yes"), "profiles.editor.login", "must be true or false"),
 ]
@@ -493,7 +535,7 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
 def test_a_mistake_is_one_problem_at_its_place(raw: dict[str, Any], path: str, message: str) -> None:
     problem = only(raw)
     assert problem.path == path
-    assert message in problem.message
+    assert message in f"{problem.message}. Hint: {problem.hint}"
     assert problem.file is None
     assert problem.code == "manifest_invalid"
 
@@ -573,7 +615,7 @@ def one_role(**keys: Any) -> DesiredRole:
 
 
 def one_rule(raw: dict[str, Any]) -> GrantEntry:
-    (found,) = read(raw).rules
+    (found,) = read(raw).grants
     return found
 
 
@@ -586,7 +628,7 @@ def target_of(rule: GrantEntry) -> tuple[Any, ...]:
 
 
 def one_default(raw: dict[str, Any]) -> DefaultPrivilegeEntry:
-    (found,) = read(raw).default_rules
+    (found,) = read(raw).default_privileges
     return found
 
 
@@ -700,7 +742,7 @@ def test_profiles_can_grant_columns() -> None:
         "editor"
     ]
     columns = frozenset({"SELECT", "INSERT", "UPDATE", "REFERENCES"})
-    (rule,) = found.rules
+    (rule,) = found.grants
     assert (rule.privileges, rule.columns, target_of(rule)) == (columns, ("a", "b"), ("table", None, "*"))
 
 
@@ -708,14 +750,14 @@ def test_columns_that_cannot_be_used_do_not_become_the_whole_object() -> None:
     broken = {**grant(columns=[5])["grants"][0], "state": "absent"}
     assert places({"grants": [grant()["grants"][0], broken]}) == ["grants[1].columns[0]"]
     for columns in ([5], []):
-        assert read_declarations(as_arguments(grant(columns=columns)), Secrets()).rules == []
+        assert read_declarations(as_arguments(grant(columns=columns)), Secrets()).grants == []
 
 
 @pytest.mark.parametrize("text, value", [(True, True), ("True", True), (False, False), ("false", False), (None, None)])
 def test_grant_option_is_read_in_every_section(text: Any, value: bool | None) -> None:
     assert one_grant(with_grant_option=text).with_grant_option is value
     assert one_grant(with_grant_option=text, columns=["a"]).with_grant_option is value
-    found = read(profile_grant(with_grant_option=text)).profiles["editor"].rules[0]
+    found = read(profile_grant(with_grant_option=text)).profiles["editor"].grants[0]
     assert found.with_grant_option is value
     entry = one_default(default({"owner": "o"}, with_grant_option=text))
     assert entry.with_grant_option is value
@@ -764,7 +806,7 @@ def test_default_privileges_of_every_kind() -> None:
     ]:
         found = one_default(default({"owner": "o", "schema": schema}, on_type=on_type, privileges=name))
         assert (found.kind, found.schema, found.privileges) == (on_type, schema, frozenset({name}))
-    assert set(spec.ON_TYPES) == {"table", "sequence", "function", "type", "schema", "large_object"}
+    assert set(spec_privileges.ON_TYPES) == {"table", "sequence", "function", "type", "schema", "large_object"}
 
 
 def test_default_privileges_keep_owner_and_place() -> None:
@@ -785,20 +827,20 @@ def test_membership_keeps_options_and_places() -> None:
     raw = {"memberships": [{"role": "g", "members": [{"name": "m", "admin": "true", "set": False}], "exclusive": True}]}
     found = read(raw)
     path = "memberships[0].members[0]"
-    assert found.exclusive == {"g"}
-    assert found.edges == {("g", "m"): DesiredMembership("g", "m", path, admin=True, inherit=None, set=False)}
+    assert found.exclusive_groups == {"g"}
+    assert found.memberships == {("g", "m"): DesiredMembership("g", "m", path, admin=True, inherit=None, set=False)}
     assert found.named_roles == [("g", "memberships[0].role"), ("m", f"{path}.name")]
 
 
 def test_a_member_says_its_groups() -> None:
     found = read(role(member_of=["x", {"name": "y", "admin": True, "inherit": "false", "set": None}]))
     path = "roles[0].member_of"
-    assert found.edges == {
+    assert found.memberships == {
         ("x", "app"): DesiredMembership("x", "app", f"{path}[0]"),
         ("y", "app"): DesiredMembership("y", "app", f"{path}[1]", admin=True, inherit=False),
     }
     assert found.named_roles == [("x", f"{path}[0]"), ("y", f"{path}[1].name")]
-    assert read(role(member_of="x", external=True)).edges
+    assert read(role(member_of="x", external=True)).memberships
     assert "app" in read(role(member_of=[])).member_of
     assert "app" not in read(role(member_of=None)).member_of
 
@@ -810,17 +852,20 @@ def test_a_member_says_its_groups() -> None:
         (
             [5],
             "[0]",
-            ["must be a name, or a dict with name, admin, inherit, set, until, reason, not the number 5", "quote"],
+            [
+                "must be a name or a dict with name, admin, inherit, set, until, reason, not the number 5",
+                "Quote the name",
+            ],
         ),
-        ([True], "[0]", ["true", "quote"]),
-        ([["x"]], "[0]", ["must be a name, or a dict"]),
+        ([True], "[0]", ["true", "Quote the name"]),
+        ([["x"]], "[0]", ["must be a name or a dict"]),
         ([None], "[0]", ["null"]),
         ([""], "[0]", ["empty"]),
         (["x", "PUBLIC"], "[1]", ["PUBLIC"]),
         ([{"admin": True}], "[0].name", ["is required"]),
-        ([{"name": 5}], "[0].name", ["must be text"]),
-        (["x", {"name": "y", "admin": "yes"}], "[1].admin", ["'yes'", "true or false"]),
-        ([{"name": "y", "amdin": True}], "[0].amdin", ["unknown key", "'admin'"]),
+        ([{"name": 5}], "[0].name", ["must be a string"]),
+        (["x", {"name": "y", "admin": "yes"}], "[1].admin", ['"yes"', "true or false"]),
+        ([{"name": "y", "amdin": True}], "[0].amdin", ["unknown key", '"admin"']),
         ([{"name": "y", "role": "z"}], "[0].role", ["unknown key"]),
     ],
 )
@@ -829,7 +874,7 @@ def test_members_and_groups_that_are_wrong(key: str, items: Any, path: str, word
     problem = only(raw)
     assert (problem.path, problem.role) == (f"{key}{path}", "app")
     for word in words:
-        assert word in problem.message
+        assert word in f"{problem.message}. Hint: {problem.hint}"
 
 
 # ---- the spec itself -----------------------------------------------------------------------------------------------
@@ -873,7 +918,7 @@ def test_a_long_name_is_not_repeated_in_places_and_messages() -> None:
 
 
 def test_a_pattern_is_not_longer_than_names_could_need() -> None:
-    assert only({"ignore_roles": ["x" * 1001]}).message.endswith("has 1001 characters, a pattern has at most 1000")
+    assert only({"ignore_roles": ["x" * 1001]}).message.endswith("has 1001 characters, but the limit is 1000")
     assert read({"ignore_roles": "x" * 1000}).ignore_roles == ("x" * 1000,)
 
 
@@ -881,7 +926,7 @@ def test_problems_without_number_end_somewhere() -> None:
     found = problems({"grants": [1] * 20000})
     assert len(found) == 10001
     assert found[9999].message == "must be a dict, not the number 1"
-    assert found[10000].message == "there are more problems than these 10000: correct them first"
+    assert found[10000].message == "validation stopped after 10000 problems"
 
 
 @pytest.mark.parametrize("name", ["schemas", "roles", "memberships", "grants"])
@@ -893,6 +938,18 @@ def test_text_in_the_place_of_a_section_is_not_shown(name: str) -> None:
 
 
 def test_the_keys_that_a_host_knows_match_the_spec() -> None:
-    aliases = {alias for option in spec.ROLE_OPTIONS.values() for alias in option.get("aliases", ())}
+    aliases = {alias for option in spec_roles.ROLE_OPTIONS.values() for alias in option.get("aliases", ())}
     assert tuple(spec.SECTIONS) == manifest_keys.SECTION_NAMES
-    assert {*spec.ROLE_OPTIONS, *aliases} == manifest_keys.ROLE_KEYS
+    assert {*spec_roles.ROLE_OPTIONS, *aliases} == manifest_keys.ROLE_KEYS
+
+
+def test_specs_have_no_key_that_the_validator_would_ignore() -> None:
+    known = {
+        "type", "elements", "required", "choices", "aliases", "no_log", "default", "options", "description", "in_effect",
+        "check", "or_number", "minimum", "maximum", "or_one", "nonempty", "values", "of_dict", "settings", "about",
+        "secret", "refused", "choice_notes",
+    }  # fmt: skip
+    for options in (spec.SECTIONS, MANIFEST_OPTIONS, RUN_OPTIONS, EXPORT_OPTIONS):
+        for path, option in walk(options):
+            assert option.keys() <= known, path
+            assert option.get("check", "name") in CHECKS, path

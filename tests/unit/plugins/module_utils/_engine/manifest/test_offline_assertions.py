@@ -57,7 +57,9 @@ def test_settings_need_no_server() -> None:
 def test_mistakes_are_reported_with_their_file() -> None:
     with pytest.raises(ManifestInvalid) as caught:
         judge("assertions: [{only: writer, may_not: write}]")
-    assert caught.value.problems[0].text.startswith("b.yml: assertions[0] (line 1): must have only with may")
+    assert caught.value.problems[0].text.startswith(
+        "b.yml: assertions[0] (line 1): invalid combination of keys in an assertion"
+    )
 
 
 def test_attributes_and_server_file_roles_need_no_server() -> None:

@@ -107,7 +107,12 @@ def one_role(folder: Path, **spec: Any) -> DesiredRole:
 def test_a_role_with_nothing_but_a_name_has_no_login_no_comment_and_no_memberships(tmp_path: Path) -> None:
     whole = read(tmp_path, role())
     assert whole.roles == {"app": DesiredRole("app", "access.yml: spec", comment="", login_key="passwordSecretRef")}
-    assert (set(whole.member_of), set(whole.stanzas), whole.exclusive, whole.edges) == ({"app"}, {"app"}, {"app"}, {})
+    assert (set(whole.member_of), set(whole.member_lists), whole.exclusive_groups, whole.memberships) == (
+        {"app"},
+        {"app"},
+        {"app"},
+        {},
+    )
 
 
 FLAGS: list[tuple[str, Any, str, Any]] = [
@@ -318,7 +323,7 @@ def test_a_list_as_kubernetes_interface_writes_it(tmp_path: Path) -> None:
     assert set(policy(tmp_path, [listed]).roles) == {"app", "own"}
     assert set(policy(tmp_path, [{**listed, "items": [APP, OWNER]}]).roles) == {"app", "own"}
     found = only(tmp_path, [{**listed, "kind": "RolList", "items": bare[:1]}, OWNER])
-    assert "unknown kind 'Rol'" in found.message and "did you mean 'Role'" in found.message
+    assert 'unknown kind "Rol"' in found.message and found.hint == 'Did you mean "Role"?'
 
 
 def test_what_nothing_is_read_from_may_have_braces(tmp_path: Path) -> None:
@@ -339,7 +344,7 @@ def test_what_nothing_is_read_from_may_have_braces(tmp_path: Path) -> None:
 
 
 STREAMS = [
-    ("{role}---\nroles: []\n", "has several documents, as only a file of Kubernetes resources may: document 2 has no"),
+    ("{role}---\nroles: []\n", "has several documents, but document 2 has no"),
     ("{role}---\n{role}---\na: [\n", "is not valid YAML (line 20, column 1)"),
     ("---\n---\n", "is empty"),
     ("{role}---\napiVersion: v1\nkind: Secret\nmetadata: {{name: '{{{{ hush }}}}'}}\n", "contains a template"),
@@ -361,7 +366,7 @@ def test_aliases_of_all_documents_count_together(tmp_path: Path) -> None:
     few = "".join(MANY.format(number=number) for number in range(2))
     assert len(policy(tmp_path, few).roles) == 2
     many = "".join(MANY.format(number=number) for number in range(60))
-    assert "stands for too much" in only(tmp_path, many).message
+    assert "has aliases that expand to more than" in only(tmp_path, many).message
 
 
 @pytest.mark.parametrize(("text", "message"), STREAMS)
@@ -384,7 +389,7 @@ def test_empty_documents_are_none(tmp_path: Path, text: str) -> None:
 )
 def test_a_file_that_declares_nothing_is_told(tmp_path: Path, content: Any, what: str) -> None:
     found = only(tmp_path, content)
-    assert (found.path, found.message) == ("a.yml", f"declares nothing: there is nothing in it but {what}")
+    assert (found.path, found.message) == ("a.yml", f"declares nothing, because it contains only {what}")
 
 
 def test_secrets_are_masked_and_never_told(tmp_path: Path) -> None:
@@ -421,96 +426,100 @@ def test_secrets_are_masked_and_never_told(tmp_path: Path) -> None:
     told = " ".join(problem.text for problem in caught.value.problems)
     assert len(caught.value.problems) == 3
     assert not [text for text in {*texts, "or there 12"} if text in told]
-    assert "give it in the option passwords under the role's name" in told
+    assert "pass the password in the passwords option" in told
 
 
 # ---- what is refused -------------------------------------------------------------------------------------------------
 
 #: Each: what stands beside a Role called app, the place, and what is said.
 REFUSED: list[tuple[Any, str, str]] = [
-    (role("b", "b", flags={"connectonLimit": 1}), "(Role b): spec.flags.connectonLimit", "mean 'connectionLimit'?"),
-    (role("b", "b", flag={}), "(Role b): spec.flag", "did you mean 'flags'?"),
+    (role("b", "b", flags={"connectonLimit": 1}), "(Role b): spec.flags.connectonLimit", 'mean "connectionLimit"?'),
+    (role("b", "b", flag={}), "(Role b): spec.flag", 'Did you mean "flags"?'),
     (role("b", "b", flags=[]), "(Role b): spec.flags", "must be a dict, not a list"),
     (
         role("b", "b", flags={"createdb": "yes"}),
         "(Role b): spec.flags.createdb",
-        "must be true or false, not the text 'yes'",
+        'must be true or false, not the string "yes"',
     ),
-    (role("b", "b", flags={"connectionLimit": "5"}), "spec.flags.connectionLimit", "must be a whole number"),
+    (role("b", "b", flags={"connectionLimit": "5"}), "spec.flags.connectionLimit", "must be a decimal integer"),
     (role("b", "b", flags={"connectionLimit": -2}), "spec.flags.connectionLimit", "must be between -1 and"),
-    (role("b", "b", flags={"validUntil": "2026-12-31"}), "spec.flags.validUntil", "is not a point in time"),
-    (role("b", "b", flags={"inRole": "app"}), "spec.flags.inRole", "must be a list, not text"),
-    (role("b", "b", flags={"inRole": ["app", 5]}), "spec.flags.inRole[1]", "must be text, not the number 5"),
+    (role("b", "b", flags={"validUntil": "2026-12-31"}), "spec.flags.validUntil", "is not a valid timestamp"),
+    (role("b", "b", flags={"inRole": "app"}), "spec.flags.inRole", "must be a list, not a string"),
+    (role("b", "b", flags={"inRole": ["app", 5]}), "spec.flags.inRole[1]", "must be a string, not the number 5"),
     (role("b", "b", flags={"role": ["b"]}), "spec.flags.role[0]", "cannot be a member of itself"),
-    (role("b", "b", flags={"login": True}), "spec.flags.login", "passwordSecretRef says that the role may log in"),
-    (role("b", "b", reclaimPolicy="Retain"), "spec.reclaimPolicy", "this collection where retirements says so"),
+    (role("b", "b", flags={"login": True}), "spec.flags.login", "Set passwordSecretRef to let the role log in"),
+    (role("b", "b", reclaimPolicy="Retain"), "spec.reclaimPolicy", "list it in retirements"),
     (role("b", "b", passwordEncryption="md5"), "spec.passwordEncryption", "must be one of scram-sha-256, server"),
     (role("b", "b", passwordSecretRef="s"), "spec.passwordSecretRef", "must be a dict"),
     (role("b", "b", passwordSecretRef={}), "spec.passwordSecretRef.name", "is required"),
     (role("b", "b", clusterRef=...), "spec.clusterRef", "is required"),
     (role("pg_b", "b"), "(Role b): spec.name", "is reserved"),
-    (role("public", "b"), "(Role b): spec.name", "is a reserved word"),
+    (role("public", "b"), "(Role b): spec.name", "is reserved"),
     (role("b" * 64, "b"), "(Role b): spec.name", "64 bytes long"),
     (role(..., "b"), "(Role b): spec.name", "is required"),
-    (role("app", "b"), "(Role b): spec", "the role 'app' is declared twice"),
-    (role("b", "app"), "(Role app): metadata.name", "the Role 'app' stands in a.yml: document 1 (Role app) as well"),
-    (grant(role="public"), "(Grant g): spec.role", "is a reserved word"),
-    (grant(objects=["*"]), "(Grant g): spec.objects", "'*' would be a table of this name: write [] for every table"),
-    (grant(objects=...), "(Grant g): spec.objects", "or [] for every one in the schema"),
-    (grant(objects=None), "(Grant g): spec.objects", "or [] for every one in the schema"),
+    (role("app", "b"), "(Role b): spec", 'role "app" is declared twice'),
+    (role("b", "app"), "(Role app): metadata.name", 'Role "app" is also defined in a.yml: document 1 (Role app)'),
+    (grant(role="public"), "(Grant g): spec.role", "is reserved"),
+    (
+        grant(objects=["*"]),
+        "(Grant g): spec.objects",
+        'reads "*" as the name of a table, not as a pattern. Hint: Use [] for all tables',
+    ),
+    (grant(objects=...), "(Grant g): spec.objects", "Use [] for all tables in the schema"),
+    (grant(objects=None), "(Grant g): spec.objects", "Use [] for all tables in the schema"),
     (grant(objects="a"), "(Grant g): spec.objects", "must be a list"),
     (grant(objects=[""]), "(Grant g): spec.objects[0]", "must not be empty"),
-    (grant(privileges=["execute"]), "(Grant g): spec.privileges[0]", "which has select, insert, update"),
-    (grant(privileges=["selekt"]), "(Grant g): spec.privileges[0]", "did you mean 'select'?"),
-    (grant(privileges=["all"]), "(Grant g): spec.privileges[0]", "'all' is not a privilege of the objectType table"),
+    (grant(privileges=["execute"]), "(Grant g): spec.privileges[0]", "Valid privileges are: select, insert, update"),
+    (grant(privileges=["selekt"]), "(Grant g): spec.privileges[0]", 'Did you mean "select"?'),
+    (grant(privileges=["all"]), "(Grant g): spec.privileges[0]", '"all" is not a valid privilege for objectType table'),
     (grant(privileges=[]), "(Grant g): spec.privileges", "must not be empty"),
     (grant(privileges=...), "(Grant g): spec.privileges", "is required"),
-    (grant(objectType="Table"), "(Grant g): spec.objectType", "did you mean 'table'?"),
+    (grant(objectType="Table"), "(Grant g): spec.objectType", 'Did you mean "table"?'),
     (grant(objectType="function"), "(Grant g): spec.objectType", "must be one of database, schema, table, sequence"),
-    (grant(schema=...), "(Grant g): spec.schema", "is required for the objectType table"),
-    (grant(schema=""), "(Grant g): spec.schema", "is required for the objectType table"),
-    (grant(schema="*"), "(Grant g): spec.schema", "a rule reaches one schema"),
+    (grant(schema=...), "(Grant g): spec.schema", "is required for objectType table"),
+    (grant(schema=""), "(Grant g): spec.schema", "is required for objectType table"),
+    (grant(schema="*"), "(Grant g): spec.schema", "Write one entry per schema"),
     (grant(database=...), "(Grant g): spec.database", "is required"),
-    (grant(withGrantOption=True), "(Grant g): spec.withGrantOption", "the operator gives no grant option"),
+    (grant(withGrantOption=True), "(Grant g): spec.withGrantOption", "the operator does not support grant options"),
     (
         grant(objectType="schema", objects=["a"], privileges=["usage"]),
         "(Grant g): spec.objects",
-        "must not be there for a schema",
+        "is not allowed for objectType schema",
     ),
     (
         grant(objectType="database", objects=..., privileges=["connect"]),
         "(Grant g): spec.schema",
-        "must not be there for the objectType database",
+        "is not allowed for objectType database",
     ),
     (default(owner=..., role="app"), "(DefaultPrivilege d): spec.owner", "is required"),
-    (default(owner="app", schema=...), "(DefaultPrivilege d): spec.schema", "is required for the objectType table"),
+    (default(owner="app", schema=...), "(DefaultPrivilege d): spec.schema", "is required for objectType table"),
     (
         default(owner="app", objectType="schema", privileges=["usage"]),
         "(DefaultPrivilege d): spec.schema",
-        "must not be there for the objectType schema",
+        "is not allowed for objectType schema",
     ),
     (default(owner="app", objectType="function"), "spec.objectType", "must be one of schema, table, sequence"),
-    (default(owner="app", privileges=["usage"]), "spec.privileges[0]", "is not a privilege of the objectType table"),
+    (default(owner="app", privileges=["usage"]), "spec.privileges[0]", "is not a valid privilege for objectType table"),
     (
         schema(reclaimPolicy="Delete"),
         "(Schema s): spec.reclaimPolicy",
-        "never drops schemas or databases: write Retain",
+        "Use Retain, because this collection never drops",
     ),
-    (schema(reclaimPolicy="Recycle"), "(Schema s): spec.reclaimPolicy", "must be Retain where it is given"),
+    (schema(reclaimPolicy="Recycle"), "(Schema s): spec.reclaimPolicy", "must be Retain"),
     (schema(name="pg_x"), "(Schema s): spec.name", "is reserved"),
-    (schema(profiles=["a"]), "(Schema s): spec.profiles", "unknown key 'profiles'"),
+    (schema(profiles=["a"]), "(Schema s): spec.profiles", 'unknown key "profiles"'),
     (
         resource("Database", {"name": "shop", "reclaimPolicy": "Delete"}),
         "(Database x): spec.reclaimPolicy",
         "never drops schemas or databases",
     ),
-    (resource("Rolle", {}), "(Rolle x): kind", "unknown kind 'Rolle'; did you mean 'Role'?"),
-    ({**role("b", "b"), "apiVersion": f"{API}alpha1"}, "(Role b): apiVersion", f"known is {API}"),
-    ({**role("b", "b"), "spek": {}}, "(Role b): spek", "did you mean 'spec'?"),
+    (resource("Rolle", {}), "(Rolle x): kind", 'unknown kind "Rolle". Hint: Did you mean "Role"?'),
+    ({**role("b", "b"), "apiVersion": f"{API}alpha1"}, "(Role b): apiVersion", f"Use {API}"),
+    ({**role("b", "b"), "spek": {}}, "(Role b): spek", 'Did you mean "spec"?'),
     (
         {"apiVersion": "apps/v1", "kind": "Deployment"},
         "(Deployment): kind",
-        "nothing is read from the kind 'Deployment'",
+        'kind "Deployment" of "apps" is not supported',
     ),
     (
         resource("Role", {"name": "b"}, "b", deletionTimestamp="2026-01-01T00:00:00Z"),
@@ -554,7 +563,7 @@ def test_resources_of_two_databases_are_not_one_manifest(tmp_path: Path) -> None
     other = {**schema(name="t", database="crm"), "metadata": {"name": "t"}}
     found = only(tmp_path, [APP, grant(), other])
     assert found.path == "a.yml: document 3 (Schema t): spec.database"
-    assert "'crm' is not 'shop' of a.yml: document 2 (Grant g): spec.database" in found.message
+    assert '"crm" differs from "shop" in a.yml: document 2 (Grant g): spec.database' in found.message
     # In two files as well.
     found = only(tmp_path, [APP, grant()], [other])
     assert found.path == "b.yml: spec.database"
@@ -564,7 +573,7 @@ def test_resources_of_two_databases_are_not_one_manifest(tmp_path: Path) -> None
 def test_resources_of_two_clusters_are_not_one_manifest(tmp_path: Path) -> None:
     found = only(tmp_path, [APP, role("b", "b", clusterRef={"name": "other"})])
     assert found.path == "a.yml: document 2 (Role b): spec.clusterRef"
-    assert "'other' is not 'main'" in found.message
+    assert '"other" differs from "main"' in found.message
     found = only(
         tmp_path,
         [
@@ -573,7 +582,7 @@ def test_resources_of_two_clusters_are_not_one_manifest(tmp_path: Path) -> None:
             role("c", "c", clusterRef={"name": "main", "namespace": "m"}),
         ],
     )
-    assert "'m/main' is not 'n/main'" in found.message
+    assert '"m/main" differs from "n/main"' in found.message
     placed = {**role("b", "b"), "metadata": {"name": "b", "namespace": "n"}}
     policy(tmp_path, [APP, placed, role("c", "c", clusterRef={"name": "main", "namespace": "n"})])
 
@@ -637,7 +646,7 @@ def test_whatever_stands_in_a_resource_is_a_manifest_or_told(tmp_path: Path, see
     draw = random.Random(seed)  # noqa: S311
     content = {
         "apiVersion": API,
-        "kind": draw.choice([*operator_spec.KINDS, operator_spec.CONNECTION]),
+        "kind": draw.choice([*operator_spec.KINDS, operator_spec.CONNECTION_KIND]),
         "metadata": {"name": "x"},
         "spec": {key: anything(draw) for key in draw.sample(KEYS, 8)},
         draw.choice(["status", "metadata", "spec", "data", "x"]): anything(draw),

@@ -15,9 +15,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     Problem,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.passwords import (
-    read_option,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.passwords import read_passwords
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Password, Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.report import Report
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
@@ -103,7 +101,7 @@ def test_no_representation_shows_a_password() -> None:
 @pytest.mark.parametrize("text", [scram(""), "md5" + hashlib.md5(b"app", usedforsecurity=False).hexdigest()])
 def test_the_verifier_of_an_empty_password_is_refused(text: str) -> None:
     found = problem({"roles": [{"name": "app", "password": text}]})
-    assert "that of an empty password" in found.message
+    assert "matches an empty password" in found.message
     assert (found.path, found.role) == ("passwords.app", "app")
     assert text not in found.text
 
@@ -117,8 +115,8 @@ def test_the_verifier_of_an_empty_password_is_refused(text: str) -> None:
         ("MD5" + "0" * 32, "looks like a verifier"),
         ("scram-sha-256$x", "looks like a verifier"),
         ("SCRAM-SHA-256$", "looks like a verifier"),
-        (" " + scram("x"), "white space around"),
-        (scram("x") + "\n", "white space around"),
+        (" " + scram("x"), "leading or trailing whitespace"),
+        (scram("x") + "\n", "leading or trailing whitespace"),
         (scram("x", 0), "between 1 and 10,000,000"),
         (scram("x").replace("$4096:", "$10000001:"), "between 1 and 10,000,000"),
     ],
@@ -133,14 +131,17 @@ def test_what_no_server_or_not_every_server_would_take_as_meant_is_refused(text:
 @pytest.mark.parametrize(
     ("raw", "words"),
     [
-        ({"roles": [{"name": "apps", "login": True}]}, "declares no role 'app'; did you mean 'apps'?"),
-        ({"roles": [{"name": "b"}]}, "declares no role 'app'"),
+        (
+            {"roles": [{"name": "apps", "login": True}]},
+            'role "app" is not declared in the manifest. Hint: Did you mean "apps"?',
+        ),
+        ({"roles": [{"name": "b"}]}, 'role "app" is not declared'),
         ({"roles": [{"name": "app", "external": True}]}, "is external"),
     ],
 )
 def test_the_option_may_name_only_managed_roles(raw: dict[str, Any], words: str) -> None:
     found = problem({**raw, "passwords": {"app": HUSH}})
-    assert words in found.message
+    assert words in found.text
     assert (found.path, found.role) == ("passwords.app", "app")
 
 
@@ -160,7 +161,7 @@ def test_all_problems_of_passwords_are_told_at_once() -> None:
 
 def option(raw: Any) -> tuple[dict[str, Password], list[str]]:
     report = Report()
-    found = read_option(report, raw)
+    found = read_passwords(report, raw)
     texts = [item.text for item in report.problems]
     assert HUSH not in "".join(texts)
     return found, texts
@@ -183,7 +184,7 @@ def test_a_password_that_is_no_text_is_refused_without_being_shown(value: Any) -
     found, texts = option({"app": value, "b": HUSH})
     assert list(found) == ["b"]
     assert len(texts) == 1
-    assert texts[0].startswith("passwords.app: must be text, not a")
+    assert texts[0].startswith("passwords.app: must be a string, not a")
     assert str(value) not in texts[0]
 
 
@@ -197,4 +198,4 @@ def test_a_templated_key_is_refused_with_the_form_that_works(key: str) -> None:
 def test_a_key_that_is_no_text_is_refused() -> None:
     found, texts = option({5: HUSH})
     assert not found
-    assert "must be text" in texts[0]
+    assert "must be a string" in texts[0]

@@ -25,7 +25,7 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.declared import 
 
 #: Without a mark a manifest is read as a native one. This key is pgroles' alone and says nothing about access.
 MARK = "auth_providers: []\n"
-MERGED = "has a merge key (<<), which pgroles passes over with all that it stands for: write the keys out"
+MERGED = "has a merge key (<<), which pgroles ignores. Hint: Write out the merged keys."
 
 
 def write(folder: Path, text: str, name: str = "access.yml") -> str:
@@ -55,7 +55,8 @@ def by_path(invalid: ManifestInvalid) -> dict[str, str]:
     together: dict[str, str] = {}
     for problem in invalid.problems:
         before = together.get(str(problem.path))
-        together[str(problem.path)] = problem.message if before is None else f"{before}\n{problem.message}"
+        text = f"{problem.message}. Hint: {problem.hint}" if problem.hint else problem.message
+        together[str(problem.path)] = text if before is None else f"{before}\n{text}"
     return together
 
 
@@ -89,15 +90,15 @@ def test_a_file_without_a_mark_is_a_native_one(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("text", [MARK, "auth_providers: null\nroles: null"])
 def test_a_file_with_nothing_but_its_mark_declares_nothing(tmp_path: Path, text: str) -> None:
-    assert found(tmp_path, text) == {"a.yml": "declares nothing: of a manifest's sections there is none in it"}
+    assert found(tmp_path, text) == {"a.yml": "declares nothing, because it has no manifest section"}
 
 
 def test_a_native_file_stays_as_strict(tmp_path: Path) -> None:
     assert found(tmp_path, "roles: [{name: app, password: {vault: x}}]") == {
-        "a.yml: roles[0].password": "unknown key 'password'"
+        "a.yml: roles[0].password": 'unknown key "password". Hint: Remove it, and set the passwords option to a dict of passwords by role name.'
     }
     [problem] = list(found(tmp_path, "roles: [{name: app}]\n---\nroles: [{name: b}]").values())
-    assert "has several documents, as only a file of Kubernetes resources may: document" in problem
+    assert "has several documents, but document" in problem
 
 
 # ---- what the same word means ----------------------------------------------------------------------------------------
@@ -122,7 +123,7 @@ default_privileges: [{schema: s, grant: [{role: app, privileges: [SELECT], on_ty
     problems = found(tmp_path, text, other)
     assert list(problems) == ["a.yml: schemas[0].owner", "a.yml: default_privileges[0].owner"]
     assert set(problems.values()) == {
-        "is required where there is no default_owner: pgroles would take postgres, which is written nowhere"
+        "is required, because this file has no default_owner. Hint: Write postgres if you rely on the default of pgroles."
     }
     text = text.replace("default_privileges: [{s", "default_owner: b\ndefault_privileges: [{s")
     assert set(policy(tmp_path, text, other).roles) == {"app", "b", "s-p", "t-q", "u-p", "u-q"}
@@ -150,11 +151,13 @@ def test_an_omitted_inherit_of_a_member_is_true(tmp_path: Path) -> None:
         """
     found_edges = marked(tmp_path, text)
     # Before PostgreSQL 16 the member's own attribute decides where the file says nothing.
-    assert [(edge.member, edge.inherit, edge.admin, edge.inherit_omitted) for edge in found_edges.edges.values()] == [
+    assert [
+        (edge.member, edge.inherit, edge.admin, edge.inherit_omitted) for edge in found_edges.memberships.values()
+    ] == [
         ("a", True, False, True),
         ("b", False, True, False),
     ]
-    assert found_edges.exclusive == {"g"}
+    assert found_edges.exclusive_groups == {"g"}
 
 
 def test_what_is_said_of_a_membership_once_is_said(tmp_path: Path) -> None:
@@ -190,7 +193,7 @@ def test_a_schema_as_scope_of_a_default_privilege(tmp_path: Path) -> None:
           - {owner: o, schema: t, grant: [{role: a, privileges: [SELECT], on_type: table}]}
         """,
     )
-    assert [rule.schema for rule in manifest.default_rules] == ["s", None, "t"]
+    assert [rule.schema for rule in manifest.default_privileges] == ["s", None, "t"]
 
 
 def test_undeclared_grants_are_preserved_by_the_override(tmp_path: Path) -> None:
@@ -217,8 +220,8 @@ def test_every_spelling_of_the_object(tmp_path: Path, on: str) -> None:
         profiles: {{p: {{grants: [{{privileges: [USAGE], {on}: {{type: schema}}}}]}}}}
         """,
     )
-    assert manifest.rules[0].name == "*"
-    assert manifest.profiles["p"].rules[0].kind == "schema"
+    assert manifest.grants[0].name == "*"
+    assert manifest.profiles["p"].grants[0].kind == "schema"
 
 
 def test_every_field_of_a_role(tmp_path: Path) -> None:
@@ -262,10 +265,10 @@ def test_retirement_carries_over(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("role", "path", "words"),
     (
-        ("password: {from_env: HOME}", "password", "is only for a role with login: true"),
-        ("password: {from_env: HOME}, login: false", "password", "is only for a role with login: true"),
+        ("password: {from_env: HOME}", "password", "requires login: true"),
+        ("password: {from_env: HOME}, login: false", "password", "requires login: true"),
         ("password: {from_env: HOME, secretRef: {name: s}}, login: true", "password", "must have exactly one of"),
-        ("password: {from_env: HOME, frm: x}, login: true", "password.frm", "unknown key 'frm'"),
+        ("password: {from_env: HOME, frm: x}, login: true", "password.frm", 'unknown key "frm"'),
     ),
 )
 def test_a_password_that_cannot_be_used(tmp_path: Path, role: str, path: str, words: str) -> None:
@@ -292,7 +295,7 @@ def test_public_is_no_role_that_has_a_problem(tmp_path: Path) -> None:
         policy(tmp_path, MARK + textwrap.dedent(text))
     (problem,) = caught.value.problems
     assert (problem.path, problem.role) == ("a.yml: default_privileges[0].grant[0].ensure", None)
-    assert "cannot be taken in one schema" in problem.message
+    assert "cannot be revoked per schema" in problem.message
 
 
 def test_a_password_in_the_wrong_place_is_a_secret_and_in_no_message(tmp_path: Path) -> None:
@@ -317,40 +320,40 @@ def test_a_password_in_the_wrong_place_is_a_secret_and_in_no_message(tmp_path: P
 
 #: Each: what a marked manifest has beside its roles a and o, where the message points, what it says.
 REFUSED: list[tuple[str, str, str]] = [
-    ("suspend: true", "suspend", "unknown key 'suspend'; known here: role_pattern, default_owner"),
-    ("scope: {roles: [a]}", "scope", "unknown key 'scope'"),
-    ("grant: []", "grant", "unknown key 'grant'; did you mean 'grants'?"),
+    ("suspend: true", "suspend", 'unknown key "suspend". Hint: Valid keys are: role_pattern, default_owner'),
+    ("scope: {roles: [a]}", "scope", 'unknown key "scope"'),
+    ("grant: []", "grant", 'unknown key "grant". Hint: Did you mean "grants"?'),
     (
         "memberships: [{role: a, members: [{name: o, set: false}]}]",
         "memberships[0].members[0].set",
-        "unknown key 'set'",
+        'unknown key "set"',
     ),
     (
         "grants: [{role: a, privileges: [SELECT], with_grant_option: true, on: {type: table, schema: s, name: t}}]",
         "grants[0].with_grant_option",
-        "unknown key 'with_grant_option'",
+        'unknown key "with_grant_option"',
     ),
     (
         "grants: [{role: a, privileges: [SELECT], on: {type: table, schema: s, name: t, columns: [c]}}]",
         "grants[0].on.columns",
-        "unknown key 'columns'",
+        'unknown key "columns"',
     ),
     ("grants: [{role: a, privileges: [SELECT], on: {type: table, schema: s}}]", "grants[0].on.name", "is required"),
     (
         "grants: [{role: a, privileges: [SELCT], on: {type: table, schema: s, name: t}}]",
         "grants[0].privileges[0]",
-        "'SELCT' is not a privilege of the type table",
+        '"SELCT" is not a valid privilege for the type table',
     ),
     (
         "grants: [{role: public, privileges: [SELECT], on: {type: table, schema: s, name: t}}]",
         "grants[0].role",
-        "'public' is no role's name: the pseudo-role is written PUBLIC",
+        '"public" is not a valid role name',
     ),
-    ("retirements: [{role: x, all_databases: true}]", "retirements[0].all_databases", "unknown key 'all_databases'"),
+    ("retirements: [{role: x, all_databases: true}]", "retirements[0].all_databases", 'unknown key "all_databases"'),
     (
         "default_privileges: [{owner: o, grant: [{role: a, privileges: [SELECT], on_type: table}]}]",
         "default_privileges[0]",
-        "must have schema, or scope: {type: global}",
+        "must have schema or scope",
     ),
     (
         "default_privileges: [{schema: s, grant: [{role: a, privileges: [SELECT], on_type: table}]}]",
@@ -361,13 +364,13 @@ REFUSED: list[tuple[str, str, str]] = [
         "default_privileges: [{owner: o, schema: s, scope: {type: schema, schema: s},"
         " grant: [{role: a, privileges: [SELECT], on_type: table}]}]",
         "default_privileges[0].scope",
-        "excludes schema",
+        "cannot be combined with schema",
     ),
     (
         "default_privileges: [{owner: o, scope: {type: global, schema: s},"
         " grant: [{role: a, privileges: [SELECT], on_type: table}]}]",
         "default_privileges[0].scope.schema",
-        "unknown key 'schema'",
+        "is not allowed for the type global",
     ),
     (
         "default_privileges: [{owner: o, scope: {type: schema},"
@@ -378,20 +381,20 @@ REFUSED: list[tuple[str, str, str]] = [
     (
         "default_privileges: [{owner: o, schema: s, grant: [{role: a, privileges: [SELECT], on_type: view}]}]",
         "default_privileges[0].grant[0].on_type",
-        "default privileges on table cover all of them",
+        "Use table, which covers",
     ),
     (
         "profiles: {p: {default_privileges: [{role: a, privileges: [SELECT], on_type: table}]}}",
         "profiles.p.default_privileges[0].role",
-        "a profile names no role",
+        "is not allowed in a profile, whose privileges go to",
     ),
     (
         "profiles: {p: {grants: [{privileges: [SELECT], on: {type: table, schema: s, name: t}}]}}",
         "profiles.p.grants[0].on.schema",
-        "a profile's objects are in the schema",
+        "is not allowed in a profile, whose objects are in the schema",
     ),
-    ("profiles: {p: {logn: true}}", "profiles.p.logn", "unknown key 'logn'; did you mean 'login'?"),
-    ("schemas: [{name: s, profiles: [p]}]", "schemas[0].profiles[0]", "'p'"),
+    ("profiles: {p: {logn: true}}", "profiles.p.logn", 'unknown key "logn". Hint: Did you mean "login"?'),
+    ("schemas: [{name: s, profiles: [p]}]", "schemas[0].profiles[0]", '"p"'),
     ("schemas: {name: s}", "schemas", "must be a list"),
 ]
 
@@ -424,9 +427,8 @@ def test_files_of_different_tools_compose(tmp_path: Path) -> None:
     edge = "memberships: [{role: g, members: [{name: a, inherit: true}]}]"
     problems = found(tmp_path, theirs, f"roles: [{{name: g}}, {{name: a}}]\n{edge}")
     assert problems == {
-        "b.yml: roles[1]": "the role 'a' is declared twice: in a.yml: roles[0] and in b.yml: roles[1]",
-        "b.yml: memberships[0].members[0]": "the membership of 'a' in 'g' is declared in two files: in a.yml:"
-        " memberships[0].members[0] and in b.yml: memberships[0].members[0]",
+        "b.yml: roles[1]": 'role "a" is declared twice: in a.yml: roles[0] and in b.yml: roles[1]',
+        "b.yml: memberships[0].members[0]": 'membership of "a" in "g" is declared in two files: in a.yml: memberships[0].members[0] and in b.yml: memberships[0].members[0]. Hint: Remove one of them. If a directory lists the members, remove them from the file.',
     }
 
 
@@ -447,7 +449,7 @@ def test_a_file_with_a_grant_on_a_database_is_for_that_database(tmp_path: Path) 
         MARK + ON_A_DATABASE.format(key="object", name="other"),
     )
     [problem] = list(two.items())
-    assert problem[0] == "b.yml: grants[0].object.name" and "'other' is not 'shop'" in problem[1]
+    assert problem[0] == "b.yml: grants[0].object.name" and '"other" differs from "shop"' in problem[1]
 
 
 # ---- unsupported formats ---------------------------------------------------------------------------------------------
@@ -463,9 +465,20 @@ spec:
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
-        ("shared: {default_owner: a}\nsources: [{file: part.yml}]", {"a.yml": "pgroles bundles are not supported"}),
-        ("policy: {name: app}\nroles: [{name: somebody}]", {"a.yml": "pgroles bundles are not supported"}),
-        (POLICY, {"a.yml: kind": "PostgresPolicy resources are not supported"}),
+        (
+            "shared: {default_owner: a}\nsources: [{file: part.yml}]",
+            {"a.yml": "pgroles bundles are not supported. Hint: Merge the bundle into one pgroles manifest."},
+        ),
+        (
+            "policy: {name: app}\nroles: [{name: somebody}]",
+            {"a.yml": "pgroles bundles are not supported. Hint: Merge the bundle into one pgroles manifest."},
+        ),
+        (
+            POLICY,
+            {
+                "a.yml: kind": "PostgresPolicy resources are not supported. Hint: Move the roles and privileges in its spec to a manifest file."
+            },
+        ),
     ],
 )
 def test_unsupported_format_is_the_only_error(tmp_path: Path, text: str, expected: dict[str, str]) -> None:

@@ -217,7 +217,7 @@ def test_a_role_that_is_only_named_has_to_exist(raw: dict[str, Any], path: str) 
 def test_unknown_profile_gets_a_suggestion() -> None:
     problem = only({"profiles": {"editor": {}}, "schemas": [{"name": "s", "profiles": ["editr"]}]})
     assert problem.path == "schemas[0].profiles[0]"
-    assert problem.message == "unknown profile 'editr'; did you mean 'editor'?"
+    assert (problem.message, problem.hint) == ('unknown profile "editr"', 'Did you mean "editor"?')
 
 
 def test_unreadable_declarations_do_not_make_every_name_unknown() -> None:
@@ -272,8 +272,8 @@ def test_a_declared_role_that_a_profile_generates_too() -> None:
     [
         ("s" * 40, "p" * 30, None, "is 71 bytes long"),
         ("é" * 31, "p", None, "is 64 bytes long"),
-        ("s", "public", "{profile}", "is a reserved word"),
-        ("s", "x", "pg_{profile}", "names that begin with pg_"),
+        ("s", "public", "{profile}", "is reserved"),
+        ("s", "x", "pg_{profile}", 'starts with "pg_"'),
     ],
 )
 def test_a_generated_name_that_no_role_can_have(schema: str, profile: str, pattern: Any, message: str) -> None:
@@ -313,7 +313,7 @@ def member(group: str, name: str, **options: Any) -> dict[str, Any]:
 def test_role_cannot_be_a_member_of_itself() -> None:
     problem = only({"roles": roles("a"), "memberships": [member("a", "a")]})
     assert (problem.path, problem.role) == ("memberships[0].members[0]", "a")
-    assert problem.message == "'a' cannot be a member of itself"
+    assert problem.message == 'role "a" cannot be a member of itself'
 
 
 def test_a_cycle_is_printed() -> None:
@@ -343,7 +343,7 @@ def test_two_ways_to_a_group_are_no_cycle() -> None:
 @pytest.mark.parametrize(
     "stanza, message",
     [
-        (member("pg_database_owner", "a"), "has no members but the database's owner"),
+        (member("pg_database_owner", "a"), "cannot have explicit members"),
         (member("a", "pg_database_owner"), "cannot be a member"),
     ],
 )
@@ -398,7 +398,7 @@ STAR = {"object": {"type": "table", "schema": "s", "name": "*"}}
 )
 def test_a_line_that_gives_nothing_is_a_warning(given: dict[str, Any], taken: dict[str, Any], idle: bool) -> None:
     warnings = read_policy({"grants": [taken, given]}).warnings
-    assert warnings == (("grants[1] gives nothing, because grants[0] takes it",) if idle else ())
+    assert warnings == (("grants[1] has no effect, because grants[0] revokes the same privileges",) if idle else ())
 
 
 def test_rules_carry_columns_and_the_grant_option() -> None:
@@ -437,7 +437,7 @@ def test_a_line_can_take_what_a_profile_gives() -> None:
         "grants": [rule("s_r", **STAR, **ABSENT)],
     }
     (warning,) = read_policy(raw).warnings
-    assert warning == "profiles.r.grants[0] for s_r gives nothing, because grants[0] takes it"
+    assert warning == "profiles.r.grants[0] for s_r has no effect, because grants[0] revokes the same privileges"
 
 
 @pytest.mark.parametrize("owner", [None, 5])
@@ -505,7 +505,7 @@ def test_a_cycle_through_every_spelling() -> None:
         "memberships": [member("a", "c")],
     }
     problem = only(raw)
-    assert "each role a member of the next" in problem.message
+    assert "each role is a member of the next" in problem.message
     assert all(f"{name} -> " in problem.message for name in "abc")
 
 

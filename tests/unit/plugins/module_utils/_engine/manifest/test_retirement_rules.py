@@ -21,7 +21,7 @@ def refused(raw: dict[str, Any]) -> list[tuple[str, str]]:
     with pytest.raises(ManifestInvalid) as caught:
         read_policy(raw)
     assert caught.value.code == "manifest_invalid"
-    return [(str(problem.path), problem.message) for problem in caught.value.problems]
+    return [(str(problem.path), f"{problem.message} {problem.hint or ''}".strip()) for problem in caught.value.problems]
 
 
 def test_what_a_retirement_says() -> None:
@@ -49,18 +49,22 @@ def test_what_a_retirement_says() -> None:
 WRONG: list[tuple[dict[str, Any], str, str]] = [
     ({"retirements": [{"role": "a"}]}, "retirements[0].role", "declared in roles[0]"),
     ({"retirements": [{"role": "old"}, {"role": "old"}]}, "retirements[1]", "declared twice: in retirements[0]"),
-    ({"retirements": [{"role": "old", "reassign_owned_to": "old"}]}, "retirements[0].reassign_owned_to", "itself"),
+    (
+        {"retirements": [{"role": "old", "reassign_owned_to": "old"}]},
+        "retirements[0].reassign_owned_to",
+        "its own objects",
+    ),
     (
         {"retirements": [{"role": "old"}, {"role": "older", "reassign_owned_to": "old"}]},
         "retirements[1].reassign_owned_to",
         "retired in retirements[0]",
     ),
-    ({"retirements": [{"role": "pg_monitor"}]}, "retirements[0].role", "PostgreSQL's own"),
+    ({"retirements": [{"role": "pg_monitor"}]}, "retirements[0].role", "belongs to PostgreSQL"),
     ({"retirements": [{"role": "rdsadmin"}]}, "retirements[0].role", "managed service"),
     ({"retirements": [{"role": "PUBLIC"}]}, "retirements[0].role", "PUBLIC"),
     ({"retirements": [{"role": ""}]}, "retirements[0].role", "empty"),
     ({"retirements": [{}]}, "retirements[0].role", "required"),
-    ({"retirements": [{"role": "old", "drop_owned": "yes"}]}, "retirements[0].drop_owned", "'yes'"),
+    ({"retirements": [{"role": "old", "drop_owned": "yes"}]}, "retirements[0].drop_owned", '"yes"'),
     ({"retirements": [{"role": "old", "drop": True}]}, "retirements[0].drop", "drop_owned"),
     ({"retirements": "old"}, "retirements", "list"),
     ({"retirements": [{"role": "old", "all_databases": True}]}, "retirements[0].all_databases", "unknown key"),

@@ -133,17 +133,17 @@ def test_options_reach_the_run(server: Server, given: dict[str, Any], field: str
         ({"lock_timeout": 0}, "must be between 1 and 2147483"),
         ({"statement_timeout": 2**31}, "must be between 0 and 2147483"),
         ({"max_revokes": -1}, "must be at least 0"),
-        ({"max_revokes": "1e99"}, "must be a whole number"),
-        ({"max_revokes": float("inf")}, "must be a whole number"),
+        ({"max_revokes": "1e99"}, "must be a decimal integer"),
+        ({"max_revokes": float("inf")}, "must be a decimal integer"),
         ({"trial_apply": "maybe"}, "must be true or false"),
         ({"reconciliation_mode": ""}, "must be one of authoritative"),
         ({"output_dir": ""}, "is empty"),
         ({"expected_system_identifier": ""}, "is empty"),
         ({"plan": 5}, "must be a path or a dict"),
         # YAML makes 83 of 0123: it would be another database, or another login.
-        ({"login_db": 83}, "must be text, not the number 83"),
-        ({"login_user": 1.5}, "must be text, not the number 1.5"),
-        ({"session_role": ["x"]}, "must be text, not a list"),
+        ({"login_db": 83}, "must be a string, not the number 83"),
+        ({"login_user": 1.5}, "must be a string, not the number 1.5"),
+        ({"session_role": ["x"]}, "must be a string, not a list"),
         ({"connect_params": "host"}, "must be a dict"),
     ],
 )
@@ -156,7 +156,7 @@ def test_wrong_options(server: Server, given: dict[str, Any], message: str) -> N
 
 def test_unknown_option() -> None:
     result = Task({"manifest": {}, "mode": "adopt"}, entry.OPTIONS).run(entry.reconcile_access)
-    assert "mode: unknown option 'mode' (Write reconciliation_mode.)" in result["msg"]
+    assert 'mode: unknown option "mode". Hint: Write reconciliation_mode.' in result["msg"]
 
 
 def test_all_problems_are_shown_at_once(server: Server) -> None:
@@ -216,7 +216,7 @@ def test_secrets_in_messages_of_the_server_are_masked(server: Server, secret: st
 def test_no_text_of_an_exception_is_shown(server: Server) -> None:
     server.failure = RuntimeError(f"boom {HUSH}")
     result = run_task(APP)
-    assert result["msg"].startswith("Internal error: RuntimeError at test_task.py:")
+    assert result["msg"].startswith("internal error: RuntimeError at test_task.py:")
     assert "boom" not in json.dumps(result)
 
 
@@ -276,7 +276,7 @@ def test_a_failure_is_a_result(server: Server) -> None:
 def test_a_failure_is_smaller_than_what_awx_takes(server: Server) -> None:
     result = run_task({"grants": [{"nonsense": 1, "role": "é" * 5000}] * 3000, "login_host": "x" * 10**6})
     assert len(json.dumps(result)) < 500_000
-    assert result["problems"][-1]["message"].endswith(" more problems are not shown: correct these first")
+    assert result["problems"][-1]["message"].endswith(" problems omitted")
     server.failure = Failure("unsafe_plan", "Stop", problems=[Problem(message="Stop")], plan=["SELECT 1"] * 100_000)
     result = run_task(APP)
     assert 10_000 < len(result["planned_sql"]) < 100_000 and result["truncated"] is True

@@ -132,7 +132,7 @@ def test_lines_mean_the_declared_schemas_that_match() -> None:
 
 def test_a_pattern_needs_an_entry_under_schemas() -> None:
     line = rule("a", "SELECT", "table", "tenant_*", "t")
-    with pytest.raises(ManifestInvalid, match=r"grants.0..object.schema: 'tenant_.' matches no schema under schemas"):
+    with pytest.raises(ManifestInvalid, match=r'grants.0..object.schema: pattern "tenant_." matches no managed schema'):
         tenants().policy({"schemas": [{"name": "shop"}], "grants": [line]})
 
 

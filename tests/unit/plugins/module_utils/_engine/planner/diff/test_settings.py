@@ -146,7 +146,7 @@ def test_values_that_are_no_setting_are_refused(raw: Any) -> None:
     (problem,) = caught.value.problems
     assert problem.path == "roles[0].config.work_mem"
     assert problem.role == "r"
-    assert "must be text, a number or a boolean" in problem.message
+    assert "must be a string, a number or a boolean" in problem.message
 
 
 @pytest.mark.parametrize("name", ["", "a b", "1a", "a..b", "a.", "a-b", "x" * 64, "a." + "x" * 64, 5, True])

@@ -1,0 +1,46 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Options that several sections of a manifest share."""
+
+from __future__ import annotations
+
+from ..validation.options import Option, Options
+
+CONFIG: Option = {
+    "type": "dict",
+    "settings": True,
+    "in_effect": "unchanged",
+    "description": [
+        "Session defaults for the role, as set by C(ALTER ROLE ... SET). Parameters that are not listed are reset, so"
+        " V({}) resets all of them. Database-specific settings are not changed.",
+        "Write a list-valued parameter such as C(search_path) as one comma-separated string.",
+    ],
+}
+
+EXPIRY_OPTIONS: Options = {
+    "until": {
+        "type": "str",
+        "check": "expiry",
+        "in_effect": "no expiry",
+        "description": [
+            "The expiry, as a timestamp with a UTC offset, such as V(2026-12-22T18:00+01:00), or as a date, which"
+            " means the end of that day in UTC. Once an apply has recorded it, the first run after that time revokes"
+            " the access.",
+        ],
+    },
+    "reason": {
+        "type": "str",
+        "check": "comment",
+        "in_effect": "none",
+        "description": ["The justification for the entry, for readers of the manifest."],
+    },
+}
+
+
+def flag(description: str) -> Option:
+    """Return a boolean option that is false when omitted."""
+    return {"type": "bool", "in_effect": "V(false)", "description": [description]}

@@ -26,8 +26,8 @@ class Differences:
     ``policy``: with what its lines mean for later objects.
     ``before``: the state, in check mode with the roles that other runs declare. ``with_roles``: the same with the
     plan's roles. ``after``: the same with the plan's schemas, and without what the plan destroys. ``onward``: objects
-    on which others than the owner granted something. ``role_problems``, ``membership_problems``, ``object_problems``: problems in
-    the manifest by what they are about.
+    on which others than the owner granted something. ``role_problems``, ``membership_problems``, ``object_problems``:
+    problems in the manifest by what they are about.
     """
 
     desired: DesiredState

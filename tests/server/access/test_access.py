@@ -26,14 +26,16 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalo
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.sections import build_policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions, RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Options, PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.state import apply_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.all_objects import (
     add_unmanaged_objects,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.objects import (
+    inspect_policy,
 )
 from hypothesis import note
 from hypothesis import strategies as st
@@ -239,17 +241,20 @@ def manifests(draw: st.DrawFn) -> dict[str, Any]:
 
 def check_prediction(manifest: dict[str, Any], connection: psycopg.Connection[Any]) -> str:
     """Check that a plan changes who can do what as predicted. Return which case this was."""
-    run = RunOptions()
     try:
         policy = build_policy(manifest)
     except ManifestInvalid:
         return "not valid"
 
     def read(changes: Any) -> Any:
-        state, scope, _policy, _lookups = inspect(connection, policy, run)
-        return add_unmanaged_objects(connection, state, scope, changes)
+        current = inspect_policy(connection, policy, Options())
+        return add_unmanaged_objects(connection, current.snapshot, current.scope, changes)
 
-    state, scope, policy, lookups = inspect(connection, policy, run)
+    inspection = inspect_policy(connection, policy, Options())
+    state = inspection.snapshot
+    scope = inspection.scope
+    policy = inspection.desired
+    lookups = inspection.lookups
     options = PolicyOptions()
     outcome = make_plan(policy, state, scope, lookups, options)
     if outcome.problems:

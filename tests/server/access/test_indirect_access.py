@@ -13,11 +13,13 @@ import psycopg
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.compare_access import compare_access
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.effective import EffectiveAccess
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Options
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.all_objects import (
     add_unmanaged_objects,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.objects import (
+    inspect_policy,
 )
 
 from tests.support.harness import Database
@@ -221,9 +223,8 @@ def connection(db: Database) -> Iterator[Connection]:
 
 
 def read_access(connection: Connection, earlier: Any = None) -> Any:
-    policy, options = Policy(), RunOptions()
-    state, scope, *_rest = inspect(connection, policy, options)
-    state = add_unmanaged_objects(connection, state, scope, ())
+    inspection = inspect_policy(connection, Policy(), Options())
+    state = add_unmanaged_objects(connection, inspection.snapshot, inspection.scope, ())
     return EffectiveAccess(state, earlier and earlier.roles.names)
 
 

@@ -25,14 +25,16 @@ import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import problem_summary
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.sections import build_policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions, RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Options, PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.hints import (
     add_declarations,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.objects import (
+    inspect_policy,
+)
 from hypothesis import given, note
 from hypothesis import strategies as st
 
@@ -214,11 +216,11 @@ def plan_example(
     manifest: dict[str, Any], connection: psycopg.Connection[Any], session_role: str | None
 ) -> tuple[Any, list[str], list[Any]]:
     """Run the pipeline. Return its decision, its statements, and its problems as a run reports them."""
-    policy = build_policy(manifest)
-    run = RunOptions()
-    state, scope, policy, lookups = inspect(connection, policy, run)
+    inspection = inspect_policy(connection, build_policy(manifest), Options())
+    state = inspection.snapshot
+    policy = inspection.desired
     options = PolicyOptions()
-    outcome = make_plan(policy, state, scope, lookups, options)
+    outcome = make_plan(policy, state, inspection.scope, inspection.lookups, options)
     statements = compose_statements(
         outcome.plan.changes,
         count_inventory(state),

@@ -17,12 +17,14 @@ import psycopg
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.items import build_items
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions, RunOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Options, PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.all_objects import (
     add_unmanaged_objects,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.objects import (
+    inspect_policy,
 )
 from hypothesis import event, given, note
 from hypothesis import strategies as st
@@ -296,11 +298,10 @@ STATEMENTS = {
 
 def explain_here(connection: psycopg.Connection[Any], questions: list[str]) -> list[dict[str, Any]]:
     """Return ``explain`` for the uncommitted state of a connection."""
-    inspected = inspect(connection, Policy(), RunOptions())
-    state, scope, policy, lookups = inspected
-    decision = make_plan(policy, state, scope, lookups, PolicyOptions())
-    everything = add_unmanaged_objects(connection, state, scope, ())
-    explained, problems = explain_access(questions, everything, decision, lookups, None)
+    inspection = inspect_policy(connection, Policy(), Options())
+    decision = make_plan(inspection.desired, inspection.snapshot, inspection.scope, inspection.lookups, PolicyOptions())
+    everything = add_unmanaged_objects(connection, inspection.snapshot, inspection.scope, ())
+    explained, problems = explain_access(questions, everything, decision, inspection.lookups, None)
     assert not problems
     return list(build_items(explained, brief=False))
 

@@ -22,9 +22,12 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import transaction
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import connect
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.settings import ConnectionSettings
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import changes, options
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import inspect
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.objects import (
+    inspect_policy,
+)
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
 
 from tests.support import faults, patches
@@ -162,15 +165,17 @@ def test_plan_contains_every_change(db: Database) -> None:
     policy = compile_policy(as_arguments(manifest))
     passwords = options.PasswordOptions(update="on_change", key=KEY.encode())
     policy_options = options.PolicyOptions()
-    run_options = options.RunOptions(passwords=passwords, policy_options=policy_options)
+    run_options = options.Options(planning=options.Planning(policy_options, passwords))
     connection = connect(
         {"login_host": db.server.socket_directory, "login_port": db.server.port, "login_user": "postgres", "login_db": db.name}
     )  # fmt: skip
     with connection:
-        transaction.begin(connection, run_options)
-        state, scope, policy, lookups = inspect(connection, policy, run_options)
-        state = state.with_fingerprints({"gone": None})
-        outcome = make_plan(policy, state, scope, lookups, policy_options, passwords=passwords)
+        transaction.begin(connection, ConnectionSettings(), read_only=True)
+        inspection = inspect_policy(connection, policy, run_options)
+        state = inspection.snapshot.with_fingerprints({"gone": None})
+        outcome = make_plan(
+            inspection.desired, state, inspection.scope, inspection.lookups, policy_options, passwords=passwords
+        )
         connection.execute("ROLLBACK")
     assert not outcome.problems
     planned = outcome.plan.changes

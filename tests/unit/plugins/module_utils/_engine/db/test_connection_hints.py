@@ -9,7 +9,7 @@ from __future__ import annotations
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection_hints import (
     find_hint,
-    sentences,
+    join_lines,
 )
 
 NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", database "shop", '
@@ -18,17 +18,17 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
 @pytest.mark.parametrize(
     ("message", "code", "words"),
     [
-        ("connection timeout expired", "connection_failed", "Check login_host, login_port and the firewalls"),
+        ("connection timeout expired", "connection_failed", "Check login_host, login_port and any firewalls"),
         (
             "connection is bad: No route to host",
             "connection_failed",
-            "the firewalls on the way (AWX's credential: Host",
+            "any firewalls in between.",
         ),
         (
             'root certificate file "/root/.postgresql/root.crt" does not exist. Either provide the file, use the system\'s '
             "trusted roots with sslrootcert=system, or change sslmode to disable server certificate verification",
             "connection_failed",
-            "Give ca_cert, a file where the module runs, or system",
+            "Set ca_cert to a file on the host where the module runs, or to system",
         ),
         ("SSL error: certificate verify failed", "connection_failed", "Check ca_cert, and that login_host is a name"),
         ('server certificate for "a" does not match host name "b"', "connection_failed", "Check ca_cert, and that"),
@@ -41,14 +41,14 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
         (
             'role "app" is not permitted to log in',
             "authentication_failed",
-            'ALTER ROLE "app" LOGIN (AWX\'s credential: User).',
+            'ALTER ROLE "app" LOGIN.',
         ),
         (
             'Peer authentication failed for user "app"',
             "authentication_failed",
             "Check login_user, login_password and the",
         ),
-        ('FATAL: role "app" does not exist', "connection_failed", "Check login_user (AWX's credential: User)."),
+        ('FATAL: role "app" does not exist', "connection_failed", "Check login_user."),
         (
             "FATAL: sorry, too many clients already",
             "connection_failed",
@@ -82,24 +82,25 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
         (
             'connection to server at "db", port 5432 failed: FATAL: keine Berechtigung für Datenbank »shop«',
             "connection_failed",
-            "The server runs and refused this login.",
+            "The server rejected this login.",
         ),
         (
             'connection to server on socket "/tmp/.s.PGSQL.5432" failed: ВАЖНО: нет доступа к базе "shop"',
             "connection_failed",
-            "The server runs and refused this login.",
+            "The server rejected this login.",
         ),
         (
             "something new",
             "connection_failed",
-            "login_db and that the server is running (AWX's credential: Host, Port and",
+            "login_db and that the server is running.",
         ),
     ],
 )
-def test_each_cause_has_its_find_hint(message: str, code: str, words: str) -> None:
+def test_each_cause_has_a_hint(message: str, code: str, words: str) -> None:
     found, text = find_hint(message, 'O"Neill')
     assert (found, words in text) == (code, True), text
     assert text.endswith(".")
+    assert "AWX" not in text
 
 
 @pytest.mark.parametrize(
@@ -112,4 +113,4 @@ def test_each_cause_has_its_find_hint(message: str, code: str, words: str) -> No
     ],
 )
 def test_lines_become_sentences(text: str, said: str) -> None:
-    assert sentences(text) == said
+    assert join_lines(text) == said

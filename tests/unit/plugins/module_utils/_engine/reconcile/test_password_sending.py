@@ -22,7 +22,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Plan,
     SetPassword,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
     PasswordFacts,
@@ -34,11 +33,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     compute_fingerprint,
     get_declared_passwords,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile import (
-    send_passwords as password_sending,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.apply import (
+    passwords as password_statements,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.execute import _warn_about_passwords
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.send_passwords import hide_passwords
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.validate.warnings import (
+    warn_about_passwords,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, writes
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.passwords import (
@@ -115,7 +115,7 @@ def _without_pipeline(monkeypatch: pytest.MonkeyPatch) -> None:
         yield
 
     monkeypatch.setattr(queries, "pipelined", alone)
-    monkeypatch.setattr(password_sending, "fetch", Connection.fetch)
+    monkeypatch.setattr(password_statements, "fetch", Connection.fetch)
     monkeypatch.setattr(store, "fetch", Connection.fetch)
     monkeypatch.setattr(psycopg.Pipeline, "is_supported", lambda: False)
 
@@ -141,7 +141,7 @@ class Case:
         return Plan((*others, *(SetPassword(self.world.ref(name), "", **flags) for name in names)))
 
     def hidden(self, plan: Plan) -> dict[str, str]:
-        return dict(hide_passwords(self.connection, plan, self.policy, self.state))  # type: ignore[arg-type]
+        return dict(password_statements.compose_password_statements(self.connection, plan, self.policy, self.state))  # type: ignore[arg-type]
 
     def remember(self, *names: str) -> None:
         oids = {name: self.world.oid(name) for name in names}
@@ -296,7 +296,7 @@ def test_no_md5_of_anything_is_needed(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize(
     ("facts", "names", "words"),
     [
-        ({"sealing": False}, ("app",), "server's log can show verifiers"),
+        ({"sealing": False}, ("app",), "log may contain their verifiers"),
         ({"sealing": False}, (), None),
     ],
 )
@@ -304,7 +304,7 @@ def test_warning_about_a_log_that_shows_verifiers(
     facts: dict[str, Any], names: tuple[str, ...], words: str | None
 ) -> None:
     case = Case(entry(), entry("b"), **facts)
-    found = _warn_about_passwords(case.set(*names), case.state, RunOptions())
+    found = warn_about_passwords(case.set(*names), case.state)
     assert len(found) == (words is not None)
     assert all(str(words) in text for text in found)
-    assert _warn_about_passwords(case.set(*names, clear=True), case.state, RunOptions()) == []
+    assert warn_about_passwords(case.set(*names, clear=True), case.state) == []

@@ -37,18 +37,21 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object, RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import CreateStore
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.digest import compute_digest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import result as reports
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import return_values
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.counts import (
+    count_plan,
+    count_suppressed,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import to_yaml, write_diff
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.result import (
-    count_suppressed,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.return_values import (
+    build_return_values,
     list_warnings,
-    result_of,
-    summary,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
     list_skipped_changes,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.results import make_facts
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 pytest.importorskip("psycopg")
@@ -276,7 +279,7 @@ def test_the_summary_counts_each_thing_once() -> None:
         suppressed=(Revoke(table("t", "u"), B, SELECT, O), Revoke(table("t"), B, SELECT, A)),
         managed={"schema s": ("schemas[0]",)},
     )
-    assert summary(plan) == {
+    assert count_plan(plan) == {
         "roles": {"created": 1, "altered": 1, "dropped": 0},
         "passwords": {"set": 0},
         "memberships": {"added": 1, "altered": 1, "removed": 1},
@@ -291,14 +294,14 @@ def test_the_summary_counts_each_thing_once() -> None:
 def test_a_membership_that_only_changes_its_grantor_does_not_count() -> None:
     again = AddMember(O, A, {"admin": False, "inherit": True, "set": True}, "", exists=True)
     plan = Plan((again, RemoveMember(O, A, B, replaced=True), RemoveMember(O, B, BOSS)))
-    assert summary(plan)["memberships"] == {"added": 0, "altered": 0, "removed": 1}
+    assert count_plan(plan)["memberships"] == {"added": 0, "altered": 0, "removed": 1}
     plan = Plan((again, RemoveMember(O, A, B, replaced=True, lowered=frozenset(("admin",))), RemoveMember(O, B, BOSS)))
-    assert summary(plan)["memberships"] == {"added": 0, "altered": 1, "removed": 1}
+    assert count_plan(plan)["memberships"] == {"added": 0, "altered": 1, "removed": 1}
 
 
 def test_passwords_are_counted_but_the_state_store_is_not() -> None:
     changes = (SetPassword(A, ""), SetPassword(RoleRef(-1, "new"), "", created=True), SetPassword(B, "", clear=True))
-    counted = summary(Plan(changes, state_changes=(CreateStore("postgres"),)))
+    counted = count_plan(Plan(changes, state_changes=(CreateStore("postgres"),)))
     assert counted["passwords"] == {"set": 3}
     assert counted["schemas"] == {"created": 0, "owner_changed": 0}
     assert counted["roles"] == {"created": 0, "altered": 0, "dropped": 0}
@@ -360,24 +363,22 @@ def run_of(plan: Plan, sql: Sequence[str] = ()) -> Outcome:
     return Outcome(state, plan, tuple(sql))
 
 
-def test_warnings_say_where_they_come_from() -> None:
+def test_warnings_include_unneeded_overrides() -> None:
     plan = Plan(suppressed=(Revoke(table("t"), A, SELECT, O),), unneeded_overrides=("b",))
-    assert list_warnings(replace(run_of(plan), warnings=("first",)), "app@db:5432") == [
-        "app@db:5432: first",
-        "app@db:5432: role b has no undeclared privileges left in this database. If no other database needs it, remove its"
+    assert list_warnings(replace(run_of(plan), warnings=("first",))) == [
+        "first",
+        "role b has no undeclared privileges left in this database. If no other database needs it, remove its"
         " privilege_reconciliation: additive",
     ]
 
 
 def test_whose_override_is_not_needed_here_is_in_the_result() -> None:
-    result = result_of(run_of(Plan(unneeded_overrides=("b",))), PolicyOptions(), facts=False, diff=False)
+    result = build_return_values([run_of(Plan(unneeded_overrides=("b",)))], diff=False)
     assert (result["changed"], result["unneeded_overrides"]) == (False, ["b"])
 
 
 def test_suppression_alone_changes_nothing() -> None:
-    result = result_of(
-        run_of(Plan(suppressed=(Revoke(table("t"), A, SELECT, O),))), PolicyOptions(), facts=False, diff=False
-    )
+    result = build_return_values([run_of(Plan(suppressed=(Revoke(table("t"), A, SELECT, O),)))], diff=False)
     assert result["changed"] is False
     assert result["suppressed_revoke_count"] == 1
     assert "ansible_facts" not in result
@@ -386,8 +387,8 @@ def test_suppression_alone_changes_nothing() -> None:
 
 
 def test_facts_repeat_what_matters_under_their_own_name() -> None:
-    result = result_of(run_of(Plan(), ["SELECT 1"]), PolicyOptions(), facts=True, diff=True)
-    facts = result["ansible_facts"]["pg_role_reconcile"]
+    result = build_return_values([run_of(Plan(), ["SELECT 1"])], diff=True)
+    facts = make_facts(result)["pg_role_reconcile"]
     assert facts == {name: result[name] for name in ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count")}
     assert facts["changed"] is True
     assert result["server"]["executor"] == "postgres"
@@ -418,10 +419,10 @@ def test_a_result_that_is_too_large_is_cut_but_its_counts_and_digest_stay_exact(
     held = tuple(Revoke(table(name, first=number), B, SELECT, O) for number, name in enumerate(names))
     plan = Plan(changes, suppressed=held, skipped=tuple(SkippedChange(change, "mode") for change in held))
     run = run_of(plan, [f"GRANT {number} {'x' * 50}" for number in range(300)])
-    full = result_of(run, PolicyOptions(), facts=True, diff=True)
+    full = build_return_values([run], diff=True)
     assert "truncated" not in full
-    monkeypatch.setattr(reports, "MAX_RESULT_SIZE", 60_000)
-    cut = result_of(run, PolicyOptions(), facts=True, diff=True)
+    monkeypatch.setattr(return_values, "MAX_RESULT_SIZE", 60_000)
+    cut = build_return_values([run], diff=True)
     assert cut["truncated"] is True
     for name in ("counts", "plan_digest", "changed", "suppressed_revoke_count"):
         assert cut[name] == full[name]
@@ -429,4 +430,4 @@ def test_a_result_that_is_too_large_is_cut_but_its_counts_and_digest_stay_exact(
     assert len(json.dumps(cut, ensure_ascii=False)) <= 60_000
     assert 0 < len(cut["suppressed_revokes"]) < 300
     assert set(cut) == {*full, "truncated"}
-    assert "diff" not in result_of(run, PolicyOptions(), facts=False, diff=False)
+    assert "diff" not in build_return_values([run], diff=False)

@@ -2,281 +2,210 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check how a task reads its options, keeps secrets out of its result, and hands the options to the run."""
+"""Check how a task reads its options, and how it keeps secrets out of its result."""
 
 from __future__ import annotations
 
 import json
 import os
-from contextlib import nullcontext
-from dataclasses import replace
-from types import SimpleNamespace
-from typing import Any, Callable
+from collections.abc import Callable
+from operator import attrgetter
+from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import KEY_VARIABLE, MASK
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import RunOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Identity
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import reconcile as entry
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Mode, Options
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.scripts import Script
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.arguments import read_params, remove_unset
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.options import find_approved_plans, make_options
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.protocol import Output, ReportData, Request, Response
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import ReconcileTask
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.task import Task
-from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import as_arguments
-from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
-HUSH = "hush-hush"
-KEY = "key-" + "k" * 16
-APP: dict[str, Any] = {
-    "login_db": "app",
-    "roles": [{"name": "app", "login": True}],
-    "passwords": {"app": HUSH},
-    "fingerprint_key": KEY,
-}
+SECRET = "hush-hush"
 
 
-class Server:
-    """Stands in for the connection, the state store and the run."""
-
-    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.state = World().state
-        self.run = Outcome(Plan(), (), self.state.server, self.state)
-        self.failure: BaseException | None = None
-        self.private = True
-        self.options: list[RunOptions] = []
-        self.info = SimpleNamespace(dbname="app", host="db", hostaddr="", port=5432)
-        monkeypatch.setattr(entry, "require_psycopg", lambda: None)
-        monkeypatch.setattr(entry, "connect", lambda _options, _mask: self)
-        monkeypatch.setattr(entry, "describe_server", lambda _connection: "app@db:5432")
-        monkeypatch.setattr(entry, "is_private", lambda _connection: self.private)
-        monkeypatch.setattr(entry, "read_only", lambda _connection, _options: nullcontext())
-        monkeypatch.setattr(entry, "read_identity", lambda _connection: Identity("7412", "app", 5, 100, 1))
-        monkeypatch.setattr(entry.Store, "read", lambda _store, _state: Records())
-        monkeypatch.setattr(entry, "reconcile", self.reconcile)
-
-    def reconcile(self, _connection: Any, _store: Any, _goal: Any, options: RunOptions) -> Outcome:
-        self.options.append(options)
-        options.seen(self.state)
-        if self.failure is not None:
-            raise self.failure
-        return self.run if options.explain is None else replace(self.run, explained=())
-
-    def close(self) -> None:
-        pass
+@pytest.fixture(autouse=True)
+def _clean_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in list(os.environ):
+        if name.startswith("PG"):
+            monkeypatch.delenv(name)
 
 
-@pytest.fixture(name="server")
-def _server(monkeypatch: pytest.MonkeyPatch) -> Server:
-    for name in [name for name in os.environ if name.startswith("PG")]:
-        monkeypatch.delenv(name)
-    return Server(monkeypatch)
+def get_params(arguments: dict[str, Any]) -> dict[str, Any]:
+    params, problems = read_params(remove_unset(arguments), ReconcileTask.SPEC)
+    assert problems == []
+    return params
 
 
-def run_task(arguments: dict[str, Any], **mode: bool) -> dict[str, Any]:
-    return Task(as_arguments(arguments), entry.OPTIONS, **mode).run(entry.reconcile_access)
+def get_options(arguments: dict[str, Any], check_mode: bool = False) -> Options:
+    return make_options(Request(arguments, check_mode), get_params(arguments))
 
 
-def list_paths(result: dict[str, Any]) -> list[str | None]:
-    assert result["error_code"] == "manifest_invalid", result
-    return [problem["path"] for problem in result["problems"]]
+class ExampleTask(Task):
+    """A task that warns and then returns a result or raises an error, as the test chooses."""
+
+    SPEC = ReconcileTask.SPEC
+
+    def __init__(self, outcome: dict[str, Any] | Exception, secret: str = SECRET, **request: Any) -> None:
+        super().__init__(Request({}, secrets=(secret,), **request))
+        self._outcome = outcome
+
+    def perform(self) -> None:
+        self.journal.warn(f"comment {SECRET}")
+        if isinstance(self._outcome, Exception):
+            raise self._outcome
+
+    def build_result(self) -> dict[str, Any]:
+        assert isinstance(self._outcome, dict)
+        return self._outcome
 
 
-def refuse(message: str, **more: Any) -> Failure:
-    """Return what the server refused."""
+def make_server_error(message: str, **more: Any) -> Failure:
     problem = Problem(message=message, hint=message, code="server_error")
     return Failure("server_error", message, problems=[problem], sqlstate="XX001", detail=message, hint=message, **more)
 
 
-# ---- options -------------------------------------------------------------------------------------------------------
-
-
-def test_defaults(server: Server) -> None:
-    run_task({"login_db": "app"})
-    (options,) = server.options
-    assert (options.policy_options.mode, options.passwords.update, options.lock_timeout) == (
-        "authoritative",
-        "on_drift",
-        30,
-    )
-    assert options.guarded and options.approved is None
+def test_defaults() -> None:
+    params = get_params({})
+    options = get_options({})
+    assert options.planning.policy.mode == "authoritative"
+    assert options.planning.passwords.update == "on_drift"
+    assert params["lock_timeout"] == 30
+    assert params["state_db"] == "postgres"
+    assert find_approved_plans(params, "app") is None
 
 
 @pytest.mark.parametrize(
-    ("given", "field", "value"),
+    ("name", "given", "value"),
     [
-        ({}, "state_db", "postgres"),
-        ({"state_db": "admin"}, "state_db", "admin"),
-        ({"state_owner": "dba"}, "state_owner", "dba"),
-        ({"lock_timeout": "5"}, "lock_timeout", 5),
-        ({"trial_apply": "yes"}, "trial_apply", True),
-        ({"trial_apply": "False"}, "trial_apply", False),
-        ({"explain": "app"}, "explain", ("app",)),
-        ({"expected_system_identifier": 7412}, "expected_system_identifier", "7412"),
-        ({"session_role": ""}, "session_role", None),
-        ({"plan": {"app": {"digest": "sha256:1"}}}, "approved", ({"digest": "sha256:1"},)),
-        ({"plan": {"other": {"digest": "sha256:1"}}}, "approved", ()),
-        ({"plan": {"app": {"digest": 7}}}, "approved", ()),
+        ("state_db", "admin", "admin"),
+        ("state_owner", "dba", "dba"),
+        ("lock_timeout", "5", 5),
+        ("trial_apply", "yes", True),
+        ("trial_apply", "False", False),
+        ("session_role", "", None),
     ],
 )
-def test_options_reach_the_run(server: Server, given: dict[str, Any], field: str, value: Any) -> None:
-    """Surveys and extra variables are text, and AWX makes numbers of some."""
-    result = run_task({"login_db": "app", **given})
-    assert not result.get("failed"), result
-    assert getattr(server.options[0], field) == value
+def test_strings_from_surveys_are_converted(name: str, given: str, value: Any) -> None:
+    assert get_params({name: given})[name] == value
 
 
 @pytest.mark.parametrize(
-    ("given", "message"),
+    ("given", "attribute", "value"),
     [
-        ({"lock_timeout": 0}, "must be between 1 and 2147483"),
-        ({"statement_timeout": 2**31}, "must be between 0 and 2147483"),
-        ({"max_revokes": -1}, "must be at least 0"),
-        ({"max_revokes": "1e99"}, "must be a decimal integer"),
-        ({"max_revokes": float("inf")}, "must be a decimal integer"),
-        ({"trial_apply": "maybe"}, "must be true or false"),
-        ({"reconciliation_mode": ""}, "must be one of authoritative"),
-        ({"output_dir": ""}, "is empty"),
-        ({"expected_system_identifier": ""}, "is empty"),
-        ({"plan": 5}, "must be a path or a dict"),
-        # YAML makes 83 of 0123: it would be another database, or another login.
-        ({"login_db": 83}, "must be a string, not the number 83"),
-        ({"login_user": 1.5}, "must be a string, not the number 1.5"),
-        ({"session_role": ["x"]}, "must be a string, not a list"),
-        ({"connect_params": "host"}, "must be a dict"),
+        ({"expected_system_identifier": 7412}, "guards.expected_system_identifier", "7412"),
+        ({"max_revokes": "3"}, "guards.max_revokes", 3),
+        ({"allow_cleartext": True}, "planning.passwords.cleartext", True),
+        ({}, "planning.passwords.cleartext", False),
     ],
 )
-def test_wrong_options(server: Server, given: dict[str, Any], message: str) -> None:
-    result = run_task({"login_db": "app", **given})
-    assert list_paths(result) == [*given]
-    assert message in result["msg"], result["msg"]
-    assert server.options == []
+def test_options_reach_the_pipeline(given: dict[str, Any], attribute: str, value: Any) -> None:
+    assert attrgetter(attribute)(get_options(given)) == value
 
 
-def test_unknown_option() -> None:
-    result = Task({"manifest": {}, "mode": "adopt"}, entry.OPTIONS).run(entry.reconcile_access)
-    assert 'mode: unknown option "mode". Hint: Write reconciliation_mode.' in result["msg"]
+@pytest.mark.parametrize(
+    ("check_mode", "trial_apply", "mode"),
+    [(False, False, Mode.APPLY), (False, True, Mode.APPLY), (True, False, Mode.CHECK), (True, True, Mode.TRIAL_APPLY)],
+)
+def test_mode(check_mode: bool, trial_apply: bool, mode: Mode) -> None:
+    assert get_options({"trial_apply": trial_apply}, check_mode).mode is mode
 
 
-def test_all_problems_are_shown_at_once(server: Server) -> None:
-    result = run_task({"roles": [{"name": "app", "bogus": 1}], "lock_timeout": 0, "fingerprint_key": "short"})
-    assert list_paths(result) == ["roles[0].bogus", "lock_timeout", "fingerprint_key"]
+@pytest.mark.parametrize(
+    ("plan", "approved"),
+    [
+        ({"app": {"digest": "sha256:1"}}, ({"digest": "sha256:1"},)),
+        ({"other": {"digest": "sha256:1"}}, ()),
+        ({"app": {"digest": 7}}, ()),
+    ],
+)
+def test_only_the_plans_for_the_database_are_approved(plan: dict[str, Any], approved: tuple[Any, ...]) -> None:
+    assert find_approved_plans(get_params({"plan": plan}), "app") == approved
 
 
-@pytest.mark.parametrize("depth", [200, 400, 800])
-def test_options_that_are_nested_too_deeply(server: Server, depth: int) -> None:
-    value: Any = HUSH
-    for _level in range(depth):
-        value = [value]
-    result = run_task({**APP, "grants": value})
-    assert result["error_code"] == "manifest_invalid"
-    assert HUSH not in json.dumps(result)
-
-
-def test_key_of_the_environment(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fingerprint_key_from_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv(KEY_VARIABLE, "e" * 16)
-    run_task({**APP, "fingerprint_key": ""})
-    assert server.options[0].passwords.key == b"e" * 16
-
-
-def test_missing_key_is_reported_before_connecting(server: Server) -> None:
-    keyless = {**APP, "fingerprint_key": None}
-    result = run_task({**keyless, "update_password": "on_change"})
-    assert result["error_code"] == "fingerprint_key_missing" and server.options == []
-    # Otherwise, the server may let the run compare.
-    assert not run_task(keyless).get("failed")
-
-
-@pytest.mark.parametrize(
-    ("private", "allowed", "cleartext"), [(True, False, True), (False, False, False), (False, True, True)]
-)
-def test_cleartext_needs_a_private_connection(server: Server, private: bool, allowed: bool, cleartext: bool) -> None:
-    server.private = private
-    run_task({**APP, "allow_cleartext": allowed})
-    assert server.options[0].passwords.cleartext is cleartext
-
-
-# ---- secrets -------------------------------------------------------------------------------------------------------
+    assert get_options({"fingerprint_key": ""}).planning.passwords.key == b"e" * 16
 
 
 @pytest.mark.parametrize("secret", ["it's-x", 'quo"te-x', "back\\slash-x", 'it\'s \\ "x"-x'])
-def test_secrets_in_messages_of_the_server_are_masked(server: Server, secret: str) -> None:
+def test_secrets_in_server_messages_are_masked(secret: str) -> None:
     for quoted in (
         "'" + secret.replace("'", "''") + "'",
         '"' + secret.replace('"', '""') + '"',
         "E'" + secret.replace("'", "''").replace("\\", "\\\\") + "'",
     ):
-        server.failure = refuse(f"syntax error at {quoted}", statement="ALTER ROLE")
-        result = run_task({**APP, "passwords": {"app": secret}})
+        error = make_server_error(f"syntax error at {quoted}", statement="ALTER ROLE")
+        result = ExampleTask(error, secret).run().result
         texts = [result["msg"], result["detail"], result["problems"][0]["message"], result["problems"][0]["hint"]]
         assert all(MASK in text and quoted[2:-1] not in text for text in texts)
 
 
-def test_no_text_of_an_exception_is_shown(server: Server) -> None:
-    server.failure = RuntimeError(f"boom {HUSH}")
-    result = run_task(APP)
-    assert result["msg"].startswith("internal error: RuntimeError at test_task.py:")
+def test_the_text_of_an_exception_is_not_shown() -> None:
+    result = ExampleTask(RuntimeError(f"boom {SECRET}")).run().result
+    assert result["error_code"] == "internal_error"
+    assert "RuntimeError at test_task.py:" in result["msg"]
     assert "boom" not in json.dumps(result)
+
+
+class ConnectingTask(Task):
+    SPEC = ReconcileTask.SPEC
+
+    def perform(self) -> None:
+        self.connect()
 
 
 @pytest.mark.parametrize("name", ["password", "passfile", "sslpassword"])
 @pytest.mark.parametrize("form", [dict, json.dumps])
-def test_password_in_connect_params_is_refused_and_not_shown(
-    monkeypatch: pytest.MonkeyPatch, name: str, form: Callable[[Any], Any]
-) -> None:
-    monkeypatch.setattr(entry, "require_psycopg", lambda: None)
-    result = run_task({**APP, "connect_params": form({"host": "db", name: HUSH})})
-    assert f"connect_params.{name}" in list_paths(result)
-    assert HUSH not in json.dumps(result)
+def test_password_in_connect_params_is_refused_and_not_shown(name: str, form: Callable[[Any], Any]) -> None:
+    pytest.importorskip("psycopg")
+    result = ConnectingTask(Request({"connect_params": form({"host": "db", name: SECRET})})).run().result
+    assert f"connect_params.{name}" in [problem["path"] for problem in result["problems"]]
+    assert SECRET not in json.dumps(result)
 
 
-def test_misspelled_options_show_no_value(server: Server) -> None:
-    result = run_task({"roles": [{"name": "app", "pasword": HUSH}], "pasword": "third-one", "login_db": "app"})
-    assert set(list_paths(result)) == {"pasword", "roles[0].pasword"}
-    assert not {HUSH, "third-one"} & set(json.dumps(result).split('"'))
+@pytest.mark.parametrize("secret", ["1", "17", "app", "False", "ALTER", "sha256", "7000"])
+def test_short_secrets_mask_nothing(secret: str) -> None:
+    """They can occur in a result by chance."""
+    values = {"sql": ['ALTER ROLE "app"'], "version": "17.1", "plan_digest": "sha256:7000", "text": "False"}
+    result = ExampleTask(dict(values), secret).run().result
+    del result["warnings"]
+    assert result == values
 
 
-@pytest.mark.parametrize("secret", ["1", "17", "app", "False", "postgres", "ALTER", "sha256", "7000"])
-def test_short_secrets_mask_nothing(server: Server, secret: str) -> None:
-    """They can be in a result by chance."""
-    server.run = replace(server.run, sql=('ALTER ROLE "app"',))
-    plain, result = run_task(APP), run_task({**APP, "passwords": {"app": secret}})
-    assert result == plain
+def test_a_password_that_is_also_a_comment_is_masked() -> None:
+    result = ExampleTask({"sql": [f"COMMENT ON ROLE app IS '{SECRET}'"]}).run().result
+    assert result == {"sql": [f"COMMENT ON ROLE app IS '{MASK}'"], "warnings": [f"comment {MASK}"]}
 
 
-def test_a_password_that_is_also_a_comment_is_masked(server: Server) -> None:
-    server.run = replace(server.run, sql=(f"COMMENT ON ROLE app IS '{HUSH}'",), warnings=(f"comment {HUSH}",))
-    result = run_task(APP)
-    assert result["sql"] == [f"COMMENT ON ROLE app IS '{MASK}'"]
-    assert result["warnings"] == [f"app@db:5432: comment {MASK}"]
-    assert HUSH not in json.dumps(result)
+def test_names_are_shown_although_they_contain_a_secret() -> None:
+    failure = Failure("unsafe_plan", f"role {SECRET} is connected", problems=[Problem(role=SECRET, message=SECRET)])
+    assert ExampleTask(failure).run().result["msg"] == f"role {MASK} is connected"
+    result = ExampleTask(failure, public_names=(f"{SECRET}_reader",)).run().result
+    assert result["msg"] == f"role {SECRET} is connected"
 
 
-def test_names_are_shown_although_they_contain_a_secret(server: Server) -> None:
-    server.failure = Failure("unsafe_plan", f"role {HUSH} is connected", problems=[Problem(role=HUSH, message=HUSH)])
-    assert run_task(APP)["msg"] == f"role {MASK} is connected"
-    world = World()
-    world.role(f"{HUSH}_reader")
-    server.state = world.state
-    assert run_task(APP)["msg"] == f"role {HUSH} is connected"
-
-
-# ---- results -------------------------------------------------------------------------------------------------------
-
-
-def test_a_failure_is_a_result(server: Server) -> None:
-    server.failure = refuse("no", plan=["ALTER ROLE"], statement="ALTER ROLE")
-    result = run_task(APP)
+def test_a_failure_is_a_result() -> None:
+    result = ExampleTask(make_server_error("no", plan=["ALTER ROLE"], statement="ALTER ROLE")).run().result
     expected = {"failed": True, "changed": False, "error_code": "server_error", "sqlstate": "XX001", "sql": []}
     assert {name: result[name] for name in expected} == expected
     assert result["planned_sql"] == ["ALTER ROLE"]
 
 
-def test_a_failure_is_smaller_than_what_awx_takes(server: Server) -> None:
-    result = run_task({"grants": [{"nonsense": 1, "role": "é" * 5000}] * 3000, "login_host": "x" * 10**6})
-    assert len(json.dumps(result)) < 500_000
-    assert result["problems"][-1]["message"].endswith(" problems omitted")
-    server.failure = Failure("unsafe_plan", "Stop", problems=[Problem(message="Stop")], plan=["SELECT 1"] * 100_000)
-    result = run_task(APP)
-    assert 10_000 < len(result["planned_sql"]) < 100_000 and result["truncated"] is True
+def test_a_long_plan_is_truncated_in_a_failure() -> None:
+    failure = Failure("unsafe_plan", "stop", problems=[Problem(message="stop")], plan=["SELECT 1"] * 100_000)
+    result = ExampleTask(failure).run().result
+    assert 10_000 < len(result["planned_sql"]) < 100_000
+    assert result["truncated"] is True
+
+
+def test_a_response_survives_the_trip_to_the_controller() -> None:
+    undo = Script("app", "-undo-1.sql", "SELECT 2;", "checksum")
+    output = Output([Script("app", ".sql", "SELECT 1;")], [ReportData("app", "app@db:5432", {"a": [1]})], [undo])
+    response = Response({"changed": True, "warnings": ["careful"]}, output)
+    module_result = json.loads(json.dumps(response.to_module_result()))
+    assert "warnings" not in module_result
+    assert Response.from_module_result(module_result) == response

@@ -23,8 +23,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import (
     PasswordOptions,
+    Planning,
     PolicyOptions,
-    RunOptions,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records, StoreStatus
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
@@ -448,19 +448,17 @@ def decide(
     case: Case, passwords: PasswordOptions = KEYED, status: StoreStatus = USABLE, mode: str = "authoritative"
 ) -> Decision:
     """Return the plan with its state changes, and the problems of the store."""
-    run = RunOptions(passwords=passwords, policy_options=PolicyOptions(mode))
-    decision = make_plan(
-        case.policy, case.state, case.world.scope(case.policy), Lookups(), run.policy_options, passwords
-    )
+    planning = Planning(PolicyOptions(mode), passwords)
+    decision = make_plan(case.policy, case.state, case.world.scope(case.policy), Lookups(), planning.policy, passwords)
     planned = plan_fingerprints(decision.plan.changes, Records(fingerprints=case.facts.fingerprints), passwords)
     decision = replace(decision, plan=replace(decision.plan, state_changes=tuple(planned)))
     return check_store_use(
         decision,
         status,
-        needed=ApplyManifest(case.policy, 0).needs_store(run),
-        mode=run.policy_options.mode,
-        keyed=run.passwords.keyed,
-        fails_on_problems=run.needs_rights,
+        needed=ApplyManifest(case.policy, 0).needs_store(planning),
+        mode=planning.policy.mode,
+        keyed=passwords.keyed,
+        fails_on_problems=True,
     )
 
 

@@ -10,12 +10,13 @@ import json
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import MAX_RESULT_SIZE
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.export import fitting
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.export import limit_size
 
 
 def result(rules: int, items: int) -> dict[str, Any]:
     return {
         "changed": True,
+        "dest": "/etc/access.yml",
         "manifest": {"grants": ["x" * 90] * rules},
         "yaml": "x" * 90 * rules,
         "not_exported": [{"kind": "password", "role": f"role_{number}"} for number in range(items)],
@@ -24,33 +25,23 @@ def result(rules: int, items: int) -> dict[str, Any]:
 
 
 def test_what_fits_is_whole() -> None:
-    warnings: list[str] = []
     given = result(100, 100)
-    assert fitting(given, "/etc/access.yml", False, warnings.append) == given
-    assert warnings == []
+    assert limit_size(given) == given
 
 
 def test_a_large_manifest_is_in_the_file_alone() -> None:
-    warnings: list[str] = []
     given = result(10_000, 3)
-    left = fitting(given, "/etc/access.yml", False, warnings.append)
+    left = limit_size(given)
     assert (left["manifest"], left["yaml"], left["truncated"]) == ({}, "", True)
     assert (left["not_exported"], left["counts"]) == (given["not_exported"], given["counts"])
-    assert len(warnings) == 1
-    assert "/etc/access.yml" in warnings[0]
+    (warning,) = left["warnings"]
+    assert "/etc/access.yml" in warning
 
 
 def test_long_lists_are_shortened_and_counted() -> None:
     given = result(10_000, 20_000)
-    left = fitting(given, "/etc/access.yml", False, lambda _text: None)
+    left = limit_size(given)
     assert len(json.dumps(left)) <= MAX_RESULT_SIZE
     assert left["not_exported"]
     assert left["not_exported"] == given["not_exported"][: len(left["not_exported"])]
     assert left["counts"]["not_exported"] == 20_000
-
-
-def test_without_a_file_nothing_is_left_out() -> None:
-    warnings: list[str] = []
-    given = result(10_000, 20_000)
-    assert fitting(given, None, False, warnings.append) == given
-    assert "use dest" in warnings[0]

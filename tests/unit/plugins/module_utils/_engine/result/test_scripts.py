@@ -18,21 +18,21 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
-    CommentRole,
     Grant,
     RemoveMember,
     Revoke,
     SetPassword,
     TransientUsage,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.statement import Statement
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering import psql_script as script
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.rendering.psql_script import (
-    Frame,
-    list_reasons,
-    write_plan_script,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.undo.compose import Undo
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.reasons import list_reasons
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.scripts import (
+    VERSION,
+    ScriptContext,
+    make_plan_script,
+    make_undo_script,
 )
 from ansible_collections.pg_access.reconcile.tests.support.paths import CHECKOUT
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
@@ -40,13 +40,13 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.world import Wor
 sql = pytest.importorskip("psycopg").sql
 
 
-def frame(world: World, **changed: Any) -> Frame:
-    return Frame(world.state, PolicyOptions(), "sha256:0", **changed)
+def make_context(world: World, **changed: Any) -> ScriptContext:
+    return ScriptContext(world.state, "sha256:0", **changed)
 
 
 def of_plan(world: World, manifest: dict[str, Any], refused: Sequence[Problem] = (), **changed: Any) -> str:
     composed = compose_statements(world.plan(manifest).changes, {}, world.version)
-    return write_plan_script(frame(world, **changed), composed, refused)
+    return make_plan_script(make_context(world, **changed), composed, refused).text
 
 
 def body(text: str) -> list[str]:
@@ -56,7 +56,7 @@ def body(text: str) -> list[str]:
 
 @pytest.mark.skipif(not (CHECKOUT / "galaxy.yml").exists(), reason="an installed collection has no galaxy.yml")
 def test_the_version_is_that_of_the_collection() -> None:
-    assert yaml.safe_load((CHECKOUT / "galaxy.yml").read_text())["version"] == script.VERSION
+    assert yaml.safe_load((CHECKOUT / "galaxy.yml").read_text())["version"] == VERSION
 
 
 @pytest.mark.parametrize(
@@ -158,22 +158,32 @@ def test_a_password_is_a_comment_that_asks() -> None:
     world = World()
     role = world.ref('we"ird\nname')
     composed = compose_statements([SetPassword(role, "roles[0].password")], {}, 17)
-    text = write_plan_script(frame(world), composed)
+    text = make_plan_script(make_context(world), composed).text
     assert '-- \\password U&"we""ird\\000Aname"' in text.splitlines()
     assert "********" not in text
 
 
-def test_a_statement_with_a_secret_is_left_out_and_so_is_a_comment() -> None:
-    world = World()
-    composed = [
-        Statement("COMMENT ON ROLE a IS 'hidden'", (CommentRole(world.ref("a"), "hidden", None, "hidden"),)),
-        Statement("SELECT 1"),
-    ]
-    text = write_plan_script(frame(world, leaks=lambda text: "hidden" in text), composed)
+def test_an_undo_script_omits_statements_and_comments_with_secrets() -> None:
+    statements = (Statement("COMMENT ON ROLE a IS 'hidden'"), Statement("SELECT 1"))
+    undo = Undo(blocks=(("restore the comment hidden", statements),), limitations=("hidden is lost",))
+    text = make_undo_script(make_context(World()), undo, lambda text: "hidden" in text).text
     assert "hidden" not in text
-    assert "-- A statement is left out here: it would show a secret." in text
-    assert "-- (left out: it would show a secret)" in text
+    assert "-- A statement is omitted here because it contains a secret." in text
+    assert text.count("-- (omitted because it contains a secret)") == 2
     assert "\nSELECT 1;\n" in text
+
+
+def test_the_undo_checksum_depends_on_the_database_and_the_statements_only() -> None:
+    context = make_context(World())
+    server = replace(context.snapshot.server, database="other")
+    other_database = replace(context, snapshot=replace(context.snapshot, server=server))
+    undo = Undo(blocks=(("title", (Statement("SELECT 1"),)),), limitations=())
+    other_undo = replace(undo, blocks=(("title", (Statement("SELECT 2"),)),))
+
+    checksum = make_undo_script(context, undo).undo_checksum
+    assert make_undo_script(replace(context, digest="sha256:1"), undo).undo_checksum == checksum
+    assert make_undo_script(other_database, undo).undo_checksum != checksum
+    assert make_undo_script(context, other_undo).undo_checksum != checksum
 
 
 def test_a_plan_that_something_else_than_rights_stops_is_all_comments() -> None:
@@ -194,7 +204,7 @@ def test_a_plan_that_something_else_than_rights_stops_is_all_comments() -> None:
 
 def test_the_first_of_many_problems_are_shown() -> None:
     problems = [Problem(message=f"problem {number}", code="unsafe_plan") for number in range(25)]
-    text = write_plan_script(frame(World()), [], problems)
+    text = make_plan_script(make_context(World()), [], problems).text
     assert text.count("-- An apply would fail") == 20
     assert "-- and 5 more" in text
     assert "There are no statements." in text
@@ -204,7 +214,7 @@ def test_a_server_that_may_not_be_asked_for_its_identifier_is_not() -> None:
     world = World()
     state = replace(world.state, server=replace(world.state.server, system_identifier=""))
     composed = compose_statements(world.plan({"roles": declared("a")}).changes, {}, 17)
-    text = write_plan_script(Frame(state, PolicyOptions(), "sha256:0"), composed)
+    text = make_plan_script(ScriptContext(state, "sha256:0"), composed).text
     assert "pg_control_system" not in text
     assert "-- cluster: unknown" in text
 
@@ -215,5 +225,5 @@ def test_what_a_version_does_not_know_is_not_pinned(version: int, pinned: bool) 
     assert ("SET LOCAL transaction_timeout" in text) is pinned
     assert "\\encoding UTF8" in text
     assert "SET LOCAL client_encoding = 'SQL_ASCII';" in of_plan(
-        World(version), {"roles": declared("a")}, encoding="SQL_ASCII"
+        World(version), {"roles": declared("a")}, sql_ascii=True
     )

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that each folder of the engine only imports from those before it, and that there are no cycles."""
+"""Check that each package of the engine only imports from those before it, and that there are no cycles."""
 
 from __future__ import annotations
 
@@ -11,10 +11,11 @@ import re
 from graphlib import TopologicalSorter
 from pathlib import Path
 
-ENGINE = Path(__file__).parents[2] / "plugins" / "module_utils" / "_engine"
+PLUGINS = Path(__file__).parents[2] / "plugins"
+ENGINE = PLUGINS / "module_utils" / "_engine"
 
 #: Each package may import only those before it. docs/contributing/architecture.md describes them.
-FOLDERS = (
+PACKAGES = (
     "common",
     "validation",
     "model",
@@ -36,23 +37,23 @@ FOLDERS = (
 )
 
 
-def test_no_import_from_later_folders() -> None:
-    assert {path.name for path in ENGINE.iterdir() if path.is_dir() and path.name != "__pycache__"} == set(FOLDERS)
+def test_no_import_from_later_packages() -> None:
+    assert {path.name for path in ENGINE.iterdir() if path.is_dir() and path.name != "__pycache__"} == set(PACKAGES)
     upward = []
     for path in ENGINE.glob("*/**/*.py"):
         parts = path.relative_to(ENGINE).parts
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             if isinstance(node, ast.ImportFrom) and node.level == len(parts):
-                folder = str(node.module or node.names[0].name).split(".")[0]
-                if FOLDERS.index(folder) > FOLDERS.index(parts[0]):
-                    upward.append(f"{path.relative_to(ENGINE)}:{node.lineno} imports from {folder}")
+                package = str(node.module or node.names[0].name).split(".")[0]
+                if PACKAGES.index(package) > PACKAGES.index(parts[0]):
+                    upward.append(f"{path.relative_to(ENGINE)}:{node.lineno} imports from {package}")
     assert upward == []
 
 
 def read_imports() -> dict[Path, set[Path]]:
     """Return the files that each file of the engine imports."""
     imports: dict[Path, set[Path]] = {}
-    for path in ENGINE.rglob("*.py"):
+    for path in PLUGINS.rglob("*.py"):
         imports[path] = set()
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             if isinstance(node, ast.ImportFrom) and node.level:
@@ -80,5 +81,5 @@ def test_the_reconcile_module_does_not_ship_the_manifest_compiler() -> None:
 
 
 def test_the_engine_does_not_import_pyyaml() -> None:
-    for path in ENGINE.rglob("*.py"):
+    for path in PLUGINS.rglob("*.py"):
         assert not re.search(r"^\s*(import|from) yaml\b", path.read_text(encoding="utf-8"), re.MULTILINE), path

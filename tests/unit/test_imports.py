@@ -51,7 +51,7 @@ def test_no_import_from_later_packages() -> None:
 
 
 def read_imports() -> dict[Path, set[Path]]:
-    """Return the files that each file of the engine imports."""
+    """Return the files that each plugin file imports by a relative path."""
     imports: dict[Path, set[Path]] = {}
     for path in PLUGINS.rglob("*.py"):
         imports[path] = set()
@@ -81,5 +81,5 @@ def test_the_reconcile_module_does_not_ship_the_manifest_compiler() -> None:
 
 
 def test_the_engine_does_not_import_pyyaml() -> None:
-    for path in PLUGINS.rglob("*.py"):
+    for path in ENGINE.rglob("*.py"):
         assert not re.search(r"^\s*(import|from) yaml\b", path.read_text(encoding="utf-8"), re.MULTILINE), path

@@ -59,7 +59,7 @@ tasks/argument_secrets.py:
     in: _find_entry_secrets
     replace: if key in ROLE_KEYS
     with: if key not in ROLE_KEYS
-    tests: tests/unit/plugins/module_utils/_engine/manifest/test_masking.py::test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at
+    tests: tests/unit/plugins/module_utils/_engine/tasks/test_argument_secrets.py::test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at
 
 model/settings.py:
   - fault: Each run sets the same search_path again
@@ -73,7 +73,7 @@ plugin_utils/_loading/foreign/pgroles.py:
     in: PgrolesBuilder.add_role
     replace: fields.values.setdefault("privilege_reconciliation", "additive")
     with: fields.values.get("privilege_reconciliation", "additive")
-    tests: tests/unit/plugins/module_utils/_engine/manifest/test_pgroles_files.py::test_undeclared_grants_are_preserved_by_the_override
+    tests: tests/unit/plugins/plugin_utils/_loading/test_pgroles_files.py::test_undeclared_grants_are_preserved_by_the_override
 
 model/memberships.py:
   - fault: On PostgreSQL 16 a run takes a role for one that it can act as, and fails halfway
@@ -184,7 +184,7 @@ common/read_file.py:
     in: is_inside
     replace: '!= os.pardir'
     with: '!= ""'
-    tests: tests/unit/plugins/module_utils/_engine/manifest/test_manifest_files.py::test_a_link_stays_in_its_folder
+    tests: tests/unit/plugins/plugin_utils/_loading/test_manifest_files.py::test_a_link_stays_in_its_folder
 
 common/failure.py:
   - fault: A failure shows the password that the server repeats in its hint

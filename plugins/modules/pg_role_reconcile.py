@@ -943,7 +943,7 @@ problems:
     message:
       description: What is wrong.
       type: str
-      sample: "unknown role 'ap'; did you mean 'app'?"
+      sample: unknown profile "editr"
     hint:
       description: What to do about it.
       type: str

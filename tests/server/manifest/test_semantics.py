@@ -448,7 +448,7 @@ def test_errors_name_the_file_the_line_and_the_word_to_write(db: Database, tmp_p
         ("schemas: [{name: shop}]\ndefault_owner: boss\nroles: [{name: boss, member_of: []}]", ["Write owner in each"]),
         (
             "grants: [{role: web, privileges: EXECUTE, object: {type: routine, schema: shop, name: f}}]",
-            ["write function"],
+            ["Use function"],
         ),
         (
             'grants:\n  - {role: web, privileges: SELECT, object: {type: table, schema: shop, name: "*"}}\n'

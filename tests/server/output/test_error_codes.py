@@ -245,7 +245,7 @@ def outcome_unknown(db: Database) -> Result:
 def internal_error(db: Database) -> Result:
     """Cause a bug in the collection. The result has its type and location, but no text that could contain a secret."""
     result = db.reconcile(WITH_PASSWORD, patch=partial(patches.raise_in_step, "plan", KeyError, SECRET), **KEY)
-    assert result.msg.startswith("Internal error: KeyError at ")
+    assert result.msg.startswith("internal error: KeyError at ")
     return result
 
 

@@ -395,7 +395,7 @@ def check_partial_result(result: Result, db: Database, *, cause: str) -> None:
     assert result.error_code == "partially_applied"
     assert result.committed_databases == [f"{db.name}_b"]
     assert result.cause == cause
-    assert f"database {db.name}_b was emptied" in result.msg
+    assert f'changes in database "{db.name}_b" were committed' in result.msg
     assert result.planned_sql[: len(result.sql)] == result.sql
     assert all(f'/* in database "{db.name}_b" */' in statement for statement in result.sql)
     assert result.problems
@@ -444,7 +444,7 @@ def test_internal_error_reports_completed_databases(db: Database, others: Others
     patch = partial(patches.raise_in_step, "commit", TypeError)
     result = db.reconcile(MANIFEST, patch=patch)
     check_partial_result(result, db, cause="internal_error")
-    assert "Internal error: TypeError" in result.msg
+    assert "internal error: TypeError" in result.msg
     assert "othing was applied" not in result.msg
     assert "old" in db.roles()
 

@@ -18,14 +18,8 @@
       {{ '' if lookup('ansible.builtin.env', 'PGDATABASE') or lookup('ansible.builtin.env', 'PGSERVICE')
          else _manifests | first | regex_replace('/$', '') | basename | splitext | first }}
   tasks:
-    - name: Validate the duration
-      ansible.builtin.assert:
-        that: duration | default('') | string is match('[1-9][0-9]*h$')
-        fail_msg: The duration variable must be a number of hours with its unit. Add -e duration=2h, for example.
-        quiet: true
-
     - name: Grant the temporary membership
-      pg_access.reconcile.pg_role_reconcile:
+      pg_access.reconcile.pg_temporary_access:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
@@ -33,10 +27,12 @@
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
         manifest: "{{ _manifests }}"
-        lend:
-          group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"
-          to: "{{ member | mandatory('The member variable is required. Add -e member=LOGIN.') }}"
-          hours: "{{ duration | replace('h', '') }}"
-          reason: "{{ reason | default('', true) | string }}"
-          asked_by: "{{ requested_by | default(lookup('ansible.builtin.env', 'USER')) }}"
-          approved_by: "{{ approved_by | default(omit) }}"
+        group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"
+        member: >-
+          {{ omit if awx_job_id is defined
+             else member | mandatory('The member variable is required. Add -e member=LOGIN.') }}
+        duration: "{{ duration | mandatory('The duration variable is required. Add -e duration=2h, for example.') }}"
+        renew: true
+        reason: "{{ reason | default('', true) | string }}"
+        requested_by: "{{ requested_by | default(lookup('ansible.builtin.env', 'USER')) }}"
+        approved_by: "{{ approved_by | default(omit) }}"

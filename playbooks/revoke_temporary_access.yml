@@ -8,17 +8,15 @@
   gather_facts: false
   tasks:
     - name: Revoke the temporary membership
-      pg_access.reconcile.pg_role_reconcile:
+      pg_access.reconcile.pg_temporary_access:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
         login_db: "{{ login_db | default(state_db) | default('postgres') }}"
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
-        reconciliation_mode: expired_only
-        lend:
-          group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"
-          to: >-
-            {{ member | default('') if awx_job_id is defined
-               else member | mandatory('The member variable is required. Add -e member=LOGIN.') }}
-          hours: 0
+        group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"
+        member: >-
+          {{ member | default('') if awx_job_id is defined
+             else member | mandatory('The member variable is required. Add -e member=LOGIN.') }}
+        state: absent

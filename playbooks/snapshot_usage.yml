@@ -7,12 +7,11 @@
   gather_facts: false
   tasks:
     - name: Record privilege usage in the state store
-      pg_access.reconcile.pg_role_reconcile:
+      pg_access.reconcile.pg_usage_snapshot:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
         login_db: "{{ login_db | default(omit) }}"
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
-        manifest: {}
-        note_usage: true
+        standbys: "{{ standbys | default(omit) }}"

@@ -8,13 +8,12 @@
   gather_facts: false
   tasks:
     - name: List privileges and their sources
-      pg_access.reconcile.pg_role_reconcile:
+      pg_access.reconcile.pg_access_info:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
         login_db: "{{ login_db | default(omit) }}"
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
-        manifest: {}
-        explain: "{{ role | default('') or 'table ' ~ table | mandatory('Add -e table=SCHEMA.TABLE or -e role=ROLE.') }}"
-      check_mode: true
+        roles: "{{ role | default(omit, true) }}"
+        tables: "{{ table | default(omit, true) }}"

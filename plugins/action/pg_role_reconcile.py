@@ -13,7 +13,6 @@ from typing import Any
 from ansible import constants
 from ansible.errors import AnsibleActionFail
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import CollectionAction
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_identity import add_awx_identities
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller import plans
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.reconcile import ReconcileController
 
@@ -30,8 +29,6 @@ class ActionModule(CollectionAction):
         if "pg_access_plan" in variables:
             # The awx_job_template role sets this variable, so that no playbook can bypass the approval.
             arguments["plan"] = variables["pg_access_plan"] or {}
-        if arguments.get("lend") and "awx_job_id" in variables:
-            arguments["lend"] = add_awx_identities(arguments["lend"], check_mode=self.check_mode)
         if arguments.get("plan") is not None:
             arguments["plan"] = self._read_plans(arguments["plan"], host)
         return arguments

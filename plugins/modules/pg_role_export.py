@@ -43,47 +43,47 @@ attributes:
 options:
   schemas:
     description:
-      - Names and patterns of the schemas to export. C(*) stands for any characters.
-      - They limit the schemas, the objects in them and the default privileges for them. Roles, memberships, global default
-        privileges and objects outside schemas are exported all the same.
-      - 'In effect when omitted: every schema that is not PostgreSQL''s own.'
+      - The schemas to export, as names or as patterns in which C(*) matches any characters. By default, all schemas except
+        the system schemas are exported.
+      - This also limits the exported objects and per-schema default privileges. It does not affect roles, memberships,
+        global default privileges or objects outside schemas.
     type: list
     elements: str
   roles:
     description:
-      - Names and patterns of the roles to export.
-      - 'Exported is then what these roles own or hold something of: schemas with everything in them, default privileges,
-        objects outside schemas, and the memberships that they are part of.'
-      - Other roles that own or hold something there, or belong to the memberships, are named with that, but not declared.
-      - 'In effect when omitted: every role.'
+      - The roles to export, as names or patterns. By default, all roles are exported.
+      - The export then covers the memberships of these roles, and the schemas, default privileges and objects outside schemas
+        in which they own something or hold a privilege. Each such schema is exported in full.
+      - Other roles that appear in those entries are referenced but not declared.
     type: list
     elements: str
   ignore_roles:
     description:
-      - Patterns of roles that the manifest leaves alone, as in its own C(ignore_roles).
-      - 'In effect when omitted: V([]).'
+      - Patterns for roles to exclude from the export. They are copied to the manifest's C(ignore_roles) section.
     type: list
     elements: str
   dest:
     description:
-      - A file for RV(yaml), as an absolute path where the module runs.
-      - C({database}) in the path stands for the name of the connected database, with C(%2F) for C(/) and C(%25) for C(%).
-      - It is written whole or not at all, and only if it differs. Only its owner can read it.
+      - A file on the controller to write RV(yaml) to. By default, the manifest is only returned.
+      - C({database}) in the path is replaced with the name of the database, in which C(/) is written as C(%2F) and C(%)
+        as C(%25).
+      - The file is replaced atomically, and only if its content differs. It is readable only by its owner.
+      - A relative path is relative to the playbook. This option cannot be combined with C(async).
     type: path
   state_db:
     description:
-      - The database that holds the state store, the schema C(role_reconcile) with expiries, temporary access, directory
-        users, password fingerprints and usage snapshots.
-      - Use the same value in every task for a cluster. The store is created only when a plan needs it.
+      - The database that contains the state store. This is the C(role_reconcile) schema, which records expiries, temporary
+        memberships, directory users, password fingerprints and usage snapshots.
+      - Use the same value in all tasks for a cluster. The store is created when it is first needed.
     type: str
     default: postgres
   state_owner:
     description:
-      - An additional role that may own the state store. Set it when a superuser or a reviewer connects to a cluster whose
-        store belongs to your admin login.
-      - The owner of the store can run code with the privileges of every login that uses it, so name only a role that you
-        trust that far.
-      - 'In effect when omitted: only superusers and the admin login are trusted.'
+      - An additional role that is trusted to own the state store. By default, the store must belong to a superuser or to
+        the role that the task runs as.
+      - Set this option if you connect as a superuser or a reviewer, and the store belongs to your admin login.
+      - The owner of the store can run code with the privileges of every role that uses the store, so name only a role that
+        you trust with those privileges.
     type: str
 # Generated: end
 seealso:

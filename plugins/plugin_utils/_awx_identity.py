@@ -24,12 +24,12 @@ _TIMEOUT_SECONDS = 30
 
 
 def add_awx_identities(request: Mapping[str, Any], *, check_mode: bool) -> dict[str, Any]:
-    """Return a copy of a temporary access request with the identities that AWX has recorded for this job.
+    """Return a copy of the arguments of ``pg_temporary_access`` with the identities that AWX has recorded for this job.
 
     Access is always granted to the user who launched the job. Only a revocation may name another member.
 
     Args:
-        request: The request as the playbook passed it. Its requester and approver are ignored.
+        request: The arguments as the playbook passed them. Their requester and approver are ignored.
         check_mode: Whether the job is a preview, which needs no approval. Revocations need none either.
 
     Raises:
@@ -40,13 +40,12 @@ def add_awx_identities(request: Mapping[str, Any], *, check_mode: bool) -> dict[
     job = _get(f"jobs/{job_id}/")
     requester = _get_requester(job)
 
-    verified = {**request, "to": requester, "asked_by": requester}
+    verified = {**request, "member": requester, "requested_by": requester}
     verified.pop("approved_by", None)
 
-    is_revocation = str(request.get("hours")) == "0"
-    if is_revocation:
-        if request.get("to"):
-            verified["to"] = request["to"]
+    if request.get("state") == "absent":
+        if request.get("member"):
+            verified["member"] = request["member"]
         return verified
 
     if not isinstance(request.get("reason"), str):

@@ -26,12 +26,19 @@ from ansible.module_utils import basic
 from ansible.module_utils.common import warnings as ansible_warnings
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import protocol
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.protocol import Request, Response
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.access_info import AccessInfoController
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.export import ExportController
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.reconcile import ReconcileController
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.task import (
     ControllerTask,
     Executor,
     Invocation,
+)
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.temporary_access import (
+    TemporaryAccessController,
+)
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.usage_snapshot import (
+    UsageSnapshotController,
 )
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.output_directory import OutputDirectory
 
@@ -41,6 +48,9 @@ COLLECTION = "ansible_collections.pg_access.reconcile"
 CONTROLLERS: dict[str, type[ControllerTask]] = {
     "pg_role_export": ExportController,
     "pg_role_reconcile": ReconcileController,
+    "pg_access_info": AccessInfoController,
+    "pg_temporary_access": TemporaryAccessController,
+    "pg_usage_snapshot": UsageSnapshotController,
 }
 
 #: The inventory host of these tasks, and therefore the subdirectory of ``output_dir``.

@@ -15,7 +15,7 @@ from ...module_utils._engine.common.problems import Problem
 from ...module_utils._engine.common.text_checks import is_evaluated
 from ...module_utils._engine.tasks.failures import errors_as_failures
 from ...module_utils._engine.tasks.protocol import Response
-from ...module_utils._engine.tasks.specs.export import EXPORT_MODULE_OPTIONS
+from ...module_utils._engine.tasks.specs.export import EXPORT_OPTIONS
 from .._rendering.export import write_export
 from .task import ControllerTask
 
@@ -23,7 +23,7 @@ from .task import ControllerTask
 class ExportController(ControllerTask):
     """Validates the patterns, and writes the exported manifest to ``dest``."""
 
-    SPEC = EXPORT_MODULE_OPTIONS
+    SPEC = EXPORT_OPTIONS
     TASK = "export.ExportTask"
 
     def check_params(self) -> list[Problem]:

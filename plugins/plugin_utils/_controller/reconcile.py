@@ -44,11 +44,6 @@ class ReconcileController(ControllerTask):
         for name in ("output_dir", "expected_system_identifier"):
             if params[name] == "":
                 problems.append(Problem(path=name, message="is empty", hint="Set it, or remove the option."))
-        if params["lend"] is not None and params["lend"]["hours"] and params["reconciliation_mode"] == "expired_only":
-            message = "cannot grant temporary access in the mode expired_only"
-            problems.append(Problem(path="lend", message=message, hint="Remove reconciliation_mode."))
-        if params["lend"] is not None and params["databases"] is not None:
-            problems.append(Problem(path="lend", message="needs one database", hint="Use manifest and login_db."))
         return problems
 
     def compile_manifests(self) -> Mapping[str, Policy]:

@@ -34,18 +34,10 @@ argument_specs:
         type: raw
         description:
           - The C(output_dir) option of the module.
-      reconcile_note_usage:
-        type: raw
-        description:
-          - The C(note_usage) option of the module.
       reconcile_standbys:
         type: raw
         description:
           - The C(standbys) option of the module.
-      reconcile_lend:
-        type: raw
-        description:
-          - The C(lend) option of the module.
       reconcile_state_db:
         type: raw
         description:
@@ -94,10 +86,6 @@ argument_specs:
         type: raw
         description:
           - The C(statement_timeout) option of the module.
-      reconcile_explain:
-        type: raw
-        description:
-          - The C(explain) option of the module.
       reconcile_facts:
         type: raw
         description:

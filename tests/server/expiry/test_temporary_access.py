@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
 import psycopg
 import pytest
 
-from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
+from tests.support.harness import UNCONNECTED, Cluster, Database, Result, Runner, start_another_server
 from tests.support.playbooks import play, read_fences
 
 MANIFEST = """
@@ -39,17 +40,22 @@ def shop(db: Database) -> Database:
     return db
 
 
-def lend(shop: Database, hours: int = 2, to: str = "alice", **options: Any) -> Result:
-    own = {name: options.pop(name) for name in ("check", "login_user") if name in options}
-    request = {"group": "shop_editor", "to": to, "hours": hours, "reason": "INC-4711", **options}
-    return shop.reconcile(MANIFEST, lend=request, state_db=shop.name, **own)
+def grant(shop: Database, duration: Any = "2h", manifest: str = MANIFEST, **options: Any) -> Result:
+    """Request access as the playbook does, which renews an active membership."""
+    request = {"group": "shop_editor", "member": "alice", "reason": "INC-4711", "renew": True, **options}
+    return shop.temporary_access(manifest, duration=duration, state_db=shop.name, **request)
+
+
+def revoke(shop: Database, **options: Any) -> Result:
+    request = {"group": "shop_editor", "member": "alice", **options}
+    return shop.temporary_access(state="absent", state_db=shop.name, **request)
 
 
 def reconcile(shop: Database, manifest: str = MANIFEST, **options: Any) -> Result:
     return shop.reconcile(manifest, state_db=shop.name, **options)
 
 
-def create_lender(shop: Database) -> dict[str, Any]:
+def create_admin(shop: Database) -> dict[str, Any]:
     admin = shop.create_admin("shop_editor", "oncall", "alice", "bob")
     shop.sql("GRANT pg_signal_backend TO adm; GRANT USAGE ON SCHEMA role_reconcile TO adm")
     shop.sql("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA role_reconcile TO adm")
@@ -71,9 +77,9 @@ def pass_hours(shop: Database, hours: int) -> None:
 
 @pytest.mark.each_version
 def test_lent_access_ends_by_itself(shop: Database) -> None:
-    assert lend(shop, check=True).changed
+    assert grant(shop, check=True).changed
     assert not may_update(shop)
-    result = lend(shop)
+    result = grant(shop)
     assert not result.failed, result
     assert len(result.sql) == 1
     assert may_update(shop)
@@ -96,60 +102,61 @@ def test_lent_access_ends_by_itself(shop: Database) -> None:
 
 
 def test_extension_counts_from_the_first_loan(shop: Database) -> None:
-    first = lend(shop, 2)
+    first = grant(shop, "2h")
     pass_hours(shop, 1)
-    second = lend(shop, 3)
+    second = grant(shop, "3h")
     assert second.sql == []
     assert second.changed
     assert second.summary[0].endswith(": 1 state change")
     assert second.temporary_access[0]["until"] > first.temporary_access[0]["until"]
     assert reconcile(shop).temporary_access == second.temporary_access
-    refused = lend(shop, 8)
+    refused = grant(shop, "8h")
     assert refused.error_code == "manifest_invalid", refused
-    assert "Ask for 6 hours or less." in refused.text
+    assert "Request 419m or less." in refused.text
     pass_hours(shop, 3)
     assert reconcile(shop).temporary_access == []
     assert not may_update(shop)
     # Half an hour later, it is still the same need.
-    assert "Ask for 3 hours or less." in lend(shop, 4).text
-    assert lend(shop, 3).changed
+    assert "Request 239m or less." in grant(shop, "4h").text
+    assert grant(shop, "3h").changed
 
 
 def test_loan_can_end_early(shop: Database) -> None:
-    assert '"alice" has no temporary membership in "shop_editor"' in lend(shop, 0).text
-    lend(shop)
-    assert lend(shop, 0, check=True).changed
+    assert not revoke(shop).changed
+    grant(shop)
+    assert revoke(shop, check=True).changed
     assert may_update(shop)
-    assert len(lend(shop, 0).sql) == 1
+    assert len(revoke(shop).sql) == 1
     assert not may_update(shop)
-    assert "Active temporary memberships: none." in lend(shop, 0).text
+    again = revoke(shop)
+    assert (again.failed, again.changed, again.warnings, again.temporary_access) == (False, False, [], [])
 
 
 def test_lending_changes_nothing_else(shop: Database) -> None:
     shop.sql("GRANT SELECT ON shop.orders TO bob")
-    assert len(lend(shop).sql) == 1
+    assert len(grant(shop).sql) == 1
     assert shop.value("SELECT has_table_privilege('bob', 'shop.orders', 'SELECT')")
 
 
 def test_only_what_the_manifest_allows_is_lent(shop: Database) -> None:
-    assert "bob is not in oncall, to which the manifest lends shop_editor" in lend(shop, to="bob").text
-    assert "the manifest does not lend it" in lend(shop, group="oncall").text
-    assert "is required" in lend(shop, reason=None).text
-    assert "Alice cannot approve their own request" in lend(shop, approved_by="Alice").text
-    assert "shop_editor can be lent for 8h at most" in lend(shop, 9).text
+    assert '"bob" is not eligible for temporary access to "shop_editor"' in grant(shop, member="bob").text
+    assert 'does not allow temporary access to role "oncall"' in grant(shop, group="oncall").text
+    assert "is required" in grant(shop, reason=None).text
+    assert '"Alice" cannot approve their own request' in grant(shop, approved_by="Alice").text
+    assert '"shop_editor" is limited to 8h' in grant(shop, "9h").text
     assert not may_update(shop)
 
 
 def test_loan_ends_when_the_manifest_no_longer_allows_it(shop: Database) -> None:
-    lend(shop)
+    grant(shop)
     other = MANIFEST.replace("members: [alice]", "members: [bob]")
     assert reconcile(shop, other, approve=True).changed
     assert not may_update(shop)
 
 
 def test_loan_ends_with_its_borrower(shop: Database) -> None:
-    person = MANIFEST.replace("to: oncall", "to: alice")
-    shop.reconcile(person, lend={"group": "shop_editor", "to": "alice", "hours": 1, "reason": "X"}, state_db=shop.name)
+    person = MANIFEST.replace("eligible: oncall", "eligible: alice")
+    grant(shop, "1h", person)
     assert may_update(shop)
     assert reconcile(shop, person.replace("{name: alice,", "{name: alice, until: '2020-01-01',")).changed
     assert not may_update(shop)
@@ -159,14 +166,13 @@ def test_loan_of_a_person_who_leaves_ends_in_each_mode(shop: Database) -> None:
     roles = "roles: [{name: staff}, {name: shop_editor, temporary_access: {eligible: staff, max_duration: 8h}}]\n"
     people = roles + "memberships: [{role: staff, members: [%s], manage_logins: true}]"
     assert not reconcile(shop, people % "alice, bob, carol", approve=True).failed
-    request = {"group": "shop_editor", "to": "alice", "hours": 1, "reason": "INC-4711"}
-    assert reconcile(shop, people % "alice, bob, carol", lend=request).changed
+    assert grant(shop, "1h", people % "alice, bob, carol").changed
     pass_hours(shop, 2)
     assert len(reconcile(shop, people % "bob, carol", reconciliation_mode="expired_only").sql) == 1
 
 
 def test_loan_lasts_no_longer_than_the_manifest_says_now(shop: Database) -> None:
-    lend(shop, 4)
+    grant(shop, "4h")
     pass_hours(shop, 2)
     assert reconcile(shop).sql == []
     assert reconcile(shop, MANIFEST.replace("max_duration: 8h", "max_duration: 2h")).changed
@@ -174,7 +180,7 @@ def test_loan_lasts_no_longer_than_the_manifest_says_now(shop: Database) -> None
 
 
 def test_note_gives_nothing(shop: Database) -> None:
-    lend(shop)
+    grant(shop)
     shop.sql("REVOKE shop_editor FROM alice")
     assert reconcile(shop).sql == []
     assert not may_update(shop)
@@ -187,7 +193,7 @@ def test_note_gives_nothing(shop: Database) -> None:
 
 @pytest.mark.each_version
 def test_nobody_else_can_write_notes(shop: Database) -> None:
-    lend(shop)
+    grant(shop)
     shop.sql("GRANT pg_write_all_data, pg_read_all_data TO alice")
     alice = shop.connect("alice")
     for statement in (
@@ -205,23 +211,23 @@ def test_what_the_borrower_created_is_listed(shop: Database) -> None:
     shop.sql(
         "CREATE TABLE shop.before (); ALTER TABLE shop.before OWNER TO alice; GRANT CREATE ON SCHEMA shop TO PUBLIC"
     )
-    lend(shop)
+    grant(shop)
     alice = shop.connect("alice")
     alice.execute("CREATE TABLE shop.copy AS SELECT * FROM shop.orders")
-    result = lend(shop, 0)
-    (warning,) = [text for text in result.warnings if "keeps what came" in text]
-    assert warning.endswith(f"while they had shop_editor: table shop.copy in {shop.name}")
+    result = revoke(shop)
+    (warning,) = [text for text in result.warnings if "keeps objects" in text]
+    assert warning.endswith(f'as a member of "shop_editor": table shop.copy in database "{shop.name}"')
 
 
 @pytest.mark.versions(max=15)
 @pytest.mark.parametrize("options", [{}, {"plan": {}}], ids=["alone", "beside another failure"])
 def test_what_the_borrower_created_as_the_group_fails_the_run(shop: Database, options: dict[str, Any]) -> None:
     shop.sql("CREATE ROLE team; GRANT team TO shop_editor; GRANT CREATE, USAGE ON SCHEMA shop TO PUBLIC")
-    lend(shop)
+    grant(shop)
     alice = shop.connect("alice")
     alice.execute("SET ROLE team")
     alice.execute("CREATE FUNCTION shop.keep() RETURNS void LANGUAGE sql SECURITY DEFINER AS 'DELETE FROM shop.orders'")
-    assert any("function shop.keep() in" in text for text in lend(shop, 0, check=True).warnings)
+    assert any("function shop.keep() in" in text for text in revoke(shop, check=True).warnings)
     pass_hours(shop, 2)
     shop.sql("GRANT SELECT ON shop.orders TO bob")
     result = reconcile(shop, **options)
@@ -229,13 +235,13 @@ def test_what_the_borrower_created_as_the_group_fails_the_run(shop: Database, op
     assert "function shop.keep() in" in result.text
     assert not may_update(shop)
     shop.sql("DROP FUNCTION shop.keep()", "GRANT CREATE ON SCHEMA shop TO shop_editor")
-    assert "shop_editor has CREATE on schema shop" in lend(shop).text
+    assert '"shop_editor" has CREATE on schema shop' in grant(shop).text
 
 
 @pytest.mark.versions(max=15)
 @pytest.mark.parametrize("change", [("max_duration: 8h", "max_duration: 1h"), ("members: [alice]", "members: [bob]")])
 def test_sessions_of_the_borrower_end_where_they_can_set_the_role(shop: Database, change: tuple[str, str]) -> None:
-    lend(shop)
+    grant(shop)
     pass_hours(shop, 1)
     alice = shop.connect("alice")
     alice.execute("SET ROLE shop_editor")
@@ -246,7 +252,7 @@ def test_sessions_of_the_borrower_end_where_they_can_set_the_role(shop: Database
 
 @pytest.mark.versions(min=16)
 def test_borrower_cannot_set_the_role(shop: Database) -> None:
-    lend(shop)
+    grant(shop)
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         shop.connect("alice").execute("SET ROLE shop_editor")
 
@@ -254,28 +260,27 @@ def test_borrower_cannot_set_the_role(shop: Database) -> None:
 @pytest.mark.parametrize(
     ("sql", "message"),
     [
-        ("ALTER TABLE shop.orders OWNER TO shop_editor", "shop_editor owns 1 object"),
+        ("ALTER TABLE shop.orders OWNER TO shop_editor", '"shop_editor" owns 1 object'),
         (
             "GRANT SELECT ON shop.orders TO shop_editor WITH GRANT OPTION",
-            "shop_editor has SELECT with grant option on table shop.orders",
+            '"shop_editor" has SELECT with grant option on table shop.orders',
         ),
-        ("GRANT TRIGGER ON shop.orders TO shop_editor", "shop_editor has TRIGGER on table shop.orders"),
-        ("GRANT oncall TO shop_editor WITH ADMIN OPTION", "shop_editor can add members to a group"),
-        ("GRANT pg_execute_server_program TO shop_editor", "pg_execute_server_program can become a superuser"),
-        ("CREATE ROLE o; ALTER TABLE shop.orders OWNER TO o; GRANT o TO shop_editor", "o owns 1 object"),
+        ("GRANT TRIGGER ON shop.orders TO shop_editor", '"shop_editor" has TRIGGER on table shop.orders'),
+        ("GRANT oncall TO shop_editor WITH ADMIN OPTION", '"shop_editor" has ADMIN OPTION'),
+        ("GRANT pg_execute_server_program TO shop_editor", '"pg_execute_server_program" can become a superuser'),
+        ("CREATE ROLE o; ALTER TABLE shop.orders OWNER TO o; GRANT o TO shop_editor", '"o" owns 1 object'),
     ],
 )
 def test_group_whose_members_could_keep_access_is_not_lent(shop: Database, sql: str, message: str) -> None:
     shop.sql(*sql.split("; "))
-    result = lend(shop)
+    result = grant(shop)
     assert message in result.text, result
     assert not may_update(shop)
 
 
 def test_guarantees_hold_for_lent_access(shop: Database) -> None:
     guaranteed = MANIFEST + "assertions: [{only: [], may: write, object: {schema: shop}}]"
-    request = {"group": "shop_editor", "to": "alice", "hours": 1, "reason": "INC-4711"}
-    result = shop.reconcile(guaranteed, lend=request, state_db=shop.name)
+    result = grant(shop, "1h", guaranteed)
     assert result.failed
     assert "alice" in result.text
     assert not may_update(shop)
@@ -283,7 +288,7 @@ def test_guarantees_hold_for_lent_access(shop: Database) -> None:
 
 def test_another_database_knows_what_is_lent(shop: Database) -> None:
     """Memberships belong to the whole cluster."""
-    lend(shop)
+    grant(shop)
     shop.sql(f"CREATE DATABASE {shop.name}_crm")
     manifest = "roles: [{name: shop_editor, temporary_access: {eligible: oncall, max_duration: 8h}}]"
     assert reconcile(shop, manifest, login_db=f"{shop.name}_crm").sql == []
@@ -292,25 +297,27 @@ def test_another_database_knows_what_is_lent(shop: Database) -> None:
 
 
 def test_admin_without_superuser_lends(shop: Database) -> None:
-    admin = create_lender(shop)
-    assert lend(shop, **admin).changed, lend(shop, **admin)
+    admin = create_admin(shop)
+    assert grant(shop, **admin).changed, grant(shop, **admin)
     assert may_update(shop)
     assert reconcile(shop, check=True).temporary_access
-    assert lend(shop, 0, **admin).changed
+    assert revoke(shop, **admin).changed
     assert not may_update(shop)
 
 
 def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) -> None:
-    lend(shop, approved_by="carol", reason="=INC-4711")
-    result = reconcile(shop, explain="alice", output_dir=str(tmp_path))
+    grant(shop, approved_by="carol", reason="=INC-4711")
+    reconcile(shop, output_dir=str(tmp_path))
+    result = shop.access_info(MANIFEST, roles="alice", state_db=shop.name)
+    assert [item["approved_by"] for item in result.temporary_access] == ["carol"]
     (line,) = {
         (item["status"], item["entry"])
-        for item in result.explain
+        for item in result.privileges
         if item["object"]["type"] == "role" and item["object"]["name"] == "shop_editor"
     }
     assert line[0] == "temporary"
     assert "temporary until " in (tmp_path / f"{shop.name}-review.csv").read_text(encoding="utf-8")
-    lend(shop, 0)
+    revoke(shop)
     reconcile(shop, output_dir=str(tmp_path))
     history = (tmp_path / f"{shop.name}-temporary-access.csv").read_text(encoding="utf-8-sig").splitlines()
     assert history[1].startswith("shop_editor,alice,")
@@ -320,25 +327,24 @@ def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) ->
 def test_loans_of_others_do_not_hold_up_a_new_one(shop: Database) -> None:
     manifest = MANIFEST.replace("members: [alice]", "members: [alice, bob]")
     reconcile(shop, manifest)
-    for to in ("bob", "alice"):
-        request = {"group": "shop_editor", "to": to, "hours": 1, "reason": "INC-4711"}
-        result = shop.reconcile(manifest, lend=request, state_db=shop.name)
+    for member in ("bob", "alice"):
+        result = grant(shop, "1h", manifest, member=member)
         assert len(result.sql) == 1, result
         pass_hours(shop, 2)
-        session = shop.connect(to)
+        session = shop.connect(member)
     session.execute("SELECT 1")
 
 
 def test_old_line_does_not_end_a_loan(shop: Database) -> None:
     old = MANIFEST.replace("grants:", "  - {role: shop_editor, members: [{name: alice, until: '2020-01-01'}]}\ngrants:")
-    lend(shop)
+    grant(shop)
     assert reconcile(shop, old).sql == reconcile(shop, old).sql == []
     assert may_update(shop)
 
 
 def test_run_that_fails_later_names_what_the_borrower_keeps(shop: Database) -> None:
     shop.sql("GRANT CREATE ON SCHEMA shop TO PUBLIC")
-    lend(shop)
+    grant(shop)
     shop.connect("alice").execute("CREATE TABLE shop.copy ()")
     pass_hours(shop, 2)
     result = reconcile(shop, databases={shop.name: {}}, login_db=None)
@@ -350,8 +356,8 @@ def test_lending_and_taking_back_leave_lines_alone(shop: Database) -> None:
     line = "  - {role: bob, privileges: SELECT, object: {type: table, schema: shop, name: orders}, until: '2030-01-01'}"
     assert not reconcile(shop, MANIFEST + line).failed
     shop.sql("UPDATE role_reconcile.entry_expiry SET until = now()")
-    assert len(lend(shop).sql) == 1
-    assert len(lend(shop, 0).sql) == 1
+    assert len(grant(shop).sql) == 1
+    assert len(revoke(shop).sql) == 1
     result = reconcile(shop, approve=True)
     assert (result.failed, len(result.sql)) == (False, 2)
     assert not shop.value("SELECT has_table_privilege('bob', 'shop.orders', 'SELECT')")
@@ -362,9 +368,9 @@ def test_grant_options_in_other_databases_count(shop: Database) -> None:
     shop.sql(f"CREATE DATABASE {other}")
     with shop.connect(dbname=other) as connection:
         connection.execute("CREATE TABLE customers (); GRANT SELECT ON customers TO shop_editor WITH GRANT OPTION")
-    assert f"SELECT with grant option on table public.customers in {other}" in lend(shop).text
+    assert f'SELECT with grant option on table public.customers in database "{other}"' in grant(shop).text
     shop.connect(dbname=other).execute("REVOKE GRANT OPTION FOR SELECT ON customers FROM shop_editor")
-    planned = lend(shop, check=True)
+    planned = grant(shop, check=True)
     assert any(text.endswith(f"also has privileges in other databases: {other}") for text in planned.warnings)
     assert any(
         line.startswith("  ~ the run will set an expiry on temporary membership in shop_editor for alice at")
@@ -373,13 +379,13 @@ def test_grant_options_in_other_databases_count(shop: Database) -> None:
 
 
 def test_loan_that_no_run_took_back_in_time_still_counts(shop: Database) -> None:
-    lend(shop, 8)
+    grant(shop, "8h")
     pass_hours(shop, 9)
-    assert "Lend it again an hour after it was taken back." in lend(shop, 1).text
+    assert "Request it again one hour after it has been revoked." in grant(shop, "1h").text
 
 
 def test_locked_notes_keep_no_access(shop: Database) -> None:
-    lend(shop)
+    grant(shop)
     pass_hours(shop, 3)
     shop.sql("GRANT pg_write_all_data TO alice")
     holding, waiting = (shop.connect("alice", autocommit=False) for _number in range(2))
@@ -396,19 +402,19 @@ def test_locked_notes_keep_no_access(shop: Database) -> None:
 
 
 def test_admin_who_cannot_end_a_lock_says_so(shop: Database) -> None:
-    admin = create_lender(shop)
-    lend(shop, **admin)
+    admin = create_admin(shop)
+    grant(shop, **admin)
     shop.sql("GRANT pg_write_all_data TO alice; REVOKE pg_signal_backend FROM adm")
     alice = shop.connect("alice", autocommit=False)
     alice.execute("LOCK TABLE role_reconcile.temporary_access IN ACCESS EXCLUSIVE MODE")
-    result = lend(shop, 0, **admin)
+    result = revoke(shop, **admin)
     assert result.error_code == "lock_timeout"
     assert f"session {alice.info.backend_pid} of alice" in result.text
     assert any("needs pg_signal_backend" in text for text in result.warnings)
 
 
 def test_earlier_end_is_noted_for_runs_without_the_manifest(shop: Database) -> None:
-    lend(shop, 6)
+    grant(shop, "6h")
     pass_hours(shop, 1)
     assert reconcile(shop, MANIFEST.replace("max_duration: 8h", "max_duration: 2h")).sql == []
     pass_hours(shop, 1)
@@ -417,22 +423,21 @@ def test_earlier_end_is_noted_for_runs_without_the_manifest(shop: Database) -> N
 
 @pytest.mark.versions(min=16)
 def test_membership_of_another_grantor_is_named(shop: Database) -> None:
-    lend(shop)
+    grant(shop)
     shop.sql("GRANT shop_editor TO bob WITH ADMIN OPTION; GRANT shop_editor TO alice GRANTED BY bob")
-    result = shop.reconcile({}, lend={"group": "shop_editor", "to": "alice", "hours": 0}, state_db=shop.name)
+    result = revoke(shop)
     assert any(
-        "alice is still a member of shop_editor, because bob granted it, too" in text for text in result.warnings
+        '"alice" is still a member of "shop_editor" through a grant by "bob"' in text for text in result.warnings
     )
 
 
 @pytest.mark.versions(min=16)
 def test_one_loan_that_cannot_end_does_not_keep_the_others(shop: Database) -> None:
     shop.sql("GRANT oncall TO bob")
-    admin = create_lender(shop)
+    admin = create_admin(shop)
     manifest = MANIFEST.replace("members: [alice]", "members: [alice, bob]")
-    for login, to in (("adm", "alice"), ("postgres", "bob")):
-        request = {"group": "shop_editor", "to": to, "hours": 1, "reason": "INC-4711"}
-        assert not shop.reconcile(manifest, lend=request, state_db=shop.name, login_user=login).failed
+    for login, member in (("adm", "alice"), ("postgres", "bob")):
+        assert not grant(shop, "1h", manifest, member=member, login_user=login).failed
     pass_hours(shop, 2)
     result = shop.reconcile({}, reconciliation_mode="expired_only", state_db=shop.name, **admin)
     assert result.failed
@@ -442,10 +447,12 @@ def test_one_loan_that_cannot_end_does_not_keep_the_others(shop: Database) -> No
 
 def test_several_loans_at_once(shop: Database) -> None:
     shop.sql("GRANT oncall TO bob")
-    loans = [("alice", 1), ("alice", 2), ("bob", 1)]
-    requests = [{"group": "shop_editor", "to": to, "hours": hours, "reason": "INC-4711"} for to, hours in loans]
-    arguments = [shop.build_arguments(MANIFEST, lend=request, state_db=shop.name) for request in requests]
-    results = [result for result, _seconds in shop.runner.run_together(arguments)]
+    common = {"group": "shop_editor", "reason": "INC-4711", "renew": True, "state_db": shop.name}
+    arguments = [
+        shop.build_task_arguments("pg_temporary_access", MANIFEST, member=member, duration=duration, **common)
+        for member, duration in (("alice", "1h"), ("alice", "2h"), ("bob", "1h"))
+    ]
+    results = [result for result, _seconds in shop.runner.run_together(arguments, module="pg_temporary_access")]
     assert not any(result.failed for result in results), results
     assert shop.value("SELECT count(*) FROM role_reconcile.temporary_access") == 3
 
@@ -455,7 +462,7 @@ def test_several_loans_at_once(shop: Database) -> None:
     ["roles: [{name: alice, login: true, member_of: oncall}]", "memberships: [{role: shop_editor, exclusive: true}]"],
 )
 def test_manifest_that_does_not_declare_the_group_keeps_the_loan(shop: Database, other: str) -> None:
-    lend(shop)
+    grant(shop)
     kept = reconcile(shop, other)
     assert (kept.sql, len(kept.temporary_access)) == ([], 1)
     # Those who never lend need no access to the notes.
@@ -470,13 +477,13 @@ def test_manifest_that_does_not_declare_the_group_keeps_the_loan(shop: Database,
 
 
 def test_loan_ends_when_another_manifest_locks_the_borrower(shop: Database) -> None:
-    lend(shop)
+    grant(shop)
     assert not reconcile(shop, "roles: [{name: alice, login: false, member_of: []}]").failed
     assert not may_update(shop)
 
 
 def test_approval_for_databases_holds_if_the_loan_of_another_manifest_ends(shop: Database) -> None:
-    lend(shop)
+    grant(shop)
     pass_hours(shop, 2)
     shop.sql("CREATE ROLE reader; GRANT USAGE ON SCHEMA shop TO reader; GRANT SELECT ON shop.orders TO reader")
     databases = {shop.name: {"roles": [{"name": "alice", "login": True, "member_of": "reader"}]}}
@@ -487,25 +494,24 @@ def test_approval_for_databases_holds_if_the_loan_of_another_manifest_ends(shop:
 
 
 def test_summary_says_that_a_loan_ends(shop: Database) -> None:
-    lend(shop)
+    grant(shop)
     pass_hours(shop, 2)
     assert "  - the temporary membership of alice in shop_editor was revoked" in reconcile(shop).summary
 
 
 def test_another_database_is_no_way_around_guarantees(shop: Database) -> None:
     guaranteed = MANIFEST + "assertions: [{only: [], may: write, object: {schema: shop}}]"
-    request = {"group": "shop_editor", "to": "alice", "hours": 1, "reason": "INC-4711"}
-    assert "none of the manifest's schemas" in reconcile(shop, guaranteed, lend=request, login_db="postgres").text
+    assert "none of the manifest's schemas" in grant(shop, "1h", guaranteed, login_db="postgres").text
     assert not may_update(shop)
 
 
 @pytest.mark.each_version
 def test_open_transaction_ends_with_the_loan(shop: Database) -> None:
     """A prepared statement that has its locks already does not notice a REVOKE."""
-    lend(shop)
+    grant(shop)
     busy, idle = shop.connect("alice", autocommit=False), shop.connect("alice")
     busy.execute("PREPARE keep AS UPDATE shop.orders SET id = 1; EXECUTE keep")
-    assert not lend(shop, 0).failed
+    assert not revoke(shop).failed
     with pytest.raises(psycopg.OperationalError):
         busy.execute("EXECUTE keep")
     if shop.version >= 16:
@@ -513,12 +519,12 @@ def test_open_transaction_ends_with_the_loan(shop: Database) -> None:
 
 
 def test_check_run_names_what_the_admin_needs_to_lend(shop: Database) -> None:
-    admin = create_lender(shop)
+    admin = create_admin(shop)
     shop.sql("REVOKE pg_signal_backend FROM adm")
-    hints = [problem["hint"] for problem in lend(shop, check=True, **admin).problems]
+    hints = [problem["hint"] for problem in grant(shop, check=True, **admin).problems]
     assert hints == ['GRANT pg_signal_backend TO "adm"']
     shop.sql(*hints)
-    assert lend(shop, **admin).changed
+    assert grant(shop, **admin).changed
 
 
 def test_login_without_privileges_cannot_prevent_a_loan(shop: Database) -> None:
@@ -526,13 +532,13 @@ def test_login_without_privileges_cannot_prevent_a_loan(shop: Database) -> None:
     bob = shop.connect("bob")
     bob.execute("SELECT lo_create(4711); GRANT SELECT ON LARGE OBJECT 4711 TO shop_editor WITH GRANT OPTION")
     bob.execute("ALTER DEFAULT PRIVILEGES GRANT TRIGGER ON TABLES TO shop_editor; CREATE TEMPORARY TABLE t ()")
-    assert lend(shop).changed
+    assert grant(shop).changed
     shop.sql("GRANT CREATE ON SCHEMA shop TO bob")
-    assert "could keep access" in lend(shop).text
+    assert "could keep access" in grant(shop).text
 
 
 def test_loan_that_was_changed_by_hand_still_expires(shop: Database) -> None:
-    lend(shop)
+    grant(shop)
     shop.sql("GRANT shop_editor TO alice WITH ADMIN OPTION")
     pass_hours(shop, 2)
     result = shop.reconcile({}, reconciliation_mode="expired_only", state_db=shop.name)
@@ -542,7 +548,7 @@ def test_loan_that_was_changed_by_hand_still_expires(shop: Database) -> None:
 
 def test_loan_that_is_no_longer_allowed_lists_what_the_borrower_keeps(shop: Database) -> None:
     shop.sql("CREATE SCHEMA home AUTHORIZATION alice")
-    lend(shop)
+    grant(shop)
     shop.connect("alice").execute("CREATE TABLE home.copy ()")
     result = reconcile(shop, MANIFEST.replace("members: [alice]", "members: [bob]"), approve=True)
     assert any("table home.copy" in text for text in result.warnings)
@@ -553,7 +559,7 @@ def test_group_that_could_lock_the_notes_for_good_is_not_lent(server: Cluster, r
         db = Database(cluster, runner)
         reconcile(db)
         db.sql("GRANT pg_write_all_data TO shop_editor")
-        assert "pg_write_all_data can lock the state store" in lend(db).text
+        assert '"pg_write_all_data" can lock the state store' in grant(db).text
 
 
 def test_documented_commands_grant_and_revoke(shop: Database, tmp_path: Path) -> None:
@@ -567,3 +573,98 @@ def test_documented_commands_grant_and_revoke(shop: Database, tmp_path: Path) ->
         played = play(shop, tmp_path, playbook, *words[1:], "-e", f"state_db={shop.name}")
         assert played.status == 0, played.output
         assert may_update(shop) is granted
+
+
+@pytest.fixture(params=["superuser", "createrole"])
+def login(shop: Database, request: pytest.FixtureRequest) -> dict[str, Any]:
+    """The connection options of a superuser, or of an admin login that is not one."""
+    if request.param == "superuser":
+        return {}
+    return create_admin(shop)
+
+
+def test_active_membership_keeps_its_expiry_unless_renewed(shop: Database, login: dict[str, Any]) -> None:
+    before = shop.snapshot()
+    predicted = grant(shop, "8h", renew=None, check=True, **login)
+    assert shop.snapshot() == before
+    first = grant(shop, "8h", renew=None, **login)
+    assert (first.changed, first.sql) == (True, predicted.sql)
+    assert "Plan digest" not in "".join(first.summary)
+
+    granted = shop.snapshot()
+    for check in (True, False):
+        again = grant(shop, "8h", renew=None, reason="INC-4712", check=check, **login)
+        assert (again.failed, again.changed, again.sql) == (False, False, []), again
+        assert again.temporary_access == first.temporary_access
+        assert "alice has temporary membership in shop_editor until" in again.summary[-1]
+    assert shop.snapshot() == granted
+
+    renewed = grant(shop, "30m", **login)
+    assert (renewed.changed, renewed.sql) == (True, [])
+    assert renewed.temporary_access[0]["until"] < first.temporary_access[0]["until"]
+    assert reconcile(shop, check=True).temporary_access == renewed.temporary_access
+
+
+def test_expired_membership_is_renewed_within_its_series(shop: Database) -> None:
+    grant(shop, "1h")
+    pass_hours(shop, 2)
+    assert "is limited to 8h" in grant(shop, "7h", renew=False).text
+    assert grant(shop, "1h", renew=False).changed
+    assert not reconcile(shop).changed
+    assert may_update(shop)
+
+
+def test_permanent_membership_is_neither_revoked_nor_made_temporary(shop: Database, login: dict[str, Any]) -> None:
+    shop.connect(login.get("login_user", "postgres")).execute("GRANT shop_editor TO alice")
+    result = revoke(shop, **login)
+    assert (result.failed, result.changed) == (False, False)
+    assert any("the membership is not temporary" in text for text in result.warnings)
+    assert "already a permanent member" in grant(shop, renew=False, **login).text
+    assert may_update(shop)
+
+
+def test_membership_that_the_manifest_has_made_permanent_is_not_revoked(shop: Database) -> None:
+    grant(shop)
+    assert reconcile(shop, MANIFEST.replace("grants:", "  - {role: shop_editor, members: [alice]}\ngrants:")).changed
+    assert not revoke(shop).changed
+    assert may_update(shop)
+
+
+def test_revocation_for_an_unknown_role_warns(shop: Database) -> None:
+    result = revoke(shop, member="alcie")
+    assert (result.failed, result.changed) == (False, False)
+    assert any('role "alcie" does not exist' in text for text in result.warnings)
+
+
+def test_invalid_manifest_does_not_prevent_a_revocation(shop: Database) -> None:
+    grant(shop)
+    assert revoke(shop, manifest={"roles": "wrong"}).changed
+    assert not may_update(shop)
+
+
+def test_duration_sets_the_expiry(shop: Database) -> None:
+    manifest = MANIFEST.replace("max_duration: 8h", "max_duration: 8d")
+    latest = "SELECT until - now() FROM role_reconcile.temporary_access WHERE revoked_at IS NULL"
+    for text, duration in (("30m", timedelta(minutes=30)), ("2h", timedelta(hours=2)), ("7d", timedelta(days=7))):
+        assert grant(shop, text, manifest).changed
+        assert duration - timedelta(minutes=1) < shop.value(latest) <= duration
+
+
+@UNCONNECTED
+@pytest.mark.parametrize(
+    ("options", "path", "words"),
+    [
+        ({"duration": 2}, "duration", "with a unit"),
+        ({"duration": "1h30m"}, "duration", "with a unit"),
+        ({"duration": "0m"}, "duration", "between 1m and 365d"),
+        ({"duration": None}, "duration", "is required"),
+        ({"reason": " "}, "reason", "is required"),
+        ({"manifest": None}, "manifest", "is required"),
+        ({"member": None}, "member", "is required"),
+        ({"state": "revoked"}, "state", "present, absent"),
+    ],
+)
+def test_invalid_request_fails_before_connecting(db: Database, options: dict[str, Any], path: str, words: str) -> None:
+    (problem,) = grant(db, login_unix_socket="/nonexistent", **options).problems
+    assert problem["path"] == path
+    assert words in problem["message"]

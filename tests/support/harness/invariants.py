@@ -79,8 +79,21 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
         _check_plan(result)
         _check_counts(result)
         _check_skipped_changes(result)
-        _check_explanations(result)
         _check_optional_output(result, diff=diff)
+
+
+def check_common_shape(result: Result) -> None:
+    """Assert the invariants of a result of pg_access_info, pg_temporary_access or pg_usage_snapshot."""
+    _check_warnings(result)
+    if result.failed:
+        _check_failure(result)
+        return
+    assert result.summary, result
+    assert result.server["database"], result
+    assert result["changed"] == bool(result.sql or result.get("state_changes")), "changed contradicts the plan"
+    _check_privileges(result)
+    if "sql" in result:
+        plan_coverage.check_statements_are_listed(result)
 
 
 def _check_warnings(result: Result) -> None:
@@ -138,11 +151,8 @@ def _check_skipped_changes(result: Result) -> None:
     assert sum(result.counts["suppressed_revokes"].values()) == result.suppressed_revoke_count
 
 
-def _check_explanations(result: Result) -> None:
-    for access in result.get("explain", ()):
-        assert access["plan"] in ("unchanged", "gained", "lost"), access
-        if not result.changed:
-            assert access["plan"] == "unchanged", access
+def _check_privileges(result: Result) -> None:
+    for access in result.get("privileges", ()):
         if access["object"].get("name") != "*" and not result.get("truncated"):
             assert access["count"] == len(access["objects"]), access
         if access["set_role"] is not None:

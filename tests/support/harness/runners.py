@@ -72,9 +72,11 @@ class Runner:
         (result,) = self._request([arguments], environment, module, timeout, patch, started)
         return result["stdout"], result["stderr"], result["code"]
 
-    def run_together(self, arguments: list[dict[str, Any]], timeout: float = 60) -> list[tuple[Result, float]]:
+    def run_together(
+        self, arguments: list[dict[str, Any]], timeout: float = 60, module: str = MODULE
+    ) -> list[tuple[Result, float]]:
         """Run modules at the same time and return each one's result and duration in seconds."""
-        results = self._request(arguments, module_environment(), MODULE, timeout)
+        results = self._request(arguments, module_environment(), module, timeout)
         return [(parse(r["stdout"], r["stderr"], r["code"]), r["seconds"]) for r in results]
 
     def _request(

@@ -22,7 +22,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manife
 
 from tests.support.harness.catalog import Catalog
 from tests.support.harness.cluster import Cluster
-from tests.support.harness.invariants import check_shape
+from tests.support.harness.invariants import check_common_shape, check_shape
 from tests.support.harness.results import Result, parse
 from tests.support.harness.runners import MODULE, Runner, module_environment
 from tests.support.module_program import Patch
@@ -193,6 +193,43 @@ class TaskDatabase(Catalog):
             assert result.get("msg"), result
             assert result.error_code in ERROR_CODES, result
         return result
+
+    def run_task(
+        self,
+        module: str,
+        manifest: Manifest | None = None,
+        *,
+        environment: dict[str, str] | None = None,
+        patch: Patch | None = None,
+        **options: Any,
+    ) -> Result:
+        """Run one of the modules that have no plan to approve, and check what all of their results have in common."""
+        arguments = self.build_task_arguments(module, manifest, **options)
+        variables = module_environment(**(environment or {}))
+        result = parse(*self.runner.run_forked(arguments, variables, module, 60, patch))
+        check_common_shape(result)
+        return result
+
+    def build_task_arguments(self, module: str, manifest: Manifest | None = None, **options: Any) -> dict[str, Any]:
+        """Return the arguments for a module. Unlike in `build_arguments`, ``roles`` is an option and not a section."""
+        roles = options.pop("roles", None)
+        arguments = self.build_arguments(manifest, **options)
+        arguments["ANSIBLE_MODULE_ARGS"]["_ansible_module_name"] = f"pg_access.reconcile.{module}"
+        if roles is not None:
+            arguments["ANSIBLE_MODULE_ARGS"]["roles"] = roles
+        return arguments
+
+    def access_info(self, manifest: Manifest | None = None, **options: Any) -> Result:
+        """Run pg_access_info once."""
+        return self.run_task("pg_access_info", manifest, **options)
+
+    def temporary_access(self, manifest: Manifest | None = None, **options: Any) -> Result:
+        """Run pg_temporary_access once."""
+        return self.run_task("pg_temporary_access", manifest, **options)
+
+    def usage_snapshot(self, **options: Any) -> Result:
+        """Run pg_usage_snapshot once."""
+        return self.run_task("pg_usage_snapshot", **options)
 
     def start_reconcile(self, manifest: Manifest | None = None, *, check: bool = False, **options: Any) -> Background:
         """Start the module without waiting for it."""

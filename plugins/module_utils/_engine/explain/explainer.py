@@ -42,6 +42,7 @@ from .model import (
     ROLE,
     SUPERUSER,
     UNCHANGED,
+    UNDECLARED,
     ComparedRole,
     Explanation,
     HeldPrivilege,
@@ -231,7 +232,10 @@ class Explainer:
         if not path.chain.path:
             # The role is the predefined role itself.
             return Reason(PREDEFINED)
-        return self._reasons.explain_membership(get_last_edge(path.role.after, path.chain))
+        reason = self._reasons.explain_membership(get_last_edge(path.role.after, path.chain))
+        if reason.status == UNDECLARED:
+            return reason
+        return self._reasons.explain_pending_loss(path.old_edges) or reason
 
     def _add_ownership(self, collector: ExplanationCollector, compared: ComparedObjects, subject: _Subject) -> None:
         before = None if compared.old_owner is None else subject.before.get(compared.old_owner)
@@ -282,7 +286,8 @@ class Explainer:
         else:
             owner = compared.new_owner
             grant_option = compared.after[column][entry]
-            reason = self._reasons.explain_privilege(entry, compared, column, declared)
+            pending_loss = self._reasons.explain_pending_loss(path.old_edges)
+            reason = pending_loss or self._reasons.explain_privilege(entry, compared, column, declared)
 
         if entry.grantee == owner:
             source = OWNER

@@ -18,10 +18,11 @@ from .model import EVERYTHING, Explanation
 
 
 def build_items(explanations: Iterable[Explanation], *, brief: bool) -> list[dict[str, Any]]:
-    """Return one item for each explanation. With ``brief``, each item lists only its first few objects."""
+    """Return the items of ``privileges``. With ``brief``, each item lists only its first few objects."""
     items = []
     for explanation in explanations:
         item = describe_privilege(explanation, brief=brief)
+        item["usage"] = explanation.usage
         item["unusable"] = [reason._asdict() for reason in explanation.unusable]
         item["parent_of"] = explanation.child
         items.append(item)
@@ -54,5 +55,4 @@ def describe_privilege(explanation: Explanation, *, brief: bool) -> dict[str, An
         "set_role": held.set_role,
         "status": held.status,
         "entry": held.entry,
-        "plan": held.plan,
     }

@@ -28,11 +28,14 @@ SKIPPED = "skipped"
 UNMANAGED = "unmanaged"
 TEMPORARY = "temporary"
 
-#: The statuses of a privilege that the plan removes.
+#: The statuses of a privilege that the plan removes, or that applying the manifest would remove.
 ABSENT = "absent"
 UNDECLARED = "undeclared"
 RETIRED = "retired"
 MEMBERSHIP = "membership"
+
+#: The reason of a ``SkippedChange`` that applying the manifest would make. Only ``pg_access_info`` has such changes.
+PENDING = "pending"
 
 #: The effects of the plan on a privilege.
 UNCHANGED = "unchanged"
@@ -114,6 +117,7 @@ class Explanation(NamedTuple):
         whole: Whether these are all objects of the kind in the database, or all of at least two in the schema.
         unusable: The reasons why the role cannot use the privilege.
         child: The requested partition or inheritance child, if the object is one of its ancestors.
+        usage: Whether the privilege is used, if that was looked up.
     """
 
     held: HeldPrivilege
@@ -122,6 +126,7 @@ class Explanation(NamedTuple):
     whole: bool = False
     unusable: tuple[Unusable, ...] = ()
     child: str | None = None
+    usage: str | None = None
 
 
 class RoleChain(NamedTuple):

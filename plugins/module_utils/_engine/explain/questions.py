@@ -4,161 +4,116 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Explain the privileges of named roles, and list the roles that have privileges on named objects."""
+"""Explain the privileges of selected roles, on all objects or on selected tables."""
 
 from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import NamedTuple
 
-from ..common.privileges import COVERS, KINDS, PUBLIC, is_predefined
-from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem
+from ..common.failure import as_failure
+from ..common.privileges import COVERS, PUBLIC, is_predefined
+from ..common.problems import Problem
 from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.projection.access import PlannedAccess
 from .compared_objects import ComparedObjects, compare_objects
 from .explainer import Explainer, compare_roles
-from .model import EVERYTHING, OWNS, ComparedRole, Explanation
+from .model import EVERYTHING, OWNS, Explanation
 from .usability import mark_unusable
 
 #: The privileges on a parent table that reach the rows of its children. INSERT does so only for partitions.
 _INHERITANCE_PRIVILEGES = frozenset({"SELECT", "UPDATE", "DELETE", "TRUNCATE", OWNS})
 _PARTITION_PRIVILEGES = _INHERITANCE_PRIVILEGES | {"INSERT"}
 
-
-class _ObjectQuestion(NamedTuple):
-    """A question such as ``table shop.orders``. ``schema`` is None for objects outside schemas."""
-
-    type: str
-    schema: str | None
-    name: str
-
-    @property
-    def kinds(self) -> tuple[str, ...]:
-        return COVERS[self.type]
-
-    @property
-    def qualified_name(self) -> str:
-        if self.schema is None:
-            return self.name
-        return f"{self.schema}.{self.name}"
+_TABLE_KINDS = COVERS["table"]
 
 
 def explain_access(
-    questions: Sequence[str], before: Snapshot, decision: Decision, lookups: Lookups, access: PlannedAccess | None
-) -> tuple[tuple[Explanation, ...], list[Problem]]:
-    """Explain the privileges of roles, and the privileges on objects.
+    role_names: Sequence[str] | None,
+    table_names: Sequence[str] | None,
+    before: Snapshot,
+    decision: Decision,
+    lookups: Lookups,
+) -> list[Explanation]:
+    """Return the privileges of roles, with their sources and their statuses.
 
     Args:
-        questions: Role names, and objects such as ``table shop.orders``.
+        role_names: The roles. None selects PUBLIC and all roles other than the predefined ones.
+        table_names: The tables and views, as ``schema.table``. None selects all objects and the memberships.
         before: The catalog before the plan, including the objects of all schemas.
-        decision: The plan.
+        decision: The plan, which may be empty.
         lookups: The resolved names of the manifest's objects.
-        access: The effective access around the plan, if the caller has already computed it.
 
-    Returns:
-        The explanations, and a problem for each role or object that does not exist. There are no explanations if there
-        are problems, or if the plan has any problem other than missing privileges of the admin login.
+    Raises:
+        Failure: A role or table does not exist.
     """
-    role_names, object_questions = _parse_questions(questions, decision.after)
-    problems = list(_check_roles_exist(role_names, before, decision.after))
     objects = compare_objects(before, decision)
-    selections = {question: _select(objects, question) for question in object_questions}
-    for question, selected in selections.items():
-        if not selected:
-            problems.append(_report_missing_object(question, objects))
-    if problems or any(problem.code != INSUFFICIENT_PRIVILEGE for problem in decision.problems):
-        return (), problems
+    problems = list(_check_roles_exist(role_names or (), before, decision.after))
+    selections = {}
+    for position, name in enumerate(table_names or ()):
+        selections[name] = _select_table(objects, name)
+        if not selections[name]:
+            problems.append(_report_missing_table(name, f"tables[{position}]", objects))
+    if problems:
+        raise as_failure(problems)
 
+    if role_names is None:
+        role_names = _list_all_roles(decision.after)
+    roles = compare_roles(role_names, before, decision)
     explainer = Explainer(decision.desired, before, decision, lookups)
-    if access is None:
-        access = PlannedAccess(before, decision)
+    access = PlannedAccess(before, decision)
+    if table_names is None:
+        return mark_unusable(explainer.explain(roles, objects), access)
+
     explanations = []
-    if role_names:
-        roles = compare_roles(role_names, before, decision)
-        explanations = mark_unusable(explainer.explain(roles, objects), access)
-
-    all_roles = _list_all_roles(before, decision)
-    for question, selected in selections.items():
-        kinds = (*question.kinds, EVERYTHING)
-        on_object = [item for item in explainer.explain(all_roles, selected) if item.held.kind in kinds]
-        explanations.extend(mark_unusable(on_object, access, selected))
+    kinds = (*_TABLE_KINDS, EVERYTHING)
+    for name, selected in selections.items():
+        on_table = [item for item in explainer.explain(roles, selected) if item.held.kind in kinds]
+        explanations += mark_unusable(on_table, access, selected)
         for ancestor, privileges in _find_ancestors(before, selected, objects):
-            on_ancestor = explainer.explain(all_roles, [ancestor])
-            reaching = _select_reaching(on_ancestor, ancestor, privileges, question.qualified_name)
-            explanations.extend(mark_unusable(reaching, access))
-    return tuple(explanations), []
-
-
-def _parse_questions(questions: Iterable[str], state: Snapshot) -> tuple[list[str], list[_ObjectQuestion]]:
-    """Separate role names from questions about objects. An existing role takes precedence."""
-    role_names = []
-    object_questions = []
-    for text in questions:
-        question = _parse_object_question(text)
-        if question is None or state.role_oid(text) is not None:
-            role_names.append(text)
-        else:
-            object_questions.append(question)
-    return role_names, object_questions
-
-
-def _parse_object_question(text: str) -> _ObjectQuestion | None:
-    object_type, _space, name = text.partition(" ")
-    if object_type not in COVERS or not name:
-        return None
-    kind = KINDS[COVERS[object_type][0]]
-    if kind.in_schema and "." in name:
-        schema, _dot, name = name.partition(".")
-        return _ObjectQuestion(object_type, schema, name)
-    return _ObjectQuestion(object_type, None, name)
+            reaching = _select_reaching(explainer.explain(roles, [ancestor]), ancestor, privileges, name)
+            explanations += mark_unusable(reaching, access)
+    # The items for superusers and predefined roles are the same for every table.
+    return list(dict.fromkeys(explanations))
 
 
 def _check_roles_exist(names: Sequence[str], before: Snapshot, after: Snapshot) -> Iterator[Problem]:
     for position, name in enumerate(names):
         if name.lower() == PUBLIC or before.role_oid(name) is not None or after.role_oid(name) is not None:
             continue
-        yield Problem(
-            path=f"explain[{position}]",
-            role=name,
-            message=f'role "{name}" does not exist, and the plan does not create it',
-            hint="Correct the name or remove it.",
-            code="object_missing",
-        )
+        message = f'role "{name}" does not exist'
+        yield Problem(path=f"roles[{position}]", role=name, message=message, code="object_missing")
 
 
-def _report_missing_object(question: _ObjectQuestion, objects: Iterable[ComparedObjects]) -> Problem:
+def _report_missing_table(name: str, path: str, objects: Iterable[ComparedObjects]) -> Problem:
     hint = None
+    if "." not in name:
+        hint = "Qualify the name with its schema."
     for compared in objects:
-        if compared.kind in question.kinds and any(item.name == question.name for item in compared.objects):
-            if compared.schema:
-                hint = f"Did you mean {question.type} {compared.schema}.{question.name}?"
+        if compared.kind in _TABLE_KINDS and any(item.name == name for item in compared.objects):
+            hint = f'Did you mean "{compared.schema}.{name}"?'
             break
-    return Problem(
-        path="explain",
-        object=f"{question.type} {question.qualified_name}",
-        message=f'{question.type} "{question.qualified_name}" does not exist',
-        hint=hint,
-        code="object_missing",
-    )
+    message = f'table "{name}" does not exist'
+    return Problem(path=path, object=f"table {name}", message=message, hint=hint, code="object_missing")
 
 
-def _list_all_roles(before: Snapshot, decision: Decision) -> list[ComparedRole]:
-    """Return PUBLIC and all roles other than the predefined ones."""
-    names = [role.name for role in decision.after.roles.values() if not is_predefined(role.name)]
-    return compare_roles([PUBLIC, *sorted(names)], before, decision)
+def _list_all_roles(state: Snapshot) -> list[str]:
+    names = [role.name for role in state.roles.values() if not is_predefined(role.name)]
+    return [PUBLIC, *sorted(names)]
 
 
-def _select(objects: Iterable[ComparedObjects], question: _ObjectQuestion) -> list[ComparedObjects]:
-    """Return the objects that a question names. A function name without arguments matches all overloads."""
+def _select_table(objects: Iterable[ComparedObjects], qualified_name: str) -> list[ComparedObjects]:
+    """Return the relations with this name. There can be several, because both parts of a name can contain dots."""
     selected = []
     for compared in objects:
-        if compared.kind not in question.kinds or compared.schema != question.schema:
+        prefix = f"{compared.schema}."
+        if compared.kind not in _TABLE_KINDS or not qualified_name.startswith(prefix):
             continue
-        matching = [item for item in compared.objects if question.name in (item.label, item.name)]
+        name = qualified_name.removeprefix(prefix)
+        matching = [item for item in compared.objects if item.name == name]
         if matching:
             selected.append(replace(compared, objects=matching))
     return selected

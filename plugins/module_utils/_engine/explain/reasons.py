@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from ..common.problems import join_names
 from ..model.acl import Acl, Entry
-from ..model.changes import AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
+from ..model.changes import AlterSchemaOwner, Change, DropRole, Plan, RemoveMember, Revoke
 from ..model.desired_state import DesiredState
 from ..model.memberships import DATABASE_OWNER
 from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
@@ -27,6 +27,7 @@ from .model import (
     DECLARED,
     MEMBERSHIP,
     OWNER,
+    PENDING,
     PERMITTED,
     RETIRED,
     SKIPPED,
@@ -78,14 +79,24 @@ class ReasonFinder:
                 self._removals.append(change)
 
         self._skipped_removals: dict[Edge, str] = {}
+        self._pending_removals: dict[Edge, str | None] = {}
+        self._pending_retirements: dict[int, str] = {}
         for skipped in plan.skipped:
-            if isinstance(skipped.change, RemoveMember):
+            if skipped.reason == PENDING:
+                self._add_pending(skipped.change)
+            elif isinstance(skipped.change, RemoveMember):
                 edge = (skipped.change.group.oid, skipped.change.member.oid)
                 self._skipped_removals.setdefault(edge, skipped.reason)
 
         self._temporary: dict[tuple[str, str], str] = {}
         for membership in policy.temporary_memberships.values():
             self._temporary[membership.group, membership.member] = str(membership)
+
+    def _add_pending(self, change: Change) -> None:
+        if isinstance(change, DropRole):
+            self._pending_retirements[change.role.oid] = change.source
+        elif isinstance(change, RemoveMember) and not change.option and not change.replaced:
+            self._pending_removals[change.group.oid, change.member.oid] = change.source or None
 
     # ---- privileges
 
@@ -111,6 +122,8 @@ class ReasonFinder:
         for omitted in compared.omitted_revokes:
             if _revokes(omitted.revoke, entry, column):
                 return self._explain_omitted_revoke(omitted)
+        if entry.grantee in self._pending_retirements:
+            return Reason(RETIRED, self._pending_retirements[entry.grantee])
         if column is None:
             locations = self._find_default_entries(entry, compared)
             if locations:
@@ -124,12 +137,8 @@ class ReasonFinder:
     ) -> Reason:
         """Return why the plan removes an ACL entry, or the membership chain ``edges`` that leads to it."""
         for change in compared.changes:
-            if not isinstance(change, Revoke) or not _revokes(change, entry, column):
-                continue
-            if change.explicit:
-                return Reason(ABSENT, _join_locations(change.sources))
-            # One of the entries that make the object managed is enough.
-            return Reason(UNDECLARED, _join_locations(change.sources[:1]))
+            if isinstance(change, Revoke) and _revokes(change, entry, column):
+                return _explain_revoke(change)
 
         reason = self._explain_broken_chain(edges)
         if reason is not None:
@@ -165,6 +174,8 @@ class ReasonFinder:
         return self.explain_ownership(compared)
 
     def _explain_omitted_revoke(self, omitted: OmittedRevoke) -> Reason:
+        if omitted.reason == PENDING:
+            return _explain_revoke(omitted.revoke)
         if omitted.reason is not None:
             return Reason(SKIPPED, omitted.reason)
         override = "privilege_reconciliation: additive"
@@ -204,9 +215,21 @@ class ReasonFinder:
             return Reason(DECLARED, self._policy.memberships[group, member].source)
         if (group, member) in self._temporary:
             return Reason(TEMPORARY, self._temporary[group, member])
+        if edge in self._pending_removals:
+            return Reason(UNDECLARED, self._pending_removals[edge])
         if edge in self._skipped_removals:
             return Reason(SKIPPED, self._skipped_removals[edge])
         return Reason(UNMANAGED)
+
+    def explain_pending_loss(self, edges: Iterable[Edge]) -> Reason | None:
+        """Return the reason if applying the manifest would break a membership chain that still exists."""
+        for edge in edges:
+            if edge in self._pending_removals:
+                return Reason(MEMBERSHIP, self._pending_removals[edge])
+            for role in edge:
+                if role in self._pending_retirements:
+                    return Reason(RETIRED, self._pending_retirements[role])
+        return None
 
     def explain_lost_membership(self, edges: Iterable[Edge]) -> Reason:
         """Return why the plan removes the membership chain that consists of ``edges``."""
@@ -223,6 +246,13 @@ class ReasonFinder:
                 if role in self._retirements:
                     return Reason(RETIRED, self._retirements[role])
         return None
+
+
+def _explain_revoke(revoke: Revoke) -> Reason:
+    if revoke.explicit:
+        return Reason(ABSENT, _join_locations(revoke.sources))
+    # One of the entries that make the object managed is enough.
+    return Reason(UNDECLARED, _join_locations(revoke.sources[:1]))
 
 
 def _join_locations(locations: Iterable[str]) -> str | None:

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Format explanations as text tables, one for each requested role or object."""
+"""Format explanations as text tables, one for each role or object."""
 
 from __future__ import annotations
 
@@ -13,14 +13,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ..common.problems import escape_invisible, join_names
-from .model import BY_PUBLIC, DIRECT, EVERYTHING, GAINED, LOST, OWNER, OWNS, SUPERUSER, UNCHANGED
+from .model import BY_PUBLIC, DIRECT, EVERYTHING, OWNER, OWNS, SUPERUSER
 
 _MAX_ROWS = 100
 
 #: Longer values are not cut off, but they do not widen their column.
 _MAX_COLUMN_WIDTH = 50
-
-_MARKS = {UNCHANGED: " ", GAINED: "+", LOST: "-"}
 
 _Item = Mapping[str, Any]
 
@@ -33,30 +31,30 @@ class _Row(NamedTuple):
     unusable: str
 
 
-def format_explanations(items: Sequence[_Item], questions: Sequence[str], *, reasons: bool) -> list[str]:
+def format_explanations(items: Sequence[_Item], roles: Sequence[str], *, by_object: bool, reasons: bool) -> list[str]:
     """Return the summary lines for explanations.
 
     Args:
         items: The result of ``build_items``.
-        questions: The requested roles and objects.
+        roles: The roles that the task names explicitly.
+        by_object: Whether to print a table for each object, instead of one for each role.
         reasons: Whether to show each privilege's status and manifest entry.
     """
-    requested = {text.lower() for text in questions}
     # Superusers would appear in the table of every object, so they are listed once at the end.
     superusers = []
     for item in items:
-        if item["source"] == SUPERUSER and item["role"].lower() not in requested:
+        if item["source"] == SUPERUSER and item["role"] not in roles:
             superusers.append(item["role"])
 
     tables: dict[str, dict[_Row, list[str]]] = defaultdict(dict)
     for item in items:
         if item["role"] in superusers:
             continue
-        title, subject = _choose_title(item, role_requested=item["role"].lower() in requested)
+        title, subject = _choose_title(item, by_object=by_object)
         source = _describe_source(item)
         if reasons:
             source += f": {_describe_status(item)}"
-        row = _Row(f"{_MARKS[item['plan']]} {subject}", source, _describe_unusable(item))
+        row = _Row(f"  {subject}", source, _describe_unusable(item))
         tables[title].setdefault(row, []).append(_describe_privilege(item))
 
     lines = []
@@ -64,18 +62,20 @@ def format_explanations(items: Sequence[_Item], questions: Sequence[str], *, rea
         lines.append(escape_invisible(title))
         lines.extend(_format_table(table))
     if superusers:
-        lines.append(f"Superusers bypass all privilege checks: {escape_invisible(join_names(superusers))}")
+        lines.append(
+            f"Superusers bypass all privilege checks: {escape_invisible(join_names(list(dict.fromkeys(superusers))))}"
+        )
     return lines
 
 
-def _choose_title(item: _Item, *, role_requested: bool) -> tuple[str, str]:
+def _choose_title(item: _Item, *, by_object: bool) -> tuple[str, str]:
     """Return the title of an item's table, and the subject of its row."""
     target = _describe_object(item)
     if item["parent_of"]:
         return f"{target} (includes the rows of {item['parent_of']})", item["role"]
-    if role_requested:
-        return item["role"], target
-    return target, item["role"]
+    if by_object:
+        return target, item["role"]
+    return item["role"], target
 
 
 def _format_table(table: Mapping[_Row, Sequence[str]]) -> list[str]:
@@ -105,7 +105,7 @@ def _describe_privilege(item: _Item) -> str:
 
 
 def _describe_object(item: _Item) -> str:
-    """Return an item's objects in the syntax of a question, such as ``table shop.orders``."""
+    """Return an item's objects with their type, such as ``table shop.orders``."""
     target = item["object"]
     if target["type"] == EVERYTHING:
         return "all objects"

@@ -76,18 +76,6 @@ class PasswordOptions:
 
 
 @dataclass(frozen=True)
-class LoanRequest:
-    """What the option ``lend`` asks for. With 0 ``hours`` the group is taken back."""
-
-    group: str
-    to: str
-    hours: int
-    reason: str | None = None
-    asked_by: str | None = None
-    approved_by: str | None = None
-
-
-@dataclass(frozen=True)
 class AssumedChanges:
     """Changes that a plan builds on although they are not committed, because the task runs in check mode.
 
@@ -118,14 +106,12 @@ class Planning:
         passwords: How passwords are compared and sent.
         selection: Which of the changes belong to this plan.
         assumed: The uncommitted changes that the plan builds on.
-        records_usage: Whether the plan includes a usage snapshot.
     """
 
     policy: PolicyOptions = field(default_factory=PolicyOptions)
     passwords: PasswordOptions = field(default_factory=PasswordOptions)
     selection: Selection = Selection.ALL
     assumed: AssumedChanges = field(default_factory=AssumedChanges)
-    records_usage: bool = False
 
     @property
     def enforces_expiry(self) -> bool:
@@ -164,14 +150,12 @@ class Options:
         planning: How it plans.
         guards: The conditions under which its plan may run.
         report: Whether to collect the scripts and the report data for ``output_dir``.
-        explain: The roles and tables whose access to explain, or None.
     """
 
     mode: Mode = Mode.CHECK
     planning: Planning = field(default_factory=Planning)
     guards: Guards = field(default_factory=Guards)
     report: bool = False
-    explain: tuple[str, ...] | None = None
 
     def with_planning(self, **changes: Any) -> Options:
         """Return a copy with some fields of ``planning`` replaced."""

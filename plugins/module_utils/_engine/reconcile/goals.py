@@ -71,7 +71,7 @@ class ApplyManifest(Goal):
 
     def needs_store(self, planning: Planning) -> bool:
         policy = self.policy
-        if policy.directory_groups or policy.allows_temporary_access or planning.records_usage:
+        if policy.directory_groups or policy.allows_temporary_access:
             return True
         if planning.passwords.keyed and get_declared_passwords(policy):
             return True

@@ -31,8 +31,7 @@ from ..planner.sql.order import compose_statements
 from ..planner.sql.privileges import count_inventory
 from ..result.outcome import Outcome
 from ..store.store import Store
-from ..usage.lookup import look_up_usage, plan_snapshot
-from ..usage.model import UsageEvidence
+from ..usage.lookup import look_up_usage
 from ..usage.report import UsageReport
 from .goals import Goal
 from .inspect.objects import Inspection
@@ -47,7 +46,7 @@ def plan_changes(
     """Plan the changes to the database and to the state store.
 
     Raises:
-        Failure: The usage evidence could not be read, or a requested usage snapshot is impossible.
+        Failure: The usage evidence could not be read.
     """
     progress.start("plan")
     snapshot = inspection.snapshot
@@ -58,12 +57,12 @@ def plan_changes(
     decision = replace(decision, plan=goal.plan_state(decision, inspection, planning))
 
     usage = None
-    if decision.plan.suppressed or options.report or planning.records_usage:
+    if decision.plan.suppressed or options.report:
         progress.start("usage")
         usage = look_up_usage(db, store, inspection.records.status, snapshot)
         progress.start("plan")
 
-    decision = replace(decision, plan=_complete_state_changes(decision.plan, inspection, usage, options))
+    decision = replace(decision, plan=_complete_state_changes(decision.plan, inspection, options))
     decision = check_expiry_permissions(decision)
     decision = check_store_use(
         decision,
@@ -81,13 +80,11 @@ def plan_changes(
     return Proposal(inspection, decision, replace(decision.plan, changes=own_changes), usage, tuple(warnings))
 
 
-def _complete_state_changes(plan: Plan, inspection: Inspection, usage: UsageEvidence | None, options: Options) -> Plan:
-    """Add the fingerprints and the usage snapshot, and omit the state changes that another database's plan makes."""
+def _complete_state_changes(plan: Plan, inspection: Inspection, options: Options) -> Plan:
+    """Add the fingerprints, and omit the state changes that another database's plan makes."""
     planning = options.planning
     state_changes = list(plan.state_changes)
     state_changes += plan_fingerprints(plan.changes, inspection.records, planning.passwords)
-    if usage is not None and planning.records_usage:
-        state_changes.append(plan_snapshot(usage, inspection.snapshot))
     if planning.selection is Selection.DATABASE_ONLY:
         state_changes = [change for change in state_changes if not change.cluster_wide]
     return replace(plan, state_changes=tuple(state_changes))
@@ -149,7 +146,6 @@ def compose_outcome(
         records=inspection.records,
         temporary_access=list_active_memberships(inspection.desired, proposal.decision.plan),
         usage=usage,
-        explanations=assessment.explanations,
         overview=assessment.overview,
         unrevoked=proposal.decision.unrevoked,
         warnings=(*progress.warnings, *plan.warnings, *proposal.warnings, *assessment.warnings),

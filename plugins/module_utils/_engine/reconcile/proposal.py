@@ -30,7 +30,7 @@ class Proposal:
         inspection: What the plan is based on.
         decision: The planner's result, with all changes.
         plan: The plan of this transaction: the decision's plan, limited to ``Planning.selection``.
-        usage: The usage evidence, if a backlog, a report or a usage snapshot needs it.
+        usage: The usage evidence, if a backlog or a report needs it.
         warnings: Warnings about the server and about code that runs as a superuser.
     """
 

@@ -60,7 +60,7 @@ def preview_apply(db: Database, store: Store, goal: Goal, options: Options) -> O
     Raises:
         Failure: An apply would fail before its first statement.
     """
-    options = replace(options, mode=Mode.CHECK, report=False, explain=None)
+    options = replace(options, mode=Mode.CHECK, report=False)
     outcome = _retry(db, store, goal, options, Progress())
     problems = outcome.findings.problems or tuple(check_approval(outcome, options))
     findings = replace(outcome.findings, errors=problems)

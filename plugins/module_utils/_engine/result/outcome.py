@@ -12,7 +12,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from ..common.problems import Problem
-from ..explain.model import Explanation
 from ..explain.overview import AccessOverview
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
@@ -63,8 +62,7 @@ class Outcome:
         after: The snapshot with the plan's roles and schemas.
         records: The state store's records before the plan.
         temporary_access: The temporary memberships that remain after the plan.
-        usage: The usage evidence, if a backlog, a report or a usage snapshot needs it.
-        explanations: The answers to ``explain``, if requested.
+        usage: The usage evidence, if a backlog or a report needs it.
         overview: The access of all roles, if a report is requested.
         unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
         warnings: Warnings for the result, without the database's address.
@@ -83,7 +81,6 @@ class Outcome:
     records: Records = field(default_factory=Records)
     temporary_access: tuple[TemporaryMembership, ...] = ()
     usage: UsageReport | None = None
-    explanations: tuple[Explanation, ...] | None = None
     overview: AccessOverview | None = None
     unrevoked: tuple[Problem, ...] = ()
     warnings: tuple[str, ...] = ()

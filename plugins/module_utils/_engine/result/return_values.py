@@ -14,7 +14,6 @@ from typing import Any
 from ..common.failure import MAX_RESULT_SIZE
 from ..common.grouping import select
 from ..common.timestamps import format_timestamp
-from ..explain.items import build_items
 from ..model.changes import Change, CreateSchema, Grant, Revoke
 from ..model.desired_state import TemporaryMembership
 from ..model.records import StoreStatus
@@ -215,7 +214,7 @@ def _count_objects(change: Change) -> int:
 
 def _build_complete_lists(outcomes: Sequence[Outcome]) -> dict[str, Any]:
     main = outcomes[-1]
-    lists = _list_backlog_and_explanations(main, brief=False)
+    lists: dict[str, Any] = {"suppressed_revokes": _list_suppressed_revokes(main, brief=False)}
     lists["sql"] = []
     for outcome in outcomes:
         lists["sql"] += outcome.sql
@@ -226,7 +225,7 @@ def _build_complete_lists(outcomes: Sequence[Outcome]) -> dict[str, Any]:
 
 def _build_brief_lists(outcomes: Sequence[Outcome], limit: int) -> dict[str, Any]:
     main = outcomes[-1]
-    lists = _list_backlog_and_explanations(main, brief=True)
+    lists: dict[str, Any] = {"suppressed_revokes": _list_suppressed_revokes(main, brief=True)}
     lists["sql"] = []
     for outcome in outcomes:
         # The statements that earlier attempts committed in other databases have no brief form.
@@ -240,11 +239,8 @@ def _build_brief_lists(outcomes: Sequence[Outcome], limit: int) -> dict[str, Any
     return lists
 
 
-def _list_backlog_and_explanations(outcome: Outcome, *, brief: bool) -> dict[str, Any]:
-    lists: dict[str, Any] = {"suppressed_revokes": []}
-    if outcome.plan.suppressed:
-        snapshot = outcome.after or outcome.snapshot
-        lists["suppressed_revokes"] = list_backlog(outcome.plan.suppressed, snapshot, outcome.usage, brief=brief)
-    if outcome.explanations is not None:
-        lists["explain"] = build_items(outcome.explanations, brief=brief)
-    return lists
+def _list_suppressed_revokes(outcome: Outcome, *, brief: bool) -> list[dict[str, Any]]:
+    if not outcome.plan.suppressed:
+        return []
+    snapshot = outcome.after or outcome.snapshot
+    return list_backlog(outcome.plan.suppressed, snapshot, outcome.usage, brief=brief)

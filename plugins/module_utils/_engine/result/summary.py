@@ -81,7 +81,7 @@ def list_rows(result: Mapping[str, Any], body: Body, temporary_access: Iterable[
         # The notice is repeated at the end, where the reader of a long plan looks for the digest.
         notice = Row("", body.notice)
         rows = [notice, *rows, notice]
-    if result["changed"]:
+    if result["changed"] and result["plan_digest"]:
         rows.append(Row("", f"Plan digest: {result['plan_digest']}"))
     return rows
 

@@ -23,8 +23,8 @@ from ..model.policy import Policy
 from ..reconcile.expire import ExpiryPass
 from ..reconcile.goals import Goal
 from ..reconcile.inspect.objects import check_cluster
+from ..reconcile.retained_access import check_retained_access
 from ..reconcile.retries import reconcile_with_retries
-from ..reconcile.temporary_access import check_retained_access
 from ..result.outcome import Outcome
 from ..result.return_values import list_warnings
 from ..store.store import Store
@@ -124,10 +124,14 @@ class DatabaseRun:
             # The plan is committed, and the result has to say so.
             self.problems += failure.as_problems()
 
-        if self.problems and options.mode is not Mode.APPLY:
-            db.warn(f"an apply would fail here: {as_failure(self.problems).text}")
+        self.announce_problems(db)
         self._report_warnings(db, outcome)
         return outcome
+
+    def announce_problems(self, db: Database) -> None:
+        """In check mode, warn about the problems with which an apply would fail."""
+        if self.problems and self.options.mode is not Mode.APPLY:
+            db.warn(f"an apply would fail here: {as_failure(self.problems).text}")
 
     def _report_warnings(self, db: Database, outcome: Outcome) -> None:
         for text in list_warnings(outcome):

@@ -28,14 +28,14 @@ from ..export.omissions import list_warnings, summarize_omissions
 from ..model.snapshot import Snapshot
 from ..result.server import describe_server, list_names
 from ..store.store import Store
-from .specs.export import EXPORT_MODULE_OPTIONS
+from .specs.export import EXPORT_OPTIONS
 from .task import Task
 
 
 class ExportTask(Task):
     """Reads a database in one read-only transaction, and verifies that the exported manifest has an empty plan."""
 
-    SPEC = EXPORT_MODULE_OPTIONS
+    SPEC = EXPORT_OPTIONS
 
     _result: dict[str, Any]
 

@@ -43,6 +43,10 @@ class _Module(AnsibleModule):  # type: ignore[misc]
         for name in list(self.params):
             if not name.startswith("_ansible_"):
                 self.arguments[name] = self.params.pop(name)
+        # AnsibleModule would otherwise report the required options as missing.
+        for name, option in self.argument_spec.items():
+            if option.get("required"):
+                self.params[name] = ""
 
 
 def _fail(message: str) -> NoReturn:

@@ -30,7 +30,6 @@ def make_options(request: Request, params: Mapping[str, Any]) -> Options:
     planning = Planning(
         policy=PolicyOptions(params["reconciliation_mode"], params["adopt_schema_owners"]),
         passwords=PasswordOptions(params["update_password"], key, cleartext=params["allow_cleartext"]),
-        records_usage=params["note_usage"],
     )
 
     identifier = params["expected_system_identifier"]
@@ -41,17 +40,15 @@ def make_options(request: Request, params: Mapping[str, Any]) -> Options:
         max_member_removals=params["max_member_removals"],
         expected_system_identifier=identifier,
     )
-
-    explain = None
-    if params["explain"] is not None:
-        explain = tuple(params["explain"])
-    return Options(_choose_mode(request, params), planning, guards, request.report, explain)
+    mode = choose_mode(request, trial_apply=params["trial_apply"])
+    return Options(mode, planning, guards, request.report)
 
 
-def _choose_mode(request: Request, params: Mapping[str, Any]) -> Mode:
+def choose_mode(request: Request, *, trial_apply: bool = False) -> Mode:
+    """Return how far a task's transactions go."""
     if not request.check_mode:
         return Mode.APPLY
-    if params["trial_apply"]:
+    if trial_apply:
         return Mode.TRIAL_APPLY
     return Mode.CHECK
 

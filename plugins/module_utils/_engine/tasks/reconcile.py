@@ -12,53 +12,44 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from ..catalog.cluster import read_cluster
 from ..common.failure import Failure, as_failure
 from ..common.grouping import select
-from ..common.problems import Problem, join_names
+from ..common.problems import join_names
 from ..db.connection import is_private, require_psycopg
 from ..db.database import Database
 from ..expiry.due import DueRecord, assume_closed, find_due
-from ..explain.summary_lines import format_explanations
-from ..model.options import AssumedChanges, LoanRequest, Options, Selection
-from ..model.policy import Policy
+from ..model.options import AssumedChanges, Options, Selection
 from ..model.records import Expiry
 from ..model.state_changes import CreateStore
 from ..planner.checks.passwords import check_fingerprint_key
 from ..planner.sql.digest import compute_digest, list_to_approve
 from ..planner.sql.order import compose_statements
 from ..reconcile.expire import without_approval
-from ..reconcile.goals import ApplyManifest, DisableRemovedUsers, Goal
+from ..reconcile.goals import ApplyManifest, DisableRemovedUsers
 from ..reconcile.retries import preview_apply, reconcile_with_retries
-from ..reconcile.temporary_access import GrantTemporaryAccess, find_records_to_revoke
 from ..reconcile.validate.approval import describe_for_approval
 from ..result.outcome import Outcome
 from ..result.report.build import build_report
 from ..store.store import Store
 from .database_run import DatabaseRun, assume_committed
-from .failures import describe_failure
 from .options import find_approved_plans, make_options
 from .protocol import ReportData
-from .results import DatabaseResult, combine_databases, describe_partial_failure, make_facts
+from .results import DatabaseResult, combine_databases, make_facts
 from .specs.reconcile import RECONCILE_OPTIONS
-from .task import Task
+from .writing_task import WritingTask
 
 
-class ReconcileTask(Task):
+class ReconcileTask(WritingTask):
     """Revokes expired access, and then makes each database match its manifest."""
 
     SPEC = RECONCILE_OPTIONS
 
-    _runs: Sequence[DatabaseRun] = ()
-    #: Whether every database was finished, and the task fails only because of problems that it postponed.
-    _finished = False
-
-    def perform(self) -> None:
+    def make_changes(self) -> None:
         options = make_options(self.request, self.params)
         for policy in self.request.policies.values():
             self.journal.redactor.allow(policy.named_roles.keys)
-        self._runs = [DatabaseRun(self, name, options) for name in self.request.policies]
-        first = self._runs[0]
+        self.runs = [DatabaseRun(self, name, options) for name in self.request.policies]
+        first = self.runs[0]
         passwords = options.planning.passwords
         missing_key = check_fingerprint_key(first.policy, passwords, readable=passwords.update == "on_drift")
         if missing_key is not None:
@@ -66,24 +57,18 @@ class ReconcileTask(Task):
         require_psycopg()
 
         try:
-            if self.params["lend"] is not None:
-                self._change_temporary_access(first, LoanRequest(**self.params["lend"].values))
-            elif self._has_several_databases():
-                self._reconcile_several(self._runs)
+            if self._has_several_databases():
+                self._reconcile_several(self.runs)
             else:
                 self._reconcile_one(first)
         except Failure as failure:
             stopped_by_guards = {problem.code for problem in failure.problems} == {"unsafe_plan"}
-            if stopped_by_guards and not (self.request.check_mode or self.params["lend"]):
+            if stopped_by_guards and not self.request.check_mode:
                 self._disable_removed_users(first)
             raise
 
-        self._finished = True
-        if self._list_problems() and not self.request.check_mode:
-            raise as_failure(self._list_problems()).with_lines(first.policy.line_numbers)
-
     def build_result(self) -> dict[str, Any]:
-        results = [run.result for run in self._runs if run.result is not None]
+        results = [run.result for run in self.runs if run.result is not None]
         if not results:
             return {}
         if self._has_several_databases():
@@ -94,24 +79,8 @@ class ReconcileTask(Task):
             result["ansible_facts"] = make_facts(result)
         return result
 
-    def build_failed_result(self, failure: Failure) -> dict[str, Any]:
-        completed = self.build_result()
-        if not self._finished:
-            failure = failure.with_problems(self._list_problems())
-        elif completed["changed"]:
-            failure = failure.after_all_else(completed["sql"])
-        if self.request.check_mode:
-            return {**completed, **describe_failure(failure, self.journal.redactor)}
-        return describe_partial_failure(failure, self._runs, completed, self.journal.redactor)
-
     def _has_several_databases(self) -> bool:
         return "" not in self.request.policies
-
-    def _list_problems(self) -> list[Problem]:
-        problems = []
-        for run in self._runs:
-            problems += run.problems
-        return problems
 
     def _reconcile_one(self, run: DatabaseRun) -> None:
         with run.connect() as (db, store):
@@ -200,8 +169,6 @@ class ReconcileTask(Task):
         """
         planning = run.options.planning
         only_revokes = planning.policy.mode == "expired_only"
-        if not only_revokes and run.policy.is_empty and (run.options.explain or planning.records_usage):
-            return []
         records = assume_closed(store.read(), planning.assumed.state_changes)
         if only_revokes and records.status.read_problem is not None:
             raise as_failure([records.status.read_problem])
@@ -215,21 +182,6 @@ class ReconcileTask(Task):
         if planning.selection is Selection.DATABASE_ONLY:
             return [record for record in select(due, Expiry) if record.subject.is_privilege]
         return due
-
-    def _change_temporary_access(self, run: DatabaseRun, request: LoanRequest) -> None:
-        with run.connect() as (db, store):
-            goal: Goal = GrantTemporaryAccess(run.policy, request)
-            if request.hours == 0:
-                with db.read_only():
-                    snapshot = read_cluster(db.connection, [])
-                records = store.read(snapshot)
-                if records.status.read_problem is not None:
-                    raise as_failure([records.status.read_problem])
-                run.revoke(db, store, find_records_to_revoke(records, request))
-                goal = ApplyManifest(Policy(), run.get_cutoff())
-            # The manifest's eligibility rules take the place of an approved plan.
-            options = self._complete_options(db, run.options).with_guards(approved_plans=None, max_revokes=None)
-            self._render(db, store, run, run.run_main(db, store, goal, options))
 
     def _disable_removed_users(self, run: DatabaseRun) -> None:
         """Remove LOGIN from removed directory users after a guard has stopped the plan, as check mode announces.
@@ -259,19 +211,13 @@ class ReconcileTask(Task):
     def _render(self, db: Database, store: Store, run: DatabaseRun, outcome: Outcome) -> None:
         """Set the database's result, and collect its report data."""
         options = run.options
-        lend = self.params["lend"]
-        has_other_purpose = options.explain or options.planning.records_usage or lend is not None
-        if run.policy.is_empty and not has_other_purpose and options.planning.policy.mode != "expired_only":
+        if run.policy.is_empty and options.planning.policy.mode != "expired_only":
             # An undefined variable must not look like a database without drift.
             db.warn("the manifest is empty, so this run manages nothing")
 
         history = self._read_history(store, run, outcome)
         result = DatabaseResult(db, [*run.preliminary, outcome], run.problems, diff=self.request.diff)
-        if lend is None or not lend["hours"]:
-            result.add_temporary_access()
-        if options.explain:
-            answers = format_explanations(result.values["explain"], options.explain, reasons=not run.policy.is_empty)
-            result.values["summary"] = answers if run.policy.is_empty else [*result.values["summary"], *answers]
+        result.add_temporary_access()
         run.result = result.values
 
         if options.report:

@@ -89,6 +89,6 @@ def _read_records(db: Database, store: Store, goal: Goal, snapshot: Snapshot, pl
     if problem is None or not needed:
         return records
     # Missing privileges are reported with the plan, which a reviewer may still want to see.
-    if problem.code == INSUFFICIENT_PRIVILEGE and not planning.records_usage:
+    if problem.code == INSUFFICIENT_PRIVILEGE:
         return records
     raise as_failure([problem])

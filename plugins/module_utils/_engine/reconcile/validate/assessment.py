@@ -19,9 +19,7 @@ from ...common.driver import Connection
 from ...common.privileges import KINDS
 from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ...db.database import Database
-from ...explain.model import Explanation
 from ...explain.overview import AccessOverview, build_overview
-from ...explain.questions import explain_access
 from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
 from ...model.desired_state import DesiredState
 from ...model.options import Mode, Options, Planning, Selection
@@ -50,7 +48,6 @@ class Assessment:
         guards: Why the plan requires approval.
         problems: Why the plan must not run at all, including failed assertions.
         warnings: Warnings for the result.
-        explanations: The answers to ``explain``, if requested.
         overview: The access of all roles, if a report is requested.
     """
 
@@ -58,7 +55,6 @@ class Assessment:
     guards: list[Problem] = field(default_factory=list)
     problems: list[Problem] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
-    explanations: tuple[Explanation, ...] | None = None
     overview: AccessOverview | None = None
 
 
@@ -88,26 +84,15 @@ def assess_plan(
     This reads the unmanaged objects too, so it is skipped if the plan is empty and nothing else needs it.
     """
     plan = decision.plan
-    feasible = _is_feasible(decision, options.mode)
-    changes_access = feasible and bool(plan.changes or plan.scheduled_revokes)
-    requested = options.explain is not None or options.report or bool(inspection.desired.assertions)
-    assessment = Assessment()
-    if not (changes_access or requested):
-        return assessment
+    is_needed = bool(plan.changes or plan.scheduled_revokes or options.report or inspection.desired.assertions)
+    if not is_needed or not _is_feasible(decision, options.mode):
+        return Assessment()
 
     progress.start("access")
     snapshot = _read_all_objects(db, inspection, plan, options.planning)
-    access = None
-    if feasible:
-        access = PlannedAccess(snapshot, decision)
-        assessment = _assess_access(db.connection, access, plan, inspection.desired, options.planning)
-
-    if options.explain is not None:
-        progress.start("explain")
-        explanations, problems = explain_access(options.explain, snapshot, decision, inspection.lookups, access)
-        assessment.explanations = explanations
-        assessment.problems += problems
-    if options.report and access is not None:
+    access = PlannedAccess(snapshot, decision)
+    assessment = _assess_access(db.connection, access, plan, inspection.desired, options.planning)
+    if options.report:
         progress.start("explain")
         assessment.overview = build_overview(decision.desired, access, decision, inspection.lookups)
     return assessment

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The options of ``pg_role_export``, apart from the connection options."""
+"""The options of ``pg_role_export``."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ EXPORT_OPTIONS: Options = {
         "elements": "str",
         "nonempty": True,
         "check": "comment",
-        "in_effect": "every schema that is not PostgreSQL's own",
         "description": [
-            "Names and patterns of the schemas to export. C(*) stands for any characters.",
-            "They limit the schemas, the objects in them and the default privileges for them. Roles, memberships,"
-            " global default privileges and objects outside schemas are exported all the same.",
+            "The schemas to export, as names or as patterns in which C(*) matches any characters. By default, all"
+            " schemas except the system schemas are exported.",
+            "This also limits the exported objects and per-schema default privileges. It does not affect roles,"
+            " memberships, global default privileges or objects outside schemas.",
         ],
     },
     "roles": {
@@ -29,36 +29,31 @@ EXPORT_OPTIONS: Options = {
         "elements": "str",
         "nonempty": True,
         "check": "comment",
-        "in_effect": "every role",
         "description": [
-            "Names and patterns of the roles to export.",
-            "Exported is then what these roles own or hold something of: schemas with everything in them, default"
-            " privileges, objects outside schemas, and the memberships that they are part of.",
-            "Other roles that own or hold something there, or belong to the memberships, are named with that, but not"
-            " declared.",
+            "The roles to export, as names or patterns. By default, all roles are exported.",
+            "The export then covers the memberships of these roles, and the schemas, default privileges and objects"
+            " outside schemas in which they own something or hold a privilege. Each such schema is exported in full.",
+            "Other roles that appear in those entries are referenced but not declared.",
         ],
     },
     "ignore_roles": {
         "type": "list",
         "elements": "str",
         "check": "pattern",
-        "in_effect": "V([])",
         "description": [
-            "Patterns of roles that the manifest leaves alone, as in its own C(ignore_roles).",
+            "Patterns for roles to exclude from the export. They are copied to the manifest's C(ignore_roles) section.",
         ],
     },
     "dest": {
         "type": "path",
-        "in_effect": "none",
         "description": [
-            "A file for RV(yaml), as an absolute path where the module runs.",
-            "C({database}) in the path stands for the name of the connected database, with C(%2F) for C(/) and C(%25)"
-            " for C(%).",
-            "It is written whole or not at all, and only if it differs. Only its owner can read it.",
+            "A file on the controller to write RV(yaml) to. By default, the manifest is only returned.",
+            "C({database}) in the path is replaced with the name of the database, in which C(/) is written as C(%2F)"
+            " and C(%) as C(%25).",
+            "The file is replaced atomically, and only if its content differs. It is readable only by its owner.",
+            "A relative path is relative to the playbook. This option cannot be combined with C(async).",
         ],
     },
     **STORE_OPTIONS,
+    **CONNECTION_OPTIONS,
 }
-
-#: All options of the module.
-EXPORT_MODULE_OPTIONS: Options = {**CONNECTION_OPTIONS, **EXPORT_OPTIONS}

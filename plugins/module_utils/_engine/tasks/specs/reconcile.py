@@ -9,131 +9,98 @@
 from __future__ import annotations
 
 from ...validation.options import Options
-from .shared import CONNECTION_NAMES, CONNECTION_OPTIONS, MAX_TIMEOUT, STORE_OPTIONS
+from .shared import (
+    CONNECTION_NAMES,
+    CONNECTION_OPTIONS,
+    MANIFEST_SOURCES,
+    STORE_OPTIONS,
+    TIMEOUT_OPTIONS,
+    USAGE_OPTIONS,
+)
 
-#: What a task declares.
+#: The options that declare the desired state.
 MANIFEST_OPTIONS: Options = {
     "manifest": {
         "type": "raw",
-        "in_effect": "none, which requires O(databases) or O(reconciliation_mode=expired_only)",
         "description": [
-            "Who can do what: a YAML file, a folder of such files, the sections themselves as a dict, or a list of"
-            " these. Several parts make one manifest.",
-            "Relative paths begin in the playbook's folder. The files are on the controller, can be encrypted with"
-            " Ansible Vault, and are not templated.",
-            "The collection's C(docs/manifest.md) describes all sections.",
+            "The desired roles, memberships, schemas and privileges. See C(docs/manifest.md) in the collection for the"
+            " format.",
+            *MANIFEST_SOURCES,
+            "Required unless O(databases) is set or O(reconciliation_mode=expired_only).",
         ],
     },
     "databases": {
         "type": "dict",
-        "in_effect": "the database in O(login_db)",
         "description": [
-            "A manifest for each database, by the database's name. All of them belong to one cluster.",
-            "O(manifest) then has what the databases share. A role can be declared in any of the manifests.",
-            "The run plans all databases before it changes the first one.",
+            "Manage several databases of one cluster, instead of only O(login_db). Each key is a database name, and"
+            " each value is that database's manifest, in any form that O(manifest) accepts.",
+            "O(manifest) then holds the entries that apply to all of the databases. Roles can be declared in any of the"
+            " manifests.",
+            "All databases are planned before the first one is changed. Each is then changed in its own transaction.",
         ],
     },
 }
 
-#: How far a run goes, and how it runs.
+#: The options that control how the desired state is applied.
 RUN_OPTIONS: Options = {
     "reconciliation_mode": {
         "type": "str",
         "choices": ["authoritative", "adopt", "additive", "expired_only"],
         "default": "authoritative",
         "description": [
-            "How far the run can go.",
-            "V(authoritative) makes what the manifest manages exactly what it says.",
-            "V(adopt) drops no role, and gives an existing schema another owner only with O(adopt_schema_owners=true).",
-            "V(additive) only adds access. It neither adds nor shortens an expiry on existing access.",
-            "V(expired_only) applies nothing from the manifest, which is then optional.",
-            "In every mode, the run first revokes access whose recorded expiry has passed.",
+            "Which differences between the manifest and the database to correct.",
+            "V(authoritative) corrects all of them, including revoking undeclared privileges in managed schemas.",
+            "V(adopt) is like V(authoritative), but does not drop roles, and changes the owner of an existing schema"
+            " only if O(adopt_schema_owners=true).",
+            "V(additive) only adds access. It does not add or shorten an expiry on existing access.",
+            "V(expired_only) does not apply the manifest, which is then optional.",
+            "Every mode first revokes the access whose recorded expiry has passed.",
         ],
     },
     "adopt_schema_owners": {
         "type": "bool",
         "default": False,
-        "description": ["Whether O(reconciliation_mode=adopt) can give an existing schema the declared owner."],
+        "description": ["Whether O(reconciliation_mode=adopt) transfers existing schemas to their declared owners."],
     },
     "plan": {
         "type": "raw",
-        "in_effect": "a run applies its own plan",
         "description": [
-            "Apply only an approved plan. The value is the path of a plan file on the controller, or the"
-            " C(pg_access_plan) artifact of a run in check mode.",
-            "Check mode saves the plan to the file. The next apply runs that plan and removes it from the file. If the"
-            " plan is stale, the apply fails and lists the differences.",
+            "Apply only a plan that was saved in check mode. The value is the path of a plan file on the controller, or"
+            " the C(pg_access_plan) artifact of an AWX job. By default, the module applies its plan without approval.",
+            "Check mode saves the plan to the file. The next run applies that plan and removes it from the file. If the"
+            " plan is stale, the task fails and lists the differences.",
             "One file holds the plans of all hosts, tasks and loop items. If several databases share new roles or"
             " memberships, use O(databases), because applying one task's plan would make the others stale.",
-            "Approval overrides the guards. Check mode still lists their findings in the summary.",
-            "No approval is needed to change a password, or to enforce an expiry that an earlier apply recorded."
+            "An approved plan overrides the guards, except for O(max_revokes). Check mode still lists their findings.",
+            "No approval is needed to change a password, or to enforce an expiry that an earlier run recorded."
             " Adding, moving or removing an expiry needs approval, as does creating the state store.",
+            "If the C(pg_access_plan) variable is defined, it overrides this option. A plan file cannot be combined"
+            " with C(async).",
         ],
     },
     "output_dir": {
         "type": "path",
-        "in_effect": "none",
         "description": [
-            "A folder for files about each database: the plan and how to undo it as scripts for C(psql) (C(shop.sql),"
-            " C(shop-undo-4bccf30a1b2c.sql)), and who can do what as a web page (C(shop.html)) and as a table for a"
-            " review (C(shop-review.csv)).",
-            "If a reviewer has filled in the table, the run writes what follows from it (C(shop-decisions.yml)).",
-            "They contain no passwords, and only their owner can read them. A relative path begins in the playbook's"
-            " folder.",
+            "A directory on the controller for scripts and reports. The files are written to"
+            " C(<output_dir>/<inventory host>/), in check mode too. By default, no files are written.",
+            "For a database named C(shop), they include the plan as a C(psql) script (C(shop.sql)), an undo script"
+            " (C(shop-undo-<id>.sql)), an HTML report (C(shop.html)) and an access review (C(shop-review.csv)). The"
+            " undo script is on disk before the plan is committed.",
+            "If a reviewer has filled in the access review, the resulting manifest changes are written to"
+            " C(shop-decisions.yml).",
+            "The files contain no passwords, and are readable only by their owner.",
+            "A relative path is relative to the playbook. This option cannot be combined with C(async).",
         ],
     },
-    "note_usage": {
-        "type": "bool",
-        "default": False,
-        "description": [
-            "Whether the plan includes a snapshot of privilege usage, which is recorded in the state store and reported"
-            " as a change. Requires the C(pg_stat_statements) extension.",
-        ],
-    },
-    "standbys": {
-        "type": "list",
-        "elements": "str",
-        "in_effect": "what a standby may have used is unknown",
-        "description": [
-            "The standbys that applications read from, such as V(replica1) or V(replica1:5433), to see there too which"
-            " privileges are used. V([]) if they read from none.",
-        ],
-    },
-    "lend": {
-        "type": "dict",
-        "in_effect": "the run does what the manifest says",
-        "description": [
-            "Make a login a member of a group for some hours, and change nothing else. The group's entry in C(roles)"
-            " has to allow it with C(temporary_access).",
-        ],
-        "options": {
-            "group": {"type": "str", "required": True, "check": "role", "description": ["The group."]},
-            "to": {"type": "str", "required": True, "check": "role", "description": ["The login."]},
-            "hours": {
-                "type": "int",
-                "required": True,
-                "minimum": 0,
-                "description": ["How long from now, also for a login that has the group already. V(0) takes it back."],
-            },
-            # AWX makes a number of the text 4711.
-            "reason": {"type": "str", "check": "comment", "or_number": True, "description": ["Why. Required to lend."]},
-            "asked_by": {"type": "str", "check": "comment", "description": ["The person who asks for it."]},
-            "approved_by": {
-                "type": "str",
-                "check": "comment",
-                "description": ["The person who has approved it, who must be another one."],
-            },
-        },
-    },
+    **USAGE_OPTIONS,
     **STORE_OPTIONS,
     "passwords": {
         "type": "dict",
         "no_log": True,
-        "in_effect": "roles keep the passwords that they have",
         "description": [
-            "Passwords by role name, for declared roles that are not external. Use any lookup.",
-            "A role with a password is a login, unless it has expired or its entry says C(login: false).",
-            'A role whose name is in a variable is written C("{{ {app_role: secret} }}").',
+            "The passwords to set, by role name. Each role must be declared in the manifest, and must not be external.",
+            "A role with a password gets C(LOGIN), unless it has expired or its entry has C(login: false).",
+            'If the role name is in a variable, write C("{{ {app_role: secret} }}").',
         ],
     },
     "update_password": {
@@ -142,94 +109,76 @@ RUN_OPTIONS: Options = {
         "default": "on_drift",
         "no_log": False,
         "description": [
-            "When a password is sent. A role that the run creates gets it in any case.",
-            "V(on_drift) when it differs from what the server stores. A login that cannot read C(pg_authid) needs a"
-            " O(fingerprint_key) for that, and V(on_change) is then the same.",
-            "V(on_change) when it differs from the one that was sent last, by its fingerprint.",
-            "V(on_create) only when the run creates the role.",
-            "V(always) with every run, which then always reports a change.",
+            "When to set the password of an existing role. A new role always gets its password.",
+            "V(on_drift) sets it if it differs from the password on the server. If the admin login cannot read"
+            " C(pg_authid), this behaves like V(on_change).",
+            "V(on_change) sets it if it differs from the password that this module last set. The comparison uses a"
+            " recorded fingerprint, and requires O(fingerprint_key).",
+            "V(on_create) never changes it.",
+            "V(always) sets it on every run, so the task always reports a change.",
         ],
     },
     "fingerprint_key": {
         "type": "str",
         "no_log": True,
-        "in_effect": "the environment variable E(PG_ROLE_RECONCILE_FINGERPRINT_KEY)",
         "description": [
-            "The key of the password fingerprints, a secret of at least 16 bytes. Keep it where the passwords are.",
-            "With another key every password is sent once more.",
+            "The secret key from which password fingerprints are derived. It must be at least 16 bytes long. Protect it"
+            " like the passwords themselves.",
+            "After the key changes, every password is set once more.",
+            "Defaults to the E(PG_ROLE_RECONCILE_FINGERPRINT_KEY) environment variable.",
         ],
     },
     "allow_cleartext": {
         "type": "bool",
         "default": False,
         "description": [
-            "Whether a password with C(password_encryption: server) can go over an unencrypted network connection.",
+            "Whether to send the password of a role with C(password_encryption: server) over an unencrypted network"
+            " connection. Other passwords are hashed before they are sent.",
         ],
     },
     "max_revokes": {
         "type": "int",
         "minimum": 0,
-        "in_effect": "no limit",
         "description": [
-            "Refuse a plan that revokes more privileges, even an approved one. Each object, or column, counts.",
+            "Reject a plan that revokes more than this number of privileges, even if the plan is approved. A privilege"
+            " counts once for each object or column. By default, there is no limit.",
         ],
     },
     "max_member_removals": {
         "type": "int",
         "minimum": 0,
-        "in_effect": "V(10), and a group of three or more does not lose all of them",
         "description": [
-            "Refuse a plan that takes more members from one group, unless the plan is approved (O(plan)). A list of"
-            " members can be incomplete, for example if a directory does not answer as usual.",
+            "Reject a plan that removes more than this number of members from one group, unless it is approved with"
+            " O(plan). This protects against an incomplete member list, such as a partial LDAP search result.",
+            "By default, the limit is 10, and a group with three or more members cannot lose all of them.",
         ],
     },
     "expected_system_identifier": {
         "type": "str",
         "or_number": True,
-        "in_effect": "any cluster",
         "description": [
-            "The system identifier of the cluster that this must be, as RV(server.system_identifier) returns it.",
+            "Fail without making changes unless the cluster has this system identifier, as returned in"
+            " RV(server.system_identifier). By default, the identifier is not checked.",
         ],
     },
     "trial_apply": {
         "type": "bool",
         "default": False,
         "description": [
-            "Whether check mode runs the plan in a transaction and rolls it back. That proves that it works, and takes"
-            " the same locks.",
+            "Whether check mode runs the plan in a transaction and then rolls it back. This verifies that the server"
+            " accepts every statement, and takes the same locks as a real run.",
+            "This option has no effect outside check mode.",
         ],
     },
-    "lock_timeout": {
-        "type": "int",
-        "minimum": 1,
-        "maximum": MAX_TIMEOUT,
-        "default": 30,
-        "description": [
-            "Seconds to wait for another run in the same database. A statement waits at most 3 seconds for a lock.",
-        ],
-    },
-    "statement_timeout": {
-        "type": "int",
-        "minimum": 0,
-        "maximum": MAX_TIMEOUT,
-        "default": 0,
-        "description": ["Seconds that a statement can take. V(0) means no limit."],
-    },
-    "explain": {
-        "type": "list",
-        "elements": "str",
-        "or_one": True,
-        "in_effect": "none",
-        "description": ["Roles whose access the run explains: what each of them has after the plan, and why."],
-    },
+    **TIMEOUT_OPTIONS,
     "facts": {
         "type": "bool",
         "default": True,
-        "description": ["Whether to return RV(ansible_facts.pg_role_reconcile)."],
+        "description": ["Whether to set the RV(ansible_facts.pg_role_reconcile) fact."],
     },
 }
 
-#: The names of everything that the module takes.
+#: The names of all options, including aliases.
 MODULE_OPTIONS: tuple[str, ...] = (*MANIFEST_OPTIONS, *RUN_OPTIONS, *sorted(CONNECTION_NAMES))
 
 #: All options of the module.

@@ -10,8 +10,16 @@ from __future__ import annotations
 
 from ...validation.options import Options
 
-#: The most seconds of a timeout: PostgreSQL stores milliseconds as a signed 32-bit number.
+#: The longest timeout, in seconds. PostgreSQL stores timeouts as signed 32-bit numbers of milliseconds.
 MAX_TIMEOUT = 2147483
+
+#: The paragraphs that describe the value of every ``manifest`` option.
+MANIFEST_SOURCES = (
+    "The value is the path of a YAML file, the path of a directory of such files, a dictionary of manifest sections, or"
+    " a list of any of these. The items of a list are merged into one manifest.",
+    "Files are read on the controller, relative to the playbook. They can be encrypted with Ansible Vault, and are not"
+    " templated.",
+)
 
 #: The options of every module that uses the state store.
 STORE_OPTIONS: Options = {
@@ -20,21 +28,56 @@ STORE_OPTIONS: Options = {
         "default": "postgres",
         "check": "name",
         "description": [
-            "The database that holds the state store, the schema C(role_reconcile) with expiries, temporary access,"
-            " directory users, password fingerprints and usage snapshots.",
-            "Use the same value in every task for a cluster. The store is created only when a plan needs it.",
+            "The database that contains the state store. This is the C(role_reconcile) schema, which records expiries,"
+            " temporary memberships, directory users, password fingerprints and usage snapshots.",
+            "Use the same value in all tasks for a cluster. The store is created when it is first needed.",
         ],
     },
     "state_owner": {
         "type": "str",
         "check": "role",
-        "in_effect": "only superusers and the admin login are trusted",
         "description": [
-            "An additional role that may own the state store. Set it when a superuser or a reviewer connects to a"
-            " cluster whose store belongs to your admin login.",
-            "The owner of the store can run code with the privileges of every login that uses it, so name only a role"
-            " that you trust that far.",
+            "An additional role that is trusted to own the state store. By default, the store must belong to a"
+            " superuser or to the role that the task runs as.",
+            "Set this option if you connect as a superuser or a reviewer, and the store belongs to your admin login.",
+            "The owner of the store can run code with the privileges of every role that uses the store, so name only a"
+            " role that you trust with those privileges.",
         ],
+    },
+}
+
+#: The options of every module that reads usage statistics.
+USAGE_OPTIONS: Options = {
+    "standbys": {
+        "type": "list",
+        "elements": "str",
+        "description": [
+            "The standby servers that applications query, each as C(host) or C(host:port). Their statement statistics"
+            " are combined with those of the primary to determine which privileges are used.",
+            "Use V([]) if applications query no standby. If this option is omitted and the cluster has standbys, the"
+            " usage of privileges that could be used on a standby is reported as unknown.",
+        ],
+    },
+}
+
+#: The options of every module that writes.
+TIMEOUT_OPTIONS: Options = {
+    "lock_timeout": {
+        "type": "int",
+        "minimum": 1,
+        "maximum": MAX_TIMEOUT,
+        "default": 30,
+        "description": [
+            "The maximum time, in seconds, to wait for another task of this collection to finish in the same database.",
+            "Regardless of this value, a statement waits at most 3 seconds for a lock on a role or an object.",
+        ],
+    },
+    "statement_timeout": {
+        "type": "int",
+        "minimum": 0,
+        "maximum": MAX_TIMEOUT,
+        "default": 0,
+        "description": ["The maximum time, in seconds, that a single statement can take. V(0) disables the timeout."],
     },
 }
 

@@ -1,0 +1,18 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The action plugin of ``pg_usage_snapshot``."""
+
+from __future__ import annotations
+
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import CollectionAction
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.usage_snapshot import (
+    UsageSnapshotController,
+)
+
+
+class ActionModule(CollectionAction):
+    """Records a usage snapshot."""
+
+    CONTROLLER = UsageSnapshotController

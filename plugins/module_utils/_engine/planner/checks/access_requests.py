@@ -1,0 +1,174 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Check that the manifest allows a request for temporary access, and that the access can really be revoked later."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from ...common.durations import format_duration
+from ...common.patterns import matches_any
+from ...common.problems import Problem, join_names
+from ...common.timestamps import format_timestamp
+from ...model.memberships import Memberships
+from ...model.policy import Policy, TemporaryAccessPolicy
+from ...model.snapshot import Role, Snapshot
+from ...model.temporary_access import AccessRequest
+from ..diff.roles.memberships import can_borrow
+
+#: The predefined roles with which a member can make itself a superuser.
+_ESCALATING_ROLES = frozenset(
+    {"pg_execute_server_program", "pg_write_server_files", "pg_read_server_files", "pg_create_subscription"}
+)
+
+
+@dataclass(frozen=True)
+class RequestContext:
+    """The facts about a request that are not in the snapshot.
+
+    Attributes:
+        is_temporary_member: Whether the member already has a temporary membership in the group.
+        series_start: The first grant of the series that a new expiry would continue, if any.
+        owned_objects: The number of objects that the group and each of its groups own, by role OID.
+        persistent_privileges: For the same roles, a privilege whose effects would outlast the membership.
+    """
+
+    is_temporary_member: bool
+    series_start: datetime | None
+    owned_objects: Mapping[int, int]
+    persistent_privileges: Mapping[int, str]
+
+
+def check_request(
+    request: AccessRequest, manifest: Policy, state: Snapshot, context: RequestContext
+) -> Iterator[Problem]:
+    """Yield every reason to deny a request."""
+    entry = manifest.roles.get(request.group)
+    if entry is None or entry.temporary_access is None:
+        yield _report_unavailable_group(request, manifest)
+        return
+    group = state.role_oid(request.group)
+    member = state.role_oid(request.member)
+    if group is None:
+        yield _report_missing_role("group", request.group)
+    if member is None:
+        yield _report_missing_role("member", request.member)
+    if group is None or member is None:
+        return
+
+    memberships = Memberships(state)
+    yield from _check_eligibility(request, entry.temporary_access, state, memberships, member)
+    is_member = any(row.group == group and row.member == member for row in state.memberships)
+    if is_member and not context.is_temporary_member:
+        message = f'role "{request.member}" is already a permanent member of "{request.group}"'
+        yield Problem(path="member", role=request.member, message=message)
+    yield from _check_duration(request, entry.temporary_access.max_duration, context.series_start, state.server.clock)
+    yield from _check_approver(request)
+    yield from _check_database(manifest, state)
+    yield from _check_escalation(request, state, memberships.find_groups(group), context)
+
+
+def _report_unavailable_group(request: AccessRequest, manifest: Policy) -> Problem:
+    available = [f'"{name}"' for name, role in manifest.roles.items() if role.temporary_access is not None]
+    hint = "Add temporary_access to the role's entry."
+    if available:
+        hint = f"It allows temporary access to {join_names(sorted(available))}."
+    message = f'the manifest does not allow temporary access to role "{request.group}"'
+    return Problem(path="group", role=request.group, message=message, hint=hint)
+
+
+def _report_missing_role(option: str, name: str) -> Problem:
+    hint = "Apply the manifest first, or correct the name."
+    return Problem(path=option, role=name, message=f'role "{name}" does not exist', hint=hint, code="object_missing")
+
+
+def _check_eligibility(
+    request: AccessRequest, policy: TemporaryAccessPolicy, state: Snapshot, memberships: Memberships, member: int
+) -> Iterator[Problem]:
+    if not state.roles[member].login:
+        yield Problem(path="member", role=request.member, message=f'role "{request.member}" cannot log in')
+    elif not can_borrow(memberships, state, member, policy):
+        eligible = join_names([f'"{name}"' for name in policy.eligible])
+        message = f'role "{request.member}" is not eligible for temporary access to "{request.group}"'
+        hint = f"Only {eligible} and their members are eligible."
+        yield Problem(path="member", role=request.member, message=message, hint=hint)
+
+
+def _check_duration(
+    request: AccessRequest, max_duration: timedelta, series_start: datetime | None, now: datetime
+) -> Iterator[Problem]:
+    """Yield a problem if the access would exceed ``max_duration``, counted from the first grant of its series."""
+    remaining = (series_start or now) + max_duration - now
+    if request.duration <= remaining:
+        return
+    message = f'temporary access to "{request.group}" is limited to {format_duration(max_duration)}'
+    if series_start is not None:
+        message += f', and role "{request.member}" has had it since {format_timestamp(series_start)}'
+    hint = "Request it again one hour after it has been revoked."
+    if remaining >= timedelta(minutes=1):
+        hint = f"Request {format_duration(remaining)} or less."
+    yield Problem(path="duration", role=request.member, message=message, hint=hint)
+
+
+def _check_approver(request: AccessRequest) -> Iterator[Problem]:
+    if not request.approved_by:
+        return
+    beneficiaries = {request.member.lower()}
+    if request.requested_by:
+        beneficiaries.add(request.requested_by.lower())
+    if request.approved_by.lower() in beneficiaries:
+        message = f'"{request.approved_by}" cannot approve their own request'
+        yield Problem(path="approved_by", message=message, hint="Ask another person to approve it.")
+
+
+def _check_database(manifest: Policy, state: Snapshot) -> Iterator[Problem]:
+    """Yield a problem if the assertions would hold only because the task is connected to an unrelated database."""
+    if not manifest.assertions or not manifest.schemas:
+        return
+    patterns = list(manifest.schemas)
+    if any(matches_any(schema.name, patterns) for schema in state.schemas.values()):
+        return
+    database = state.server.database
+    message = f'database "{database}" has none of the manifest\'s schemas, so the assertions cannot be evaluated'
+    yield Problem(path="login_db", message=message, hint="Connect to the database that the manifest describes.")
+
+
+def _check_escalation(
+    request: AccessRequest, state: Snapshot, granted: Collection[int], context: RequestContext
+) -> Iterator[Problem]:
+    """Yield a problem for each granted role with which the member could make its access permanent."""
+    administrators = {row.member for row in state.memberships if row.admin}
+    for oid in granted:
+        role = state.roles[oid]
+        risks = _list_risks(role, context, state.server.version, has_admin_option=oid in administrators)
+        if risks:
+            message = f'role "{role.name}" {join_names(risks)}, so "{request.member}" could keep access indefinitely'
+            hint = "Remove that from the role, or request another group."
+            yield Problem(path="group", role=request.group, message=message, hint=hint)
+
+
+def _list_risks(role: Role, context: RequestContext, version: int, *, has_admin_option: bool) -> list[str]:
+    risks = []
+    owned = context.owned_objects.get(role.oid, 0)
+    if owned == 1:
+        risks.append("owns 1 object")
+    elif owned:
+        risks.append(f"owns {owned} objects")
+    if role.oid in context.persistent_privileges:
+        risks.append(f"has {context.persistent_privileges[role.oid]}")
+    if has_admin_option:
+        risks.append("has ADMIN OPTION on a role")
+    if role.name in _ESCALATING_ROLES:
+        risks.append("can become a superuser")
+    # Before PostgreSQL 16, every member can SET ROLE to the group, and thereby use its role attributes.
+    if version < 16 and role.superuser:
+        risks.append("has SUPERUSER")
+    if version < 16 and role.createrole:
+        risks.append("has CREATEROLE")
+    return risks

@@ -1,0 +1,90 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The base class of the tasks that change a database or the state store."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from typing import Any
+
+from ..common.failure import Failure, as_failure
+from ..common.problems import Problem
+from ..db.database import Database
+from ..result.outcome import Outcome
+from .database_run import DatabaseRun
+from .failures import describe_failure
+from .results import DatabaseResult, describe_partial_failure
+from .task import Task
+
+
+class WritingTask(Task):
+    """A task that reports everything it has committed, even if it fails afterward.
+
+    Subclasses implement ``make_changes`` and ``build_result``.
+
+    Attributes:
+        runs: The task's databases. ``make_changes`` sets this before it connects.
+    """
+
+    runs: Sequence[DatabaseRun] = ()
+    #: Whether every database was finished, and the task fails only because of problems that it postponed.
+    _finished = False
+
+    def make_changes(self) -> None:
+        """Run the task's transactions, and set the result of each database.
+
+        Raises:
+            Failure: The task cannot continue. Other problems go into ``DatabaseRun.problems``.
+        """
+        raise NotImplementedError
+
+    def perform(self) -> None:
+        for policy in self.request.policies.values():
+            self.journal.redactor.allow(policy.named_roles.keys)
+        self.make_changes()
+        self._finished = True
+        problems = self._list_problems()
+        if problems and not self.request.check_mode:
+            raise as_failure(problems).with_lines(self.runs[0].policy.line_numbers)
+
+    def build_failed_result(self, failure: Failure) -> dict[str, Any]:
+        completed = self.build_result()
+        if not self._finished:
+            failure = failure.with_problems(self._list_problems())
+        elif completed["changed"]:
+            failure = failure.after_all_else(completed.get("sql", []))
+        if self.request.check_mode:
+            return {**completed, **describe_failure(failure, self.journal.redactor)}
+        return describe_partial_failure(failure, self.runs, completed, self.journal.redactor)
+
+    def _list_problems(self) -> list[Problem]:
+        problems = []
+        for run in self.runs:
+            problems += run.problems
+        return problems
+
+
+class SingleChangeTask(WritingTask):
+    """A task that makes one specific change in one database, and therefore needs no approved plan.
+
+    Attributes:
+        RETURNED: The return values of ``pg_role_reconcile`` that this task returns too.
+    """
+
+    RETURNED: Collection[str] = ()
+
+    def describe(self, db: Database, run: DatabaseRun, outcome: Outcome) -> DatabaseResult:
+        """Return the result of the run's transactions, of which ``outcome`` is the last."""
+        # A digest identifies a plan for approval, so the summary omits it.
+        outcomes = [*run.preliminary, replace(outcome, digest="")]
+        return DatabaseResult(db, outcomes, run.problems, diff=False)
+
+    def build_result(self) -> dict[str, Any]:
+        if not self.runs or self.runs[0].result is None:
+            return {}
+        return {name: value for name, value in self.runs[0].result.items() if name in self.RETURNED}

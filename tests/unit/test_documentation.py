@@ -192,6 +192,11 @@ def test_error_codes() -> None:
         "reassign_owned_to",
         "unmanaged_privilege",
         "no_policy",
+        "all",
+        "some",
+        "set_role",
+        "public",
+        "pg_signal_backend",
     }  # other constants
     assert codes - ERROR_CODES.keys() == set(), "not explained"
     assert {code for code in ERROR_CODES if source.count(f'"{code}"') < 2} == set(), "nothing fails with it"
@@ -259,7 +264,8 @@ def _list_word_pairs(text: str) -> list[str]:
 def test_tests_in_the_threat_model_exist() -> None:
     """Every claim in docs/security.md names its test."""
     text = (ROOT / "docs" / "security.md").read_text(encoding="utf-8")
-    files = [path for path in (ROOT / "tests").rglob("test_*.py") if "output" not in path.parts]
+    # ansible-test leaves copies of the tests in tests/output.
+    files = [path for path in (ROOT / "tests").rglob("test_*.py") if not path.is_relative_to(ROOT / "tests/output")]
     known = {path.name for path in files}
     for path in files:
         known.update(re.findall(r"^def (test_\w+)", path.read_text(encoding="utf-8"), re.M))

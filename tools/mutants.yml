@@ -35,12 +35,12 @@ common/text_checks.py:
     in: fill_pattern
     replace: 'return re.sub(r"\{(?:schema|profile)\}", lambda match: values[match.group()], pattern)'
     with: 'return pattern.replace("{schema}", schema).replace("{profile}", profile)'
-    tests: tests/unit/plugins/module_utils/_engine/manifest/test_policy.py::test_a_pattern_is_filled_in_once
+    tests: tests/unit/plugins/module_utils/_engine/manifest/test_policy.py::test_placeholders_are_substituted_once
   - fault: PostgreSQL cuts a name with umlauts, and the next run makes the role again
     in: check_name
     replace: size = len(text.encode("utf-8"))
     with: size = len(text)
-    tests: tests/unit/plugins/module_utils/_engine/manifest/test_manifest_options.py::test_a_mistake_is_one_problem_at_its_place
+    tests: tests/unit/plugins/module_utils/_engine/manifest/test_manifest_options.py::test_each_error_is_reported_once_with_its_path
   - fault: Any login runs commands on the controller through an exported manifest
     in: _EVALUATED
     replace: '|\A#jinja2:'
@@ -104,14 +104,14 @@ access/role_sets.py:
     in: RoleGraph._add_memberships
     replace: IMMEDIATE if group in inherited else AFTER_SET_ROLE
     with: IMMEDIATE
-    tests: tests/unit/plugins/module_utils/_engine/access/test_access.py::test_access_that_now_takes_set_role_is_said_as_such
+    tests: tests/unit/plugins/module_utils/_engine/access/test_access.py::test_access_that_now_requires_set_role_is_reported
 
 access/changes.py:
   - fault: Access that remains through another path counts as lost
     in: ChangeCollector.add
     replace: changed = present.immediate & ~other_side.after_set_role
     with: changed = present.immediate
-    tests: tests/unit/plugins/module_utils/_engine/access/test_access.py::test_what_remains_by_another_way_is_not_lost
+    tests: tests/unit/plugins/module_utils/_engine/access/test_access.py::test_access_through_another_path_is_not_lost
 
 access/compare_access.py:
   - fault: A missing prerequisite hides a gain that the role can use
@@ -137,7 +137,7 @@ model/acl.py:
     in: can_grant
     replace: has_privs(role, holder)
     with: role == holder
-    tests: tests/unit/plugins/module_utils/_engine/model/test_acl.py::test_cascade_keeps_what_a_role_can_still_grant_as_a_member_of_another
+    tests: tests/unit/plugins/module_utils/_engine/model/test_acl.py::test_cascade_keeps_grants_supported_by_an_inherited_grant_option
 
 catalog/dependencies.py:
   - fault: A policy that other roles need as well is said to be deleted with a role
@@ -163,14 +163,14 @@ common/signatures.py:
     in: _TWO_WORDS
     replace: double precision|
     with: ''
-    tests: tests/unit/plugins/module_utils/_engine/common/test_signatures.py::test_only_the_input_types_are_left
+    tests: tests/unit/plugins/module_utils/_engine/common/test_signatures.py::test_only_input_types_are_kept
 
 common/verifiers.py:
   - fault: A role that is dropped and made again gets no password
     in: fingerprint
     replace: (system_identifier, str(oid), role, encryption, password)
     with: (system_identifier, role, encryption, password)
-    tests: tests/unit/plugins/module_utils/_engine/common/test_verifiers.py::test_every_part_changes_the_fingerprint
+    tests: tests/unit/plugins/module_utils/_engine/common/test_verifiers.py::test_every_input_affects_the_fingerprint
 
 common/problems.py:
   - fault: A line break in a name runs as a command of psql
@@ -184,7 +184,7 @@ common/read_file.py:
     in: is_inside
     replace: '!= os.pardir'
     with: '!= ""'
-    tests: tests/unit/plugins/plugin_utils/_loading/test_manifest_files.py::test_a_link_stays_in_its_folder
+    tests: tests/unit/plugins/plugin_utils/_loading/test_manifest_files.py::test_symlink_must_stay_within_its_directory
 
 common/failure.py:
   - fault: A failure shows the password that the server repeats in its hint
@@ -281,7 +281,7 @@ planner/diff/privileges/defaults.py:
     in: find_layer_acl
     replace: default_acl(kind, owner, version) if schema is None else Acl()
     with: Acl()
-    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_the_global_layer_is_what_it_was_built_in_parts_too
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_global_default_privileges_are_restored_including_built_in_ones
 
 planner/diff/roles/passwords.py:
   - fault: A password that no run has sent yet is never sent
@@ -357,7 +357,7 @@ planner/checks/guards/limits.py:
     in: check_max_revokes
     replace: isinstance(change, (Revoke, RevokeDefault))
     with: isinstance(change, Revoke)
-    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_a_plan_beyond_its_limit_stops_the_apply
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_plan_exceeding_its_limit_is_blocked
   - fault: An expiry on existing access bypasses max_revokes
     in: check_max_revokes
     replace: (*plan.changes, *plan.scheduled_revokes)
@@ -374,7 +374,7 @@ planner/checks/guards/self_protection.py:
     in: find_lockout
     replace: after.roles.find_becoming
     with: before.roles.find_becoming
-    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_self_protection.py::test_login_keeps_its_way_to_the_session_role
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_self_protection.py::test_admin_login_keeps_its_path_to_the_session_role
 
 planner/checks/permissions/grantors.py:
   - fault: A privilege that another grantor gave stays although it is revoked
@@ -400,7 +400,7 @@ planner/checks/permissions/roles.py:
     in: _HOLDER_ONLY
     replace: '"createdb", '
     with: ''
-    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_permissions.py::test_from_16_on_an_admin_login_gives_only_attributes_that_it_has
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_permissions.py::test_admin_login_can_grant_only_its_own_attributes_in_16_and_later
 
 planner/checks/drop_blockers.py:
   - fault: A retired role is dropped under its open session
@@ -414,14 +414,14 @@ planner/checks/permissions/retirements.py:
     in: _RetirementChecker.check_drop_role
     replace: version >= 16
     with: version > 16
-    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_from_16_on_a_drop_needs_admin_option
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_drop_needs_admin_option_in_16_and_later
 
 planner/checks/other_databases.py:
   - fault: A role cannot be retired where a database allows no connections
     in: find_databases_to_clean
     replace: " | state.role_dependencies.closed_databases"
     with: ""
-    tests: tests/unit/plugins/module_utils/_engine/reconcile/test_other_databases.py::test_a_database_that_allows_no_connections_is_left_out
+    tests: tests/unit/plugins/module_utils/_engine/reconcile/test_other_databases.py::test_database_that_disallows_connections_is_skipped
 
 planner/checks/passwords.py:
   - fault: A password goes over the network in clear text
@@ -447,7 +447,7 @@ planner/sql/privileges.py:
     in: compose_revokes
     replace: "for on_containers in (False, True)"
     with: "for on_containers in (True, False)"
-    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_statements_come_in_the_documented_order_whatever_the_order_of_the_changes
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_statements_follow_the_documented_order
   - fault: Functions that share their name with one that has result columns cannot be granted
     in: _quote_object
     replace: if item.arguments and item.overloaded
@@ -469,14 +469,14 @@ model/quoting.py:
     in: make_comment
     replace: .replace("*/", "* /")
     with: ''
-    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_no_name_ends_a_comment
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_name_cannot_terminate_a_comment
 
 planner/sql/defaults.py:
   - fault: Default privileges for one schema count in every schema
     in: _get_form
     replace: change.schema is None,
     with: 'False,'
-    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_alike_default_privileges_share_schemas_and_grantees_but_not_the_global_layer
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_equivalent_default_privileges_are_merged_except_global_ones
 
 planner/sql/memberships.py:
   - fault: A membership cannot be removed because others depend on it
@@ -521,40 +521,40 @@ planner/sql/locks.py:
     in: find_lock_problems
     replace: 'if locks.total > '
     with: 'if locks.total > 10 * '
-    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_locks.py::test_above_half_is_a_warning_and_above_twice_an_error
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_locks.py::test_over_half_the_capacity_warns_and_over_twice_fails
 
 planner/undo/compose.py:
   - fault: The undo file forgets a role's settings
     in: _invert_changes
     replace: "if change.created"
     with: "if not change.created"
-    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_attributes_settings_and_comments_come_back
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_attributes_settings_and_comments_are_restored
   - fault: The undo file forgets default privileges
     in: compose_undo
     replace: "(\"restore default privileges\", to_statements(defaults.changes)),"
     with: ""
-    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_what_is_made_goes_dependents_first
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_created_objects_are_dropped_dependents_first
 
 planner/undo/privileges.py:
   - fault: The undo file takes a schema away before what lies in it
     in: _get_position
     replace: "phase = 2"
     with: "phase = 0"
-    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_a_schema_goes_after_what_lies_in_it
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_schema_is_dropped_after_its_contents_are_reverted
 
 planner/undo/memberships.py:
   - fault: The undo file gives a membership back without its ADMIN option
     in: _list_all_options
     replace: "in MEMBERSHIP_OPTIONS"
     with: "in MEMBERSHIP_OPTIONS[1:]"
-    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_a_membership_comes_back_from_its_grantor
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_membership_is_restored_by_its_grantor
 
 planner/undo/defaults.py:
   - fault: The undo file leaves default privileges that the plan gave
     in: restore_defaults
     replace: "find_missing(current, original)"
     with: "()"
-    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_the_global_layer_is_what_it_was_built_in_parts_too
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_global_default_privileges_are_restored_including_built_in_ones
 
 rendering/psql_script.py:
   - fault: The plan file holds a secret from the catalog
@@ -594,7 +594,7 @@ explain/chains.py:
     in: ChainFinder.find_holders
     replace: "return {**chains, PUBLIC_OID: MembershipChain((PUBLIC_OID,))}"
     with: "return chains"
-    tests: tests/unit/plugins/module_utils/_engine/explain/test_explain.py::test_what_is_both_direct_and_public_is_there_twice
+    tests: tests/unit/plugins/module_utils/_engine/explain/test_explain.py::test_privilege_held_directly_and_through_public_is_listed_twice
 
 result/report/build.py:
   - fault: The report shows a secret
@@ -701,7 +701,7 @@ reconcile/verify.py:
     in: _limit
     replace: tuple(item for item in change.target.objects if item.oid in objects)
     with: change.target.objects
-    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_a_second_look_leaves_out_what_appeared_since
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_recheck_ignores_objects_created_since_planning
 
 db/send.py:
   - fault: A run succeeds although the server warned that a GRANT did nothing
@@ -872,14 +872,14 @@ export/memberships.py:
     in: _build_member
     replace: if all(row.set is False for row in rows)
     with: if not rows
-    tests: tests/unit/plugins/module_utils/_engine/export/test_export_manifest.py::test_a_member_that_may_not_set_the_role_stays_one
+    tests: tests/unit/plugins/module_utils/_engine/export/test_export_manifest.py::test_membership_without_set_option_is_preserved
 
 export/roles.py:
   - fault: An export writes a verifier from a role's comment into a file
     in: _SECRET_TEXT
     replace: 'SCRAM-SHA-256\$|'
     with: ''
-    tests: tests/unit/plugins/module_utils/_engine/export/test_export_manifest.py::test_a_comment_with_a_verifier_stays_out
+    tests: tests/unit/plugins/module_utils/_engine/export/test_export_manifest.py::test_comment_containing_a_verifier_is_omitted
 
 plugin_utils/plans.py:
   - fault: AWX finds no approval for a host whose name is a number
@@ -893,7 +893,7 @@ plugin_utils/_rendering/templating.py:
     in: _create_environment
     replace: default=True
     with: default=False
-    tests: tests/unit/plugins/plugin_utils/_rendering/test_html_report.py::test_no_name_becomes_markup
+    tests: tests/unit/plugins/plugin_utils/_rendering/test_html_report.py::test_names_are_never_interpreted_as_markup
 
 planner/checks/permissions/hints.py:
   - fault: A hint grants what the next run revokes

@@ -33,7 +33,7 @@ Example = tuple[str, Any]
 def _read_blocks() -> Iterator[tuple[Path, int, str]]:
     for page in PAGES:
         blocks = re.findall(r"^```yaml\n(.*?)^```", page.read_text(encoding="utf-8"), re.M | re.S)
-        # !unsafe only matters to Ansible.
+        # The !unsafe tag matters only to Ansible.
         yield from ((page, number, text.replace("!unsafe ", "")) for number, text in enumerate(blocks))
 
 
@@ -43,7 +43,7 @@ def _read_examples() -> Iterator[Example]:
 
 
 def _compose_files() -> dict[str, Any]:
-    """Return manifests that a page shows as files of one folder, each merged with the files before it."""
+    """Return the manifests that a guide presents as files in one directory, each merged with the earlier ones."""
     composed: dict[str, Any] = {}
     folders: dict[Path, dict[str, Any]] = {}
     for page, number, text in _read_blocks():
@@ -152,7 +152,7 @@ def test_examples_use_existing_variables() -> None:
 
 
 def test_table_rows_are_complete() -> None:
-    """After an empty line, or with a different number of cells, a row is not shown as a part of the table."""
+    """A row after a blank line, or with the wrong number of cells, is not rendered as part of the table."""
     count = 0
     for page in sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("roles/*/README.md")]):
         text = re.sub(r"^```.*?^```", "", page.read_text(encoding="utf-8"), flags=re.M | re.S)
@@ -203,7 +203,7 @@ def test_error_codes() -> None:
 
 
 def _read_texts() -> str:
-    """Return every text in the modules, one per line, with \0 for inserted values."""
+    """Return every string literal in the modules, one per line, with NUL in place of interpolated values."""
     texts = []
     for path in [*_read_sources(), *(ROOT / "plugins/plugin_utils").rglob("*.py")]:
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
@@ -251,7 +251,7 @@ def test_documented_warnings_exist() -> None:
         runs = [
             run for part in re.split(r"\bN\b|\b(?!LOGIN)[A-Z]{4,}\b|\.\.\.", text) for run in _list_word_pairs(part)
         ]
-        # Not all, because plurals and field names are inserted.
+        # Only some must match, because plurals and field names are interpolated.
         assert runs and sum(run in sentences for run in runs) >= len(runs) / 2, text
 
 
@@ -277,7 +277,7 @@ def test_tests_in_the_threat_model_exist() -> None:
 def test_named_pages_exist() -> None:
     folders = (".github", "plugins", "roles", "tests", "tools", "docs")
     files = [path for folder in folders for path in (ROOT / folder).rglob("*") if path.suffix in (".py", ".yml", ".md")]
-    # These tests have pages of their own.
+    # These tests create their own sample pages.
     texts = {path: path.read_text(encoding="utf-8") for path in files if path.parent != ROOT / "tests/site"}
     named = {(page, path.name) for path, text in texts.items() for page in re.findall(r"\bdocs/[\w/-]+\.md", text)}
     assert len(named) > 20

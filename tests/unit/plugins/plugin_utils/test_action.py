@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check what the action plugins do around the three steps of a task."""
+"""Test the behavior that the action plugins add around the three steps of a task."""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Judge assertions without a server."""
+"""Test the evaluation of assertions without a server."""
 
 from __future__ import annotations
 
@@ -21,19 +21,19 @@ grants:
 
 
 def judge(*lines: str) -> list[str]:
-    """Return the ways around the assertions that stand in the last line, without the guarantee."""
+    """Evaluate the assertions in the last line, and return the violations without the assertion's text."""
     found = evaluate_assertions({"a.yml": MANIFEST, "b.yml": "\n".join(lines)})
     assert all(text.startswith(f"b.yml: assertions[0] (line {len(lines)}): assertion failed: ") for text in found)
     return [text.partition("assertion failed: ")[2].partition("; expected: ")[0] for text in found]
 
 
-def test_a_manifest_that_keeps_its_guarantees() -> None:
+def test_manifest_that_satisfies_its_assertions() -> None:
     assert (
         judge("assertions: [{only: writer, may: write, object: {schema: billing}}, {role: etl, may_not: read}]") == []
     )
 
 
-def test_lines_that_open_a_way_are_named() -> None:
+def test_violating_entries_are_named() -> None:
     grants = "grants: [{role: team, privileges: UPDATE, object: {type: table, schema: billing, name: invoices}}]"
     only = "assertions: [{only: writer, may: write, object: {schema: billing}}]"
     assert judge(grants, only) == [

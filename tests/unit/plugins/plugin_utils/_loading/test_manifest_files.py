@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Manifests in YAML files: what YAML would pass over in silence, and how several files make one manifest."""
+"""Test manifest files: mistakes that YAML would silently accept, and the merging of several files."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def file_problems(path: Path) -> list[Problem]:
     return list(caught.value.problems)
 
 
-def test_a_file_holds_the_sections(tmp_path: Path) -> None:
+def test_file_sections_are_loaded(tmp_path: Path) -> None:
     manifest = read(
         tmp_path,
         """
@@ -79,7 +79,7 @@ def test_a_file_holds_the_sections(tmp_path: Path) -> None:
     assert manifest.grants[0].name == "public"
 
 
-# Each: the file, where the message points, what it says.
+# Each case has the file's content, the expected path and the expected message.
 RULES: list[tuple[str, str, str]] = [
     ("roles: [{name: 010}]", "roles[0].name", "must be a string, not the number 010. Hint: Quote it"),
     ("roles: [{name: 12:30}]", "roles[0].name", "must be a string, not the number 12:30. Hint: Quote it"),
@@ -162,7 +162,7 @@ RULES: list[tuple[str, str, str]] = [
 
 
 @pytest.mark.parametrize("text, path, message", RULES, ids=[f"{rule[1]}-{n}" for n, rule in enumerate(RULES)])
-def test_a_mistake_is_one_problem_at_its_place(tmp_path: Path, text: str, path: str, message: str) -> None:
+def test_each_error_is_reported_once_with_its_path(tmp_path: Path, text: str, path: str, message: str) -> None:
     problem = only(tmp_path, text)
     assert problem.path == (f"access.yml: {path}" if path else "access.yml")
     assert message in f"{problem.message}. Hint: {problem.hint}"
@@ -170,7 +170,7 @@ def test_a_mistake_is_one_problem_at_its_place(tmp_path: Path, text: str, path: 
     assert problem.text.startswith("access.yml")
 
 
-def test_without_the_parser_in_c_it_is_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pure_python_parser_gives_the_same_result(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(yaml_documents.yaml, "CSafeLoader", raising=False)
     for text, path, message in RULES:
         problem = only(tmp_path, text)
@@ -178,7 +178,7 @@ def test_without_the_parser_in_c_it_is_the_same(tmp_path: Path, monkeypatch: pyt
         assert message in f"{problem.message}. Hint: {problem.hint}"
 
 
-def test_anchors_and_merge_keys_work_and_the_mapping_itself_wins(tmp_path: Path) -> None:
+def test_anchors_and_merge_keys_work_and_explicit_keys_win(tmp_path: Path) -> None:
     manifest = read(
         tmp_path,
         """
@@ -203,7 +203,7 @@ def test_no_message_quotes_the_text_of_a_broken_file(tmp_path: Path) -> None:
         assert "s3cret" not in repr(found)
 
 
-def test_what_is_not_utf8_or_has_a_mark(tmp_path: Path) -> None:
+def test_invalid_utf8_and_byte_order_marks(tmp_path: Path) -> None:
     path = tmp_path / "access.yml"
     path.write_bytes(b"\xef\xbb\xbfroles: [{name: app}]")
     assert set(read_files([str(path)]).roles) == {"app"}
@@ -219,7 +219,7 @@ def test_deep_nesting_is_a_problem_and_not_a_crash(tmp_path: Path, monkeypatch: 
     assert "nested too deeply" in only(tmp_path, "roles: " + "[" * 5000 + "]" * 5000).message
 
 
-# ---- which files ---------------------------------------------------------------------------------------------------
+# Selecting files
 
 
 def failed(raw: dict[str, Any]) -> list[tuple[str, str]]:
@@ -239,7 +239,7 @@ def test_files_that_cannot_be_read(tmp_path: Path) -> None:
     assert "is listed twice" in found[5][1]
 
 
-def test_a_folder_stands_for_its_files(tmp_path: Path) -> None:
+def test_directory_expands_to_its_files(tmp_path: Path) -> None:
     write(tmp_path, "roles: [{name: app}]")
     write(tmp_path, "roles: [{name: bi}]", "more.yaml")
     write(tmp_path, "not for us", "notes.txt")
@@ -248,14 +248,14 @@ def test_a_folder_stands_for_its_files(tmp_path: Path) -> None:
     assert "contains no .yml or .yaml files" in failed({"manifest": [str(tmp_path / "empty")]})[0][1]
 
 
-def test_files_and_sections_are_one_manifest(tmp_path: Path) -> None:
+def test_files_and_inline_sections_are_merged(tmp_path: Path) -> None:
     path = write(tmp_path, "roles: [{name: app}]")
     assert set(read_policy({"manifest": [path], "roles": [{"name": "bi"}]}).roles) == {"app", "bi"}
     found = failed({"manifest": [path], "roles": [{"name": "app"}], "passwords": {"app": 1}})
     assert [place for place, _text in found] == ["access.yml: roles[0]", "passwords.app"]
 
 
-def test_several_files_are_one_manifest(tmp_path: Path) -> None:
+def test_several_files_are_merged(tmp_path: Path) -> None:
     manifest = read(
         tmp_path,
         """
@@ -276,7 +276,7 @@ def test_several_files_are_one_manifest(tmp_path: Path) -> None:
     assert policy.schemas["s"].owner == "o"
 
 
-def test_patterns_of_all_files_count(tmp_path: Path) -> None:
+def test_patterns_from_all_files_apply(tmp_path: Path) -> None:
     assert read(tmp_path, "ignore_roles: a_*", "ignore_roles: [b_*, c]").ignore_roles == ("a_*", "b_*", "c")
 
 
@@ -323,7 +323,7 @@ TWICE: list[tuple[str, str, str, str]] = [
 
 
 def between(folder: Path, one: str, other: str) -> list[Problem]:
-    """What two files have against each other."""
+    """Return the conflicts between two files."""
     paths = [write(folder, one, "a.yml"), write(folder, other, "b.yml")]
     try:
         read_policy({"manifest": paths})
@@ -333,7 +333,7 @@ def between(folder: Path, one: str, other: str) -> list[Problem]:
 
 
 @pytest.mark.parametrize("one, other, path, message", TWICE, ids=[case[2] for case in TWICE])
-def test_what_two_files_declare_names_both(tmp_path: Path, one: str, other: str, path: str, message: str) -> None:
+def test_duplicate_declaration_names_both_files(tmp_path: Path, one: str, other: str, path: str, message: str) -> None:
     (problem,) = between(tmp_path, one, other)
     assert problem.path == f"b.yml: {path}"
     assert problem.file == str(tmp_path / "b.yml")
@@ -348,7 +348,7 @@ def test_what_two_files_declare_names_both(tmp_path: Path, one: str, other: str,
         ("schemas: [{name: s, owner: a}]", "schemas: [{name: s}]"),
     ],
 )
-def test_what_adds_up_may_be_in_two_files(tmp_path: Path, one: str, other: str) -> None:
+def test_additive_entries_can_span_two_files(tmp_path: Path, one: str, other: str) -> None:
     assert between(tmp_path, one, other) == []
 
 
@@ -356,14 +356,14 @@ def test_a_schema_twice_in_one_file_is_an_error(tmp_path: Path) -> None:
     assert only(tmp_path, "schemas: [{name: s}, {name: s}]").path == "access.yml: schemas[1]"
 
 
-def test_files_of_one_name_go_by_their_whole_path(tmp_path: Path) -> None:
+def test_files_with_the_same_name_are_identified_by_full_path(tmp_path: Path) -> None:
     paths = [write(tmp_path, "roles: [{name: 5}]", f"{folder}/access.yml") for folder in ("x", "y")]
     with pytest.raises(ManifestInvalid) as caught:
         read_files(paths)
     assert [problem.path for problem in caught.value.problems] == [f"{path}: roles[0].name" for path in paths]
 
 
-def test_problems_of_all_files_and_between_them_come_at_once(tmp_path: Path) -> None:
+def test_errors_within_and_between_files_are_reported_together(tmp_path: Path) -> None:
     paths = [
         write(tmp_path, "roles: [{name: app, lgin: true}]\nschemas: [{name: s, profiles: [edtor]}]", "a.yml"),
         write(tmp_path, "profiles: {editor: {}}\nroles: [{name: ''}]", "b.yml"),
@@ -387,14 +387,14 @@ def test_an_unreadable_file_does_not_make_its_roles_unknown(tmp_path: Path) -> N
         ("!!bool ''", 'must be true or false, not the string ""'),
     ],
 )
-def test_an_explicit_tag_makes_no_value(tmp_path: Path, value: str, message: str) -> None:
+def test_explicit_tag_is_rejected(tmp_path: Path, value: str, message: str) -> None:
     path = tmp_path / "access.yml"
     path.write_text(f"roles: [{{name: app, login: {value}}}]\n", encoding="utf-8")
     assert [message in problem.message for problem in file_problems(path)] == [True]
 
 
 @pytest.mark.parametrize("value", ["!!timestamp x", "!!timestamp ''", "!!timestamp 2027-01-31T25:00:00Z"])
-def test_a_timestamp_that_is_none(tmp_path: Path, value: str) -> None:
+def test_invalid_timestamp(tmp_path: Path, value: str) -> None:
     path = tmp_path / "access.yml"
     path.write_text(f"roles: [{{name: app, password_valid_until: {value}}}]\n", encoding="utf-8")
     assert ["is not a valid timestamp" in problem.message for problem in file_problems(path)] == [True]
@@ -404,7 +404,7 @@ def test_a_timestamp_that_is_none(tmp_path: Path, value: str) -> None:
     "last",
     ["roles: *l9", "roles: [{name: x, nonsense: *l9}]", "roles: [{name: x, password: *l9}]", "roles: [{<<: *m9}]"],
 )
-def test_a_few_lines_that_stand_for_a_billion_values(tmp_path: Path, last: str) -> None:
+def test_billion_laughs_is_rejected(tmp_path: Path, last: str) -> None:
     lines = ["l0: &l0 [x]", "m0: &m0 {x: x}"]
     for number in range(1, 10):
         lines.append(f"l{number}: &l{number} [{', '.join([f'*l{number - 1}'] * 10)}]")
@@ -415,7 +415,7 @@ def test_a_few_lines_that_stand_for_a_billion_values(tmp_path: Path, last: str) 
     assert problem.message == "has aliases that expand to more than 500000 values"
 
 
-def test_rules_may_share_what_they_have_in_common(tmp_path: Path) -> None:
+def test_entries_can_share_values_through_aliases(tmp_path: Path) -> None:
     rules = "".join(f"- {{role: r{number}, privileges: *rw, object: *t}}\n" for number in range(2000))
     roles = ", ".join(f"{{name: r{number}}}" for number in range(2000))
     first = "- {role: r0, privileges: &rw [SELECT, INSERT], object: &t {type: table, schema: s, name: '*'}}"
@@ -424,8 +424,8 @@ def test_rules_may_share_what_they_have_in_common(tmp_path: Path) -> None:
     assert len(read_files([str(path)]).grants) == 2001
 
 
-def test_a_link_stays_in_its_folder(tmp_path: Path) -> None:
-    """As those of a Kubernetes volume do. A folder may be a link itself."""
+def test_symlink_must_stay_within_its_directory(tmp_path: Path) -> None:
+    """Kubernetes volumes use such links. The directory itself may also be a link."""
     (tmp_path / "..data").mkdir()
     write(tmp_path / "..data", "roles: [{name: app}]")
     (tmp_path / "access.yml").symlink_to("..data/access.yml")
@@ -450,7 +450,7 @@ def test_a_link_stays_in_its_folder(tmp_path: Path) -> None:
         "[hush]",
     ],
 )
-def test_no_message_quotes_a_file_that_is_no_manifest(tmp_path: Path, text: str) -> None:
+def test_no_message_quotes_a_file_that_is_not_a_manifest(tmp_path: Path, text: str) -> None:
     assert "hush" not in repr(problems(tmp_path, text))
 
 

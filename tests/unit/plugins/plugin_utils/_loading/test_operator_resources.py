@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Resources of the operator postgresql.aboutbits.it as manifest files: what each field becomes, and what is refused."""
+"""Test loading postgresql.aboutbits.it operator resources: how each field is converted, and what is rejected."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ Resource = dict[str, Any]
 
 
 def resource(kind: str, spec: Mapping[str, Any], name: str = "x", **metadata: Any) -> Resource:
-    """One resource as a person writes it."""
+    """Return a resource as a user would write it."""
     whole = {"clusterRef": {"name": "main"}, **spec}
     return {
         "apiVersion": API,
@@ -79,7 +79,7 @@ def read(folder: Path, *resources: Resource) -> Declarations:
 
 
 def policy(folder: Path, *contents: Any, secrets: Any = None, **options: Any) -> Policy:
-    """The policy of one file for each content: resources, or the text of a native file."""
+    """Return the policy for one file per argument, each either a list of resources or a native manifest."""
     paths = [write(folder, content, f"{chr(ord('a') + number)}.yml") for number, content in enumerate(contents)]
     return read_policy({"manifest": paths, **options}, secrets)
 
@@ -96,7 +96,7 @@ def only(folder: Path, *contents: Any, **options: Any) -> Problem:
     return found[0]
 
 
-# ---- Role ----------------------------------------------------------------------------------------------------------
+# Role
 
 
 def one_role(folder: Path, **spec: Any) -> DesiredRole:
@@ -104,7 +104,7 @@ def one_role(folder: Path, **spec: Any) -> DesiredRole:
     return found
 
 
-def test_a_role_with_nothing_but_a_name_has_no_login_no_comment_and_no_memberships(tmp_path: Path) -> None:
+def test_role_with_only_a_name_has_no_login_comment_or_memberships(tmp_path: Path) -> None:
     whole = read(tmp_path, role())
     assert whole.roles == {"app": DesiredRole("app", "access.yml: spec", comment="", login_key="passwordSecretRef")}
     assert (set(whole.member_of), set(whole.member_lists), whole.exclusive_groups, whole.memberships) == (
@@ -135,7 +135,7 @@ def test_every_flag_becomes_an_attribute(tmp_path: Path, flag: str, value: Any, 
     assert one_role(tmp_path, flags={flag: value}).attributes == ({} if meaning is None else {field: meaning})
 
 
-def test_an_unquoted_date_is_a_point_in_time(tmp_path: Path) -> None:
+def test_unquoted_date_is_a_timestamp(tmp_path: Path) -> None:
     text = f"""
     apiVersion: {API}
     kind: Role
@@ -151,12 +151,12 @@ def test_an_unquoted_date_is_a_point_in_time(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("flags", [None, {}], ids=["null", "empty"])
-def test_no_flags_are_the_operators_defaults(tmp_path: Path, flags: Any) -> None:
+def test_omitted_flags_use_the_operator_defaults(tmp_path: Path, flags: Any) -> None:
     assert one_role(tmp_path, flags=flags) == one_role(tmp_path)
 
 
 @pytest.mark.parametrize("comment", [None, "", "  \n"])
-def test_a_comment_that_says_nothing_takes_the_old_one_away(tmp_path: Path, comment: Any) -> None:
+def test_blank_comment_removes_the_existing_one(tmp_path: Path, comment: Any) -> None:
     assert one_role(tmp_path, comment=comment).comment == ""
     assert one_role(tmp_path, comment="Order service").comment == "Order service"
 
@@ -179,12 +179,12 @@ def test_a_password_for_a_role_without_a_secret_reference_is_ignored(tmp_path: P
     assert found.warnings == ("passwords.app is ignored, because a.yml: spec disables the login",)
 
 
-def test_memberships_are_exactly_what_both_lists_say(tmp_path: Path) -> None:
+def test_memberships_match_both_lists_exactly(tmp_path: Path) -> None:
     readers = role("readers", "readers", flags={"role": ["app"]})
     app = role(flags={"inRole": ["readers", "pg_monitor"]})
     found = policy(tmp_path, [readers, app])
     assert set(found.memberships) == {("readers", "app"), ("pg_monitor", "app")}
-    # Also where the resource names none: the operator takes every other membership away.
+    # This also applies if the resource lists none, because the operator revokes all other memberships.
     assert found.member_of == {
         "readers": "a.yml: document 1 (Role readers): spec.flags.inRole",
         "app": "a.yml: document 2 (Role app): spec.flags.inRole",
@@ -193,7 +193,7 @@ def test_memberships_are_exactly_what_both_lists_say(tmp_path: Path) -> None:
     assert found.member_lists["readers"] == "a.yml: document 1 (Role readers): spec.flags.role"
 
 
-# ---- Grant, DefaultPrivilege, Schema -------------------------------------------------------------------------------
+# Grant, DefaultPrivilege, Schema
 
 
 def rules(found: Policy) -> list[tuple[Any, ...]]:
@@ -231,7 +231,7 @@ GRANTS: list[tuple[dict[str, Any], list[tuple[Any, ...]]]] = [
         {"objectType": "database", "objects": ..., "schema": ..., "privileges": ["connect", "temporary"]},
         [("app", ("database",), "", "shop", ("CONNECT", "TEMPORARY"))],
     ),
-    # Older versions of the operator want both, and want them empty.
+    # Older versions of the operator require both fields and expect them to be empty.
     (
         {"objectType": "database", "objects": [], "schema": "", "privileges": ["create"]},
         [("app", ("database",), "", "shop", ("CREATE",))],
@@ -269,7 +269,7 @@ def test_schemas_get_their_owners(tmp_path: Path) -> None:
     ]
 
 
-def test_the_database_is_what_the_run_has_to_be_connected_to(tmp_path: Path) -> None:
+def test_database_must_match_the_connection(tmp_path: Path) -> None:
     privilege = grant(objectType="database", schema=..., objects=..., privileges=["connect"], database="elsewhere")
     database = resource("Database", {"name": "shop", "owner": "own"})
     found = policy(tmp_path, [APP, OWNER, privilege, schema(), database])
@@ -279,10 +279,10 @@ def test_the_database_is_what_the_run_has_to_be_connected_to(tmp_path: Path) -> 
     ]
 
 
-# ---- what stands beside ----------------------------------------------------------------------------------------------
+# Other documents
 
 
-def test_what_says_nothing_on_access_is_passed_over(tmp_path: Path) -> None:
+def test_unrelated_resources_are_ignored(tmp_path: Path) -> None:
     kept = role(
         flags={"createdb": True},
     )
@@ -308,7 +308,7 @@ def test_what_says_nothing_on_access_is_passed_over(tmp_path: Path) -> None:
     assert found.source == "access.yml: document 4 (Role app): spec"
 
 
-def test_a_list_as_kubectl_writes_it(tmp_path: Path) -> None:
+def test_list_in_kubectl_format(tmp_path: Path) -> None:
     listed = {"apiVersion": "v1", "kind": "List", "metadata": {"resourceVersion": ""}, "items": [APP, OWNER]}
     found = read_files([write(tmp_path, [listed])])
     assert list(found.roles) == ["app", "own"]
@@ -316,8 +316,8 @@ def test_a_list_as_kubectl_writes_it(tmp_path: Path) -> None:
     assert found_problem.path == "a.yml: items[1] (Role own): spec.flags.createdb"
 
 
-def test_a_list_as_kubernetes_interface_writes_it(tmp_path: Path) -> None:
-    """It says only once of what kind the items are."""
+def test_list_in_kubernetes_api_format(tmp_path: Path) -> None:
+    """The API states the kind once for the list rather than on each item."""
     bare = [{key: value for key, value in one.items() if key not in ("apiVersion", "kind")} for one in (APP, OWNER)]
     listed = {"apiVersion": API, "kind": "RoleList", "metadata": {"resourceVersion": "1"}, "items": bare}
     assert set(policy(tmp_path, [listed]).roles) == {"app", "own"}
@@ -326,7 +326,7 @@ def test_a_list_as_kubernetes_interface_writes_it(tmp_path: Path) -> None:
     assert 'unknown kind "Rol"' in found.message and found.hint == 'Did you mean "Role"?'
 
 
-def test_what_nothing_is_read_from_may_have_braces(tmp_path: Path) -> None:
+def test_unused_fields_can_contain_braces(tmp_path: Path) -> None:
     password = "a{{ b }}{% c"
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}, "stringData": {"password": password}}
     noted = {**APP, "metadata": {"name": "app", "annotations": {"note": "made of {{ .Values.roles }}"}}}
@@ -351,7 +351,7 @@ STREAMS = [
 ]
 
 
-#: A document in which few lines stand for many values, though not for too many.
+#: A document whose aliases expand to many values, but stay below the limit.
 MANY = """---
 apiVersion: postgresql.aboutbits.it/v1
 kind: Role
@@ -376,7 +376,7 @@ def test_documents_that_cannot_be_read(tmp_path: Path, text: str, message: str) 
 
 
 @pytest.mark.parametrize("text", ["---\n{role}", "{role}---\n", "---\n# nothing\n---\n{role}...\n"])
-def test_empty_documents_are_none(tmp_path: Path, text: str) -> None:
+def test_empty_documents_are_ignored(tmp_path: Path, text: str) -> None:
     assert set(policy(tmp_path, text.format(role=yaml.safe_dump(APP))).roles) == {"app"}
 
 
@@ -387,12 +387,12 @@ def test_empty_documents_are_none(tmp_path: Path, text: str) -> None:
         ([{"apiVersion": "v1", "kind": "List", "items": []}], "an empty List"),
     ],
 )
-def test_a_file_that_declares_nothing_is_told(tmp_path: Path, content: Any, what: str) -> None:
+def test_file_without_declarations_is_reported(tmp_path: Path, content: Any, what: str) -> None:
     found = only(tmp_path, content)
     assert (found.path, found.message) == ("a.yml", f"declares nothing, because it contains only {what}")
 
 
-def test_secrets_are_masked_and_never_told(tmp_path: Path) -> None:
+def test_secrets_are_masked(tmp_path: Path) -> None:
     encoded = base64.b64encode(b"in the data 12").decode()
     secret = {
         "apiVersion": "v1",
@@ -429,9 +429,9 @@ def test_secrets_are_masked_and_never_told(tmp_path: Path) -> None:
     assert "pass the password in the passwords option" in told
 
 
-# ---- what is refused -------------------------------------------------------------------------------------------------
+# Rejected resources
 
-#: Each: what stands beside a Role called app, the place, and what is said.
+#: Each case has the resources that accompany a Role named app, the expected path and the expected message.
 REFUSED: list[tuple[Any, str, str]] = [
     (role("b", "b", flags={"connectonLimit": 1}), "(Role b): spec.flags.connectonLimit", 'mean "connectionLimit"?'),
     (role("b", "b", flag={}), "(Role b): spec.flag", 'Did you mean "flags"?'),
@@ -532,14 +532,14 @@ REFUSED: list[tuple[Any, str, str]] = [
 
 
 @pytest.mark.parametrize(("content", "place", "message"), REFUSED, ids=[f"{r[1]}-{r[2]}"[:70] for r in REFUSED])
-def test_what_cannot_be_carried_over_is_refused_by_name(tmp_path: Path, content: Any, place: str, message: str) -> None:
+def test_unsupported_fields_are_rejected_by_name(tmp_path: Path, content: Any, place: str, message: str) -> None:
     found = only(tmp_path, [APP, content])
     assert found.path is not None and found.path.startswith("a.yml: document 2 "), found.text
     assert found.path.endswith(place) and message in found.text, found.text
     assert found.file == str(tmp_path / "a.yml")
 
 
-def test_all_problems_come_at_once_with_their_resources(tmp_path: Path) -> None:
+def test_all_problems_are_reported_together_with_their_resources(tmp_path: Path) -> None:
     found = problems(
         tmp_path, [role("b", "b", flags={"createdb": 1}), grant(role="ap", privileges=["x"]), schema(owner=5)]
     )
@@ -551,26 +551,26 @@ def test_all_problems_come_at_once_with_their_resources(tmp_path: Path) -> None:
     assert found[0].role == "b" and found[1].role == "ap"
 
 
-def test_a_role_without_a_usable_name_makes_no_other_problems(tmp_path: Path) -> None:
+def test_role_with_an_invalid_name_causes_no_further_errors(tmp_path: Path) -> None:
     found = only(tmp_path, [role("b" * 64, "b"), grant(role="b" * 63), schema(owner="own")])
     assert found.path == "a.yml: document 1 (Role b): spec.name"
 
 
-# ---- one cluster, one database ----------------------------------------------------------------------------------------
+# One cluster, one database
 
 
-def test_resources_of_two_databases_are_not_one_manifest(tmp_path: Path) -> None:
+def test_resources_for_two_databases_are_rejected(tmp_path: Path) -> None:
     other = {**schema(name="t", database="crm"), "metadata": {"name": "t"}}
     found = only(tmp_path, [APP, grant(), other])
     assert found.path == "a.yml: document 3 (Schema t): spec.database"
     assert '"crm" differs from "shop" in a.yml: document 2 (Grant g): spec.database' in found.message
-    # In two files as well.
+    # The same applies across two files.
     found = only(tmp_path, [APP, grant()], [other])
     assert found.path == "b.yml: spec.database"
     assert found.file == str(tmp_path / "b.yml")
 
 
-def test_resources_of_two_clusters_are_not_one_manifest(tmp_path: Path) -> None:
+def test_resources_for_two_clusters_are_rejected(tmp_path: Path) -> None:
     found = only(tmp_path, [APP, role("b", "b", clusterRef={"name": "other"})])
     assert found.path == "a.yml: document 2 (Role b): spec.clusterRef"
     assert '"other" differs from "main"' in found.message
@@ -587,7 +587,7 @@ def test_resources_of_two_clusters_are_not_one_manifest(tmp_path: Path) -> None:
     policy(tmp_path, [APP, placed, role("c", "c", clusterRef={"name": "main", "namespace": "n"})])
 
 
-# ---- beside other files ------------------------------------------------------------------------------------------------
+# Combined with other files
 
 NATIVE = """
 roles:
@@ -599,23 +599,23 @@ memberships:
 """
 
 
-def test_resources_and_a_native_file_are_one_manifest(tmp_path: Path) -> None:
+def test_resources_merge_with_a_native_file(tmp_path: Path) -> None:
     found = policy(tmp_path, [APP, role("b", "b", flags={"inRole": ["old"]})], NATIVE)
     assert set(found.roles) == {"app", "b", "old"}
     assert set(found.memberships) == {("app", "old"), ("old", "b")}
     assert [(rule.roles, rule.present) for rule in found.grants] == [(("public",), False)]
 
 
-def test_what_two_files_declare_is_declared_twice(tmp_path: Path) -> None:
+def test_declaration_in_two_files_is_a_duplicate(tmp_path: Path) -> None:
     found = only(tmp_path, [APP], "roles: [{name: app}]")
     assert "declared twice: in a.yml: spec and in b.yml: roles[0]" in found.message
 
 
-def test_a_group_that_somebody_else_looks_after(tmp_path: Path) -> None:
+def test_externally_managed_group(tmp_path: Path) -> None:
     assert ("dba", "app") in policy(tmp_path, [role(flags={"inRole": ["dba"]})]).memberships
 
 
-def test_both_sides_of_a_membership_may_stand_in_two_files(tmp_path: Path) -> None:
+def test_group_and_member_can_be_in_different_files(tmp_path: Path) -> None:
     readers, app = role("readers", "readers", flags={"role": ["app"]}), role(flags={"inRole": ["readers"]})
     assert set(policy(tmp_path, [readers], [app]).memberships) == {("readers", "app")}
     native = "memberships: [{role: readers, members: [{name: app}]}]"
@@ -625,14 +625,14 @@ def test_both_sides_of_a_membership_may_stand_in_two_files(tmp_path: Path) -> No
     )
 
 
-# ---- whatever somebody writes ------------------------------------------------------------------------------------------
+# Arbitrary input
 
 SCALARS = (None, True, False, 0, -1, 2**40, 1.5, "", "app", "s", "*", "table", "schema", "select", "Delete")
 KEYS = sorted({key for kind in operator_spec.KINDS.values() for key in kind["options"]})
 
 
 def anything(draw: random.Random, depth: int = 0) -> Any:
-    """A value that somebody may have written."""
+    """Return an arbitrary value that a user might write."""
     shape = draw.randrange(6) if depth < 3 else 5
     if shape == 0:
         return [anything(draw, depth + 1) for _number in range(draw.randrange(3))]
@@ -642,7 +642,7 @@ def anything(draw: random.Random, depth: int = 0) -> Any:
 
 
 @pytest.mark.parametrize("seed", range(150))
-def test_whatever_stands_in_a_resource_is_a_manifest_or_told(tmp_path: Path, seed: int) -> None:
+def test_any_resource_yields_a_manifest_or_errors(tmp_path: Path, seed: int) -> None:
     draw = random.Random(seed)  # noqa: S311
     content = {
         "apiVersion": API,

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""pgroles manifests as files: each field means what it means there, or is refused."""
+"""Test loading pgroles manifests: each field either keeps its pgroles meaning or is rejected."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read_files
 
-#: Without a mark a manifest is read as a native one. This key is pgroles' alone and says nothing about access.
+#: Marks a file as a pgroles manifest. This key exists only in pgroles and does not affect access.
 MARK = "auth_providers: []\n"
 MERGED = "has a merge key (<<), which pgroles ignores. Hint: Write out the merged keys."
 
@@ -44,7 +44,7 @@ def marked(folder: Path, text: str) -> Declarations:
 
 
 def found(folder: Path, *texts: str, **options: Any) -> dict[str, str]:
-    """The problems of some files by their paths."""
+    """Return the problems in these files, by path."""
     paths = [write(folder, text, f"{name}.yml") for name, text in zip("abc", texts)]
     with pytest.raises(ManifestInvalid) as caught:
         read_policy({"manifest": paths, **options})
@@ -65,7 +65,7 @@ def policy(folder: Path, *texts: str, **options: Any) -> Policy:
     return read_policy({"manifest": paths, **options})
 
 
-# ---- which files are pgroles' ----------------------------------------------------------------------------------------
+# Format detection
 
 
 @pytest.mark.parametrize(
@@ -79,21 +79,21 @@ def policy(folder: Path, *texts: str, **options: Any) -> Policy:
         " grant: [{role: app, privileges: [SELECT], on_type: table}]}]",
     ),
 )
-def test_a_mark_makes_a_file_one_of_pgroles(tmp_path: Path, text: str) -> None:
-    # There a role without settings has none, here its settings are its own.
+def test_marker_key_identifies_a_pgroles_file(tmp_path: Path, text: str) -> None:
+    # In pgroles, omitting a role's settings resets them. In a native file, it leaves them unmanaged.
     assert [role.config for role in read(tmp_path, text).roles.values()] in ([{}], [{}, {}])
 
 
-def test_a_file_without_a_mark_is_a_native_one(tmp_path: Path) -> None:
+def test_file_without_a_marker_is_native(tmp_path: Path) -> None:
     assert read(tmp_path, "roles: [{name: app}]").roles["app"].config is None
 
 
 @pytest.mark.parametrize("text", [MARK, "auth_providers: null\nroles: null"])
-def test_a_file_with_nothing_but_its_mark_declares_nothing(tmp_path: Path, text: str) -> None:
+def test_file_with_only_a_marker_declares_nothing(tmp_path: Path, text: str) -> None:
     assert found(tmp_path, text) == {"a.yml": "declares nothing, because it has no manifest section"}
 
 
-def test_a_native_file_stays_as_strict(tmp_path: Path) -> None:
+def test_native_file_is_still_validated_strictly(tmp_path: Path) -> None:
     assert found(tmp_path, "roles: [{name: app, password: {vault: x}}]") == {
         "a.yml: roles[0].password": 'unknown key "password". Hint: Remove it, and set the passwords option to a dict of passwords by role name.'
     }
@@ -101,15 +101,15 @@ def test_a_native_file_stays_as_strict(tmp_path: Path) -> None:
     assert "has several documents, but document" in problem
 
 
-# ---- what the same word means ----------------------------------------------------------------------------------------
+# Field semantics
 
 
-def test_a_schema_without_an_owner_is_the_default_owners(tmp_path: Path) -> None:
+def test_schema_owner_defaults_to_default_owner(tmp_path: Path) -> None:
     text = "default_owner: app\nroles: [{name: app}, {name: b}]\nschemas: [{name: s}, {name: t, owner: b}]\n"
     assert [schema.owner for schema in marked(tmp_path, text).schemas.values()] == ["app", "b"]
 
 
-def test_what_another_file_says_for_the_whole_manifest_changes_nothing(tmp_path: Path) -> None:
+def test_top_level_settings_of_another_file_have_no_effect(tmp_path: Path) -> None:
     text = (
         MARK
         + """
@@ -129,7 +129,7 @@ default_privileges: [{schema: s, grant: [{role: app, privileges: [SELECT], on_ty
     assert set(policy(tmp_path, text, other).roles) == {"app", "b", "s-p", "t-q", "u-p", "u-q"}
 
 
-def test_a_role_has_the_settings_that_it_is_given(tmp_path: Path) -> None:
+def test_role_has_exactly_the_declared_settings(tmp_path: Path) -> None:
     manifest = marked(
         tmp_path,
         """
@@ -150,7 +150,7 @@ def test_an_omitted_inherit_of_a_member_is_true(tmp_path: Path) -> None:
         memberships: [{role: g, members: [{name: a}, {name: b, inherit: false, admin: true}], exclusive: true}]
         """
     found_edges = marked(tmp_path, text)
-    # Before PostgreSQL 16 the member's own attribute decides where the file says nothing.
+    # Before PostgreSQL 16, the member's INHERIT attribute applies if the file omits the option.
     assert [
         (edge.member, edge.inherit, edge.admin, edge.inherit_omitted) for edge in found_edges.memberships.values()
     ] == [
@@ -160,7 +160,7 @@ def test_an_omitted_inherit_of_a_member_is_true(tmp_path: Path) -> None:
     assert found_edges.exclusive_groups == {"g"}
 
 
-def test_what_is_said_of_a_membership_once_is_said(tmp_path: Path) -> None:
+def test_membership_option_needs_to_be_stated_only_once(tmp_path: Path) -> None:
     said = "memberships: [{role: g, members: [{name: a, inherit: true}]}]"
     unsaid = "memberships: [{role: g, members: [{name: a}]}]"
     for first, second, whole in ((said, unsaid, False), (unsaid, said, False), (unsaid, unsaid, True)):
@@ -169,8 +169,8 @@ def test_what_is_said_of_a_membership_once_is_said(tmp_path: Path) -> None:
         assert policy(tmp_path, text).memberships["g", "a"].inherit_omitted is whole
 
 
-def test_a_merge_key_stands_for_nothing_there_and_is_refused(tmp_path: Path) -> None:
-    """pgroles passes over it, and a role would have LOGIN here that has none there."""
+def test_merge_key_is_rejected(tmp_path: Path) -> None:
+    """pgroles ignores merge keys, so honoring one could give LOGIN to a role that lacks it in pgroles."""
     text = "roles: [&base {name: app, login: true}, {<<: *base, name: other}]"
     assert found(tmp_path, MARK + text) == {"a.yml: roles[1]": MERGED}
     assert [role.attributes["login"] for role in read(tmp_path, text).roles.values()] == [True, True]
@@ -259,7 +259,7 @@ def test_retirement_carries_over(tmp_path: Path) -> None:
     assert (entry.new_owner, entry.drop_owned, entry.terminate_sessions) == ("b", True, True)
 
 
-# ---- passwords -------------------------------------------------------------------------------------------------------
+# Passwords
 
 
 @pytest.mark.parametrize(
@@ -271,7 +271,7 @@ def test_retirement_carries_over(tmp_path: Path) -> None:
         ("password: {from_env: HOME, frm: x}, login: true", "password.frm", 'unknown key "frm"'),
     ),
 )
-def test_a_password_that_cannot_be_used(tmp_path: Path, role: str, path: str, words: str) -> None:
+def test_unusable_password_is_rejected(tmp_path: Path, role: str, path: str, words: str) -> None:
     problems = found(tmp_path, f"roles: [{{name: app, {role}}}]")
     assert list(problems) == [f"a.yml: roles[0].{path}"]
     assert words in problems[f"a.yml: roles[0].{path}"]
@@ -285,7 +285,7 @@ def test_password_comes_from_the_option(tmp_path: Path, source: str) -> None:
     assert (role.password, role.has_password_source) == (None, True)
 
 
-def test_public_is_no_role_that_has_a_problem(tmp_path: Path) -> None:
+def test_public_is_not_reported_as_an_invalid_role(tmp_path: Path) -> None:
     text = """
         roles: [{name: app}]
         default_privileges:
@@ -298,7 +298,7 @@ def test_public_is_no_role_that_has_a_problem(tmp_path: Path) -> None:
     assert "cannot be revoked per schema" in problem.message
 
 
-def test_a_password_in_the_wrong_place_is_a_secret_and_in_no_message(tmp_path: Path) -> None:
+def test_misplaced_password_is_masked_in_all_messages(tmp_path: Path) -> None:
     hush = "Hush-hush-7"
     text = f"""
         auth_providers: []
@@ -316,9 +316,9 @@ def test_a_password_in_the_wrong_place_is_a_secret_and_in_no_message(tmp_path: P
     assert {f"{hush}1", f"{hush}2", f"{hush}3"} == set(secrets.texts()) - {os.environ["HOME"]}
 
 
-# ---- what does not carry over ----------------------------------------------------------------------------------------
+# Unsupported fields
 
-#: Each: what a marked manifest has beside its roles a and o, where the message points, what it says.
+#: Each case has the sections added to a manifest with roles a and o, the expected path and the expected message.
 REFUSED: list[tuple[str, str, str]] = [
     ("suspend: true", "suspend", 'unknown key "suspend". Hint: Valid keys are: role_pattern, default_owner'),
     ("scope: {roles: [a]}", "scope", 'unknown key "scope"'),
@@ -400,7 +400,7 @@ REFUSED: list[tuple[str, str, str]] = [
 
 
 @pytest.mark.parametrize(("text", "path", "words"), REFUSED, ids=[text for text, _path, _words in REFUSED])
-def test_what_does_not_carry_over_is_refused_by_name(tmp_path: Path, text: str, path: str, words: str) -> None:
+def test_unsupported_fields_are_rejected_by_name(tmp_path: Path, text: str, path: str, words: str) -> None:
     problems = found(tmp_path, f"{MARK}roles: [{{name: a}}, {{name: o}}]\n{text}\n")
     assert list(problems) == [f"a.yml: {path}"]
     assert words in problems[f"a.yml: {path}"]
@@ -432,7 +432,7 @@ def test_files_of_different_tools_compose(tmp_path: Path) -> None:
     }
 
 
-# ---- the database ----------------------------------------------------------------------------------------------------
+# The database
 
 ON_A_DATABASE = "grants: [{{role: app, privileges: [CONNECT], {key}: {{type: database, name: {name}}}}}]"
 
@@ -452,7 +452,7 @@ def test_a_file_with_a_grant_on_a_database_is_for_that_database(tmp_path: Path) 
     assert problem[0] == "b.yml: grants[0].object.name" and '"other" differs from "shop"' in problem[1]
 
 
-# ---- unsupported formats ---------------------------------------------------------------------------------------------
+# Unsupported formats
 
 POLICY = """
 apiVersion: pgroles.io/v1alpha1

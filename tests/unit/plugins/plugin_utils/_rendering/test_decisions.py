@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Read a reviewer's decisions, however a spreadsheet saved them, and turn them into manifest changes."""
+"""Test reading a reviewer's decisions from any spreadsheet format, and converting them to manifest changes."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def test_encodings(encoding: str, delimiter: str) -> None:
     assert not errors
 
 
-def test_a_line_before_the_table() -> None:
+def test_line_before_the_header() -> None:
     found, errors = read_decisions(f"sep=,\n{TABLE.format('keep')}".encode(), "2026-12-24")
     assert [decision.action for decision in found] == ["keep"] and not errors
 
@@ -152,7 +152,7 @@ def test_contradictions_decide_nothing() -> None:
     assert len(decided.unresolved) == 3 and 'role "ignored" matches ignore_roles' in decided.unresolved[2]
 
 
-def test_a_last_day_can_change() -> None:
+def test_expiry_date_can_change() -> None:
     items = [
         make_item(1, status=DECLARED, entry="grants[0]"),
         make_item(2, role="other", status=DECLARED, entry="grants[1]"),
@@ -199,8 +199,8 @@ def test_privilege_used_since_the_review_is_not_revoked(reviewed: str, now: str,
     assert bool(decided.new_entries) == fits and bool(decided.outdated) != fits
 
 
-def test_other_objects_need_another_decision() -> None:
-    """The table of a review names ten objects and counts the others."""
+def test_changed_objects_need_a_new_decision() -> None:
+    """A review row lists ten objects and counts the rest."""
     seen, now = (
         {"type": "table", "schema": "s", "name": [f"t{number:02}" for number in (*range(11), last)]}
         for last in (11, 12)
@@ -209,7 +209,7 @@ def test_other_objects_need_another_decision() -> None:
     assert review(items, items, "keep").new_entries
     found = review(items, [make_item(1, object=now)], "keep")
     assert "t11" in found.outdated[0] and "t12" not in str(found.new_entries)
-    # Both rows read alike, but have another id.
+    # Both rows have the same text but different IDs.
     assert format_review(items) != format_review([make_item(1, object=now)])
 
 

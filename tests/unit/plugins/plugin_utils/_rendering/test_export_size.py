@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What becomes of an export that is too large for a result."""
+"""Test exports that exceed the result size limit."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ def result(rules: int, items: int) -> dict[str, Any]:
     }
 
 
-def test_what_fits_is_whole() -> None:
+def test_small_export_is_complete() -> None:
     given = result(100, 100)
     assert limit_size(given) == given
 
 
-def test_a_large_manifest_is_in_the_file_alone() -> None:
+def test_large_manifest_is_only_written_to_the_file() -> None:
     given = result(10_000, 3)
     left = limit_size(given)
     assert (left["manifest"], left["yaml"], left["truncated"]) == ({}, "", True)

@@ -48,7 +48,7 @@ VOID = {"meta", "input", "br"}
 
 
 class Document(HTMLParser):
-    """A page as a browser takes it apart: elements with their attributes, and the text in them."""
+    """A parsed HTML document: its elements, their attributes and their text."""
 
     def __init__(self, text: str) -> None:
         super().__init__(convert_charrefs=True)
@@ -120,10 +120,10 @@ def hostile() -> dict[str, Any]:
     return reports.hostile()
 
 
-# ---- markup ----------------------------------------------------------------------------------------------------------
+# Markup
 
 
-def test_no_name_becomes_markup(hostile: dict[str, Any]) -> None:
+def test_names_are_never_interpreted_as_markup(hostile: dict[str, Any]) -> None:
     document = Document(render_html(hostile))
     assert document.open == []
     assert document.get_text("script") == SCRIPT and document.get_text("style") == STYLE
@@ -151,7 +151,7 @@ def test_every_link_has_a_target_in_the_report(sample: Any, least: int) -> None:
     assert labels and set(labels) <= set(ids)
 
 
-def test_the_policy_allows_this_style_and_this_script_only(shop: dict[str, Any]) -> None:
+def test_content_security_policy_allows_only_the_embedded_style_and_script(shop: dict[str, Any]) -> None:
     document = Document(made(shop))
     policy = next(
         attributes["content"] or ""
@@ -196,7 +196,7 @@ def test_quotes_do_not_end_an_attribute(hostile: dict[str, Any]) -> None:
         ("m" * 24, "m" * 7 + "…" + "m" * 5),
         ("\u0416" * 31, "\u0416" * 7 + "…" + "\u0416" * 5),
         ("department_of_finance_reader_07", "department_…ader_07"),
-        # A mark stays with its letter.
+        # A combining mark stays with its base letter.
         ("e\u0301" * 40, "e\u0301" * 12 + "…" + "e\u0301" * 7),
     ],
 )
@@ -204,7 +204,7 @@ def test_long_label_is_shortened_in_the_middle(name: str, shown: str) -> None:
     assert shorten_label(name, 15.4) == shown
 
 
-# ---- the same again --------------------------------------------------------------------------------------------------
+# Reproducibility
 
 PROGRAM = """
 import hashlib, sys
@@ -232,7 +232,7 @@ def test_report_does_not_depend_on_the_hash_seed(shop: dict[str, Any], hostile: 
         assert render_html(data) == render_html(copy.deepcopy(data))
 
 
-# ---- what it says ----------------------------------------------------------------------------------------------------
+# Content
 
 
 def test_privileges_are_traced_to_groups_and_entries(shop: dict[str, Any]) -> None:
@@ -241,14 +241,14 @@ def test_privileges_are_traced_to_groups_and_entries(shop: dict[str, Any]) -> No
     assert "Through sales_team → sales_editor" in anna
     assert "all 2 tables in sales" in anna and "declared in profiles.editor.grants[1] for sales_editor" in anna
     assert "memberships[3].members[0]" in anna
-    # Which role has to be set is said, and who keeps what by which override.
+    # The report names the role that requires SET ROLE, and the privileges that each override keeps.
     ben = text[text.index(" ben ") : text.index(" carla ", text.index(" ben "))]
     assert "Through stock_team → inventory_editor , after SET ROLE stock_team" in ben
     assert "undeclared, revoke suppressed by roles[8].privilege_reconciliation: additive" in text
     assert "undeclared, managed by" in text and "membership revoked by memberships[5]" in text
 
 
-def test_the_plan_and_the_backlog_are_there(shop: dict[str, Any]) -> None:
+def test_report_includes_the_plan_and_the_backlog(shop: dict[str, Any]) -> None:
     document = Document(render_html(shop))
     statements = document.get_text("code")
     for statement in shop["statements"]:
@@ -258,12 +258,12 @@ def test_the_plan_and_the_backlog_are_there(shop: dict[str, Any]) -> None:
 
 
 def read_changes(text: str) -> list[str]:
-    """Return the lines about who loses and gains access."""
+    """Return the lines that describe losses and gains of access."""
     part = text[text.index('class="changes"') :].partition("</ul>")[0]
     return [Document(row).text for row in re.findall(r"<li data-name=.*?</li>", part)]
 
 
-def test_who_loses_access_comes_first(shop: dict[str, Any]) -> None:
+def test_losses_are_listed_first(shop: dict[str, Any]) -> None:
     text = made(shop)
     lines = read_changes(text)
     lost = [line for line in lines if line.startswith(("!", "-"))]
@@ -304,7 +304,7 @@ def test_matrix_marks_gains_and_losses(shop: dict[str, Any]) -> None:
     assert 'table <span class="letters"><del>rawdDxtm</del></span>' in rows["intern_2019"]
     assert "<ins" not in rows["pgloader_pg"] and "<del" not in rows["pgloader_pg"]
     assert "The plan adds underlined privileges" in text
-    # PostgreSQL's own schemas stand behind those that people work with.
+    # System schemas are listed after user schemas.
     world = World()
     for name in ("pg_catalog", "information_schema", "zoo", "app"):
         world.schema(name, "postgres", ("PUBLIC", "USAGE", "postgres"))
@@ -320,15 +320,15 @@ def test_matrix_shows_the_extent_of_each_privilege(shop: dict[str, Any]) -> None
     assert cells["ben"]["inventory"]["table"] == {
         "SELECT": "all", "INSERT": "set_role", "UPDATE": "set_role", "DELETE": "set_role",
     }  # fmt: skip
-    # The only table of a schema is all of them.
+    # A privilege on a schema's only table counts as one on all its tables.
     assert cells["audit_reader"]["audit"]["table"] == {"SELECT": "all"}
-    # And so is the database, of which one is looked at.
+    # The same applies to the database, because only one is inspected.
     world = World()
     world.role("app", login=True)
     world.database("app", "postgres", ("app", "CONNECT", "postgres"))
     data = reports.data_of(world, {"roles": declared("app", login=True)})
     assert read_cells(AccessReport(data))["app"][None]["database"] == {"CONNECT": "all"}
-    # What the plan takes is not there, nor does PUBLIC's appear in every row.
+    # Privileges that the plan revokes are omitted, and those of PUBLIC are not repeated in every row.
     assert "intern_2019" not in cells and "function" not in cells["anna"]["sales"]
     assert cells["PUBLIC"]["sales"]["function"] == {"EXECUTE": "all"}
     assert "raw d".replace(" ", "") in made(shop)
@@ -348,7 +348,7 @@ def test_matrix_shows_the_extent_of_each_privilege(shop: dict[str, Any]) -> None
         ("lost", "gained", None),
     ],
 )
-def test_plans_of_chain_and_privilege_are_combined(chain: str, held: str, plan: str | None) -> None:
+def test_planned_changes_to_chain_and_privilege_are_combined(chain: str, held: str, plan: str | None) -> None:
     assert combine_plans(chain, held) == plan
 
 
@@ -363,7 +363,7 @@ def test_superuser_is_not_inherited() -> None:
     assert [row for chain in access.chains["app"] for row in access.list_chain_rows(chain)] == []
 
 
-# ---- the graph  -----------------------------------------------------------------------------------------------------
+# The graph
 
 
 def boxes(svg: str) -> list[tuple[float, float, float, float]]:
@@ -378,7 +378,7 @@ def boxes(svg: str) -> list[tuple[float, float, float, float]]:
 
 
 def apart(svg: str) -> int:
-    """How many boxes there are, where none touches another."""
+    """Assert that no boxes overlap, and return their number."""
     found = boxes(svg)
     for number, one in enumerate(found):
         for other in found[:number]:
@@ -387,7 +387,7 @@ def apart(svg: str) -> int:
 
 
 def chart(edges: list[tuple[str, str]]) -> AccessReport:
-    """A database with nothing but these memberships, member first."""
+    """Return a database that has only these memberships, each given as (member, group)."""
     world = World()
     for member, group in edges:
         world.ref(member), world.ref(group)
@@ -395,7 +395,9 @@ def chart(edges: list[tuple[str, str]]) -> AccessReport:
     return AccessReport(reports.data_of(world, {"roles": declared("someone")}))
 
 
-def test_boxes_are_apart_and_groups_are_left_of_their_members(shop: dict[str, Any], hostile: dict[str, Any]) -> None:
+def test_boxes_do_not_overlap_and_groups_are_left_of_their_members(
+    shop: dict[str, Any], hostile: dict[str, Any]
+) -> None:
     drawn, svg = draw(shop)
     assert apart(svg) == len(drawn.nodes) == 13
     assert apart(draw(hostile)[1]) == 3
@@ -404,7 +406,7 @@ def test_boxes_are_apart_and_groups_are_left_of_their_members(shop: dict[str, An
         assert found[edge.group][2] < found[edge.member][0]
 
 
-def test_long_chains_and_lines_over_several_columns_stay_apart() -> None:
+def test_long_chains_and_multicolumn_edges_do_not_overlap() -> None:
     edges = [(f"r{number + 1}", f"r{number}") for number in range(9)]
     edges += [(f"r{number}", "r0") for number in range(2, 10)] + [(f"x{number}", "r4") for number in range(30)]
     drawn, svg = draw(chart(edges).data)
@@ -419,12 +421,12 @@ def test_equivalent_roles_share_a_node_in_a_large_graph() -> None:
         {name for edge in edges for name in edge}
     )
     assert sum(edge.memberships for edge in drawn.edges) == 200
-    # A line between shared places says so.
+    # An edge between shared nodes is labeled as such.
     assert "user0 and 39 more inherits from team0 (40 memberships)" in svg
 
 
 def test_roles_omitted_from_the_graph_are_counted() -> None:
-    # No two are alike.
+    # No two roles are equivalent.
     edges = [(f"r{number + 1:03}", f"r{number:03}") for number in range(150)]
     drawn, svg = draw(chart(edges).data)
     assert len(drawn.nodes) == MAX_NODES and apart(svg) == MAX_NODES
@@ -437,14 +439,14 @@ def made_of(edges: list[tuple[str, str]]) -> str:
 
 
 def read_memberships(text: str) -> list[tuple[str, str, str]]:
-    """Member, group and options in the table of memberships."""
+    """Return the member, group and options of each row in the memberships table."""
     table = text[text.index('aria-label="Membership table"') :].partition("</table>")[0]
     rows = re.findall(r"<tr[^>]*><td>(.*?)</td><td>(.*?)</td><td>(.*?)</td>", table)
     return [(Document(member).text.strip(), Document(group).text.strip(), words) for member, group, words in rows]
 
 
 def test_equivalent_groups_are_separate_memberships() -> None:
-    """An explanation has them as one item, with three names of five."""
+    """An explanation merges them into one item that names three of the five."""
     edges = [("m", f"g{number}") for number in range(5)] + [("other", "g0"), ("other", "g4")]
     access = chart(edges)
     assert [(edge.member, edge.group) for edge in access.memberships] == sorted(edges, key=lambda edge: edge[::-1])
@@ -500,7 +502,7 @@ def test_admin_option_alone_is_shown_as_such() -> None:
 
 @pytest.mark.parametrize("direct", [{}, {"inherit": False, "set": False}])
 def test_membership_is_listed_even_if_another_chain_remains(direct: dict[str, bool]) -> None:
-    """An explanation is about what a role has, which is the same before and after; a line is about a membership."""
+    """The role's effective access does not change, but the report must still list the membership itself."""
     world = World(16)
     for name in ("g", "between"):
         world.role(name)
@@ -541,7 +543,7 @@ def test_no_graph_without_memberships() -> None:
     assert "No role is a member of another role." in made(reports.data_of(world, {"roles": declared("alone")}))
 
 
-# ---- much ------------------------------------------------------------------------------------------------------------
+# Large reports
 
 
 def test_large_report_is_bounded_and_counts_its_omissions() -> None:
@@ -558,7 +560,7 @@ def test_large_report_is_bounded_and_counts_its_omissions() -> None:
 
 @pytest.mark.parametrize("most", [0, 20, 40, 100])
 def test_longest_chains_are_omitted_before_any_privilege(most: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each role of a chain has all groups before it, so there are as many ways as roles times the chain's length."""
+    """Each role in a chain belongs to every group before it, so the number of paths is quadratic."""
     world = World(18)
     names = [f"r{number:02}" for number in range(15)]
     for name in names:
@@ -572,7 +574,7 @@ def test_longest_chains_are_omitted_before_any_privilege(most: int, monkeypatch:
         for name in ("privileges", "chains"):
             monkeypatch.setitem(LIMITS, name, most)
     found = reports.data_of(world, {"roles": [{"name": "new"}]})
-    # Every privilege and every direct membership is there, and each role's nearest ways.
+    # Every privilege and direct membership is listed, along with each role's shortest chains.
     privileges = [item for item in whole["privileges"] if item["object"]["type"] != "role"]
     assert [item for item in found["privileges"] if item["object"]["type"] != "role"] == privileges[: most or None]
     direct = [item for item in whole["privileges"] if item["object"]["type"] == "role" and not item["via"]]

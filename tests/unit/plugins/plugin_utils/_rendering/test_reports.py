@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Write a database's report files, whatever earlier runs and reviewers have left in the directory."""
+"""Test writing a database's report files over whatever earlier runs and reviewers left in the directory."""
 
 from __future__ import annotations
 

@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Who can do what, and who loses or gains it. tests/server/access/test_access.py compares that with a real server."""
+"""Test effective access and changes to it.
+
+tests/server/access/test_access.py compares the model with a real server.
+"""
 
 from __future__ import annotations
 
@@ -20,14 +23,14 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summar
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.wording import describe
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
-#: Whether it is lost, the roles, their privileges, the number of objects, and the column.
+#: Whether access is lost, the roles, their privileges, the number of objects, and the column.
 Told = tuple[bool, tuple[str, ...], tuple[str, ...], int, Any]
 
 
 def build_shop(
     *, connect: str = "PUBLIC", member: bool = True, inherit: bool = True, direct: bool = False, column: bool = False
 ) -> World:
-    """Make two tables that ops can read, with ann as a member of ops."""
+    """Create two tables on which ops has SELECT, and make ann a member of ops."""
     world = World()
     for name in ("ann", "bob"):
         world.role(name, login=True)
@@ -44,7 +47,7 @@ def build_shop(
 
 
 def list_changes(before: World, after: World) -> list[Told]:
-    """Compare the access to objects."""
+    """Return the differences in effective access to objects."""
     old = EffectiveAccess(before.state)
     new = EffectiveAccess(after.state, old.roles.names)
     return [
@@ -60,26 +63,26 @@ def list_changes(before: World, after: World) -> list[Told]:
     ]
 
 
-def test_a_role_that_only_connects_through_public_loses_that() -> None:
+def test_revoking_connect_from_public_affects_roles_that_rely_on_it() -> None:
     changes = list_changes(build_shop(), build_shop(connect="ann"))
     assert changes == [(True, ("PUBLIC", "bob", "ops"), ("CONNECT",), 1, None)]
 
 
-def test_a_lost_membership_is_lost_access() -> None:
+def test_revoked_membership_is_a_loss_of_access() -> None:
     assert list_changes(build_shop(), build_shop(member=False)) == [(True, ("ann",), ("SELECT",), 2, None)]
 
 
-def test_what_remains_by_another_way_is_not_lost() -> None:
+def test_access_through_another_path_is_not_lost() -> None:
     assert list_changes(build_shop(direct=True), build_shop(direct=True, member=False)) == []
     assert list_changes(build_shop(column=True), build_shop()) == []
 
 
-def test_a_column_counts_if_nothing_gives_the_table() -> None:
+def test_column_privilege_counts_only_without_a_table_privilege() -> None:
     changes = list_changes(build_shop(member=False, column=True), build_shop(member=False))
     assert changes == [(True, ("ann",), ("SELECT",), 1, "price")]
 
 
-def test_access_that_now_takes_set_role_is_said_as_such() -> None:
+def test_access_that_now_requires_set_role_is_reported() -> None:
     old = EffectiveAccess(build_shop().state)
     changes = compare_access(old, EffectiveAccess(build_shop(inherit=False).state, old.roles.names))
     assert {(change.privileges, change.lost, change.qualifier) for change in changes} == {
@@ -88,11 +91,11 @@ def test_access_that_now_takes_set_role_is_said_as_such() -> None:
     }
 
 
-def test_nothing_changes_if_the_same_is_there() -> None:
+def test_identical_states_have_no_access_changes() -> None:
     assert list_changes(build_shop(column=True), build_shop(column=True)) == []
 
 
-def test_whoever_can_run_programs_on_the_server_can_become_superuser() -> None:
+def test_executing_server_programs_is_equivalent_to_superuser() -> None:
     world = build_shop()
     world.member("bob", "pg_execute_server_program")
     roles = EffectiveAccess(world.state).roles
@@ -101,7 +104,7 @@ def test_whoever_can_run_programs_on_the_server_can_become_superuser() -> None:
 
 
 def build_office(**options: Any) -> World:
-    """Make a database that many logins use in several ways."""
+    """Create a database that many logins access through different paths."""
     lost = options.get("without", "")
     world = World()
     for name in ("ann", "bob", "etl", "exporter"):

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The message of a failure with many problems: what to run first, then what is left, on one screen."""
+"""Test the summary of a failure with many problems: the suggested SQL, then the remaining problems."""
 
 from __future__ import annotations
 
@@ -50,11 +50,11 @@ def test_statements_that_solve_most_problems_come_first() -> None:
         (['GRANT "a; or ""b" TO "x"', 'GRANT "c" TO "x"'], ['GRANT "a; or ""b", "c" TO "x"']),
     ],
 )  # fmt: skip
-def test_statements_that_fit_together_become_one(statements: list[str], result: list[str]) -> None:
+def test_compatible_statements_are_merged(statements: list[str], result: list[str]) -> None:
     assert merge_statements(statements) == result
 
 
-def test_a_role_name_that_looks_like_the_end_of_a_statement_stays_whole() -> None:
+def test_role_name_that_resembles_the_end_of_a_statement_is_not_split() -> None:
     name = '"a; DROP ROLE b; or ""c"'
     problems = [lacking("x", f"GRANT {name} TO \"adm\"; or ask"), lacking("y", f"GRANT {name} TO \"adm\"")]  # fmt: skip
     assert summarize_problems(problems)[1:] == [f'GRANT {name} TO "adm";']
@@ -69,7 +69,7 @@ def test_any_number_of_problems_fits_on_a_screen() -> None:
     assert lines[-1] == 'and 47 more (see "problems")'
 
 
-def test_the_same_mistake_in_many_places_does_not_hide_other_mistakes() -> None:
+def test_repeated_error_does_not_hide_other_errors() -> None:
     problems = [Problem(path=f"grants[{n}].role", message="is required") for n in range(30)]
     problems.append(Problem(path="grants[30].object", message="is required"))
     assert summarize_problems(problems) == [
@@ -80,7 +80,7 @@ def test_the_same_mistake_in_many_places_does_not_hide_other_mistakes() -> None:
     ]
 
 
-def test_a_few_problems_are_all_listed_and_their_hint_is_given_once() -> None:
+def test_few_problems_are_all_listed_with_one_hint() -> None:
     problems = [Problem(path=f"roles[{n}].name", message="must be a string", hint="Quote it.") for n in range(3)]
     assert summarize_problems(problems) == [
         "3 problems:",
@@ -111,5 +111,5 @@ def test_listed_and_omitted_problems_add_up(count: int, distinct: int) -> None:
         ("", None, ""),
     ],
 )
-def test_long_lists_name_the_first_and_count_the_rest(names: str, count: int | None, text: str) -> None:
+def test_long_lists_are_abbreviated_with_a_count(names: str, count: int | None, text: str) -> None:
     assert join_names(names, count, most=2) == text

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Written signatures of routines, taken apart."""
+"""Test the parsing of routine signatures."""
 
 from __future__ import annotations
 
@@ -49,18 +49,18 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
         ("t.c%type", ("t.c%type",)),
     ],
 )
-def test_only_the_input_types_are_left(text: str, types: tuple[str, ...]) -> None:
+def test_only_input_types_are_kept(text: str, types: tuple[str, ...]) -> None:
     assert parse_arguments(text) == types
 
 
 @pytest.mark.parametrize(
     "text", ["integer,", ",", "integer)", "(integer", "5", 'in"teger', "a integer, , b text", "'x'"]
 )
-def test_what_is_no_argument_list_is_none(text: str) -> None:
+def test_invalid_argument_list_is_not_parsed(text: str) -> None:
     assert parse_arguments(text) is None
 
 
-def test_an_out_mode_is_a_type_where_it_stands_alone() -> None:
+def test_lone_out_keyword_is_parsed_as_a_type() -> None:
     assert parse_arguments("variadic") == ("variadic",)
 
 
@@ -76,14 +76,14 @@ def test_an_out_mode_is_a_type_where_it_stands_alone() -> None:
         ("f(,)", None),
     ],
 )
-def test_a_signature_is_a_name_and_types(text: str, first: tuple[str, tuple[str, ...]] | None) -> None:
+def test_signature_is_split_into_name_and_types(text: str, first: tuple[str, tuple[str, ...]] | None) -> None:
     readings = list(split_signature(text))
     assert (first in readings) if first else readings == []
 
 
-def test_a_type_modifier_is_no_second_reading_before_the_likely_one() -> None:
+def test_type_modifier_does_not_displace_the_likely_interpretation() -> None:
     assert next(split_signature("f(numeric(10))")) == ("f", ("numeric(10)",))
 
 
-def test_every_type_is_asked_for_once() -> None:
+def test_each_type_is_looked_up_once() -> None:
     assert list_argument_types(["f(integer, text)", "g(x text)", "plain"]) == ["integer", "text"]

@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Verifiers and fingerprints. What servers and libpq say about them is in tests/server/passwords/test_verifiers.py."""
+"""Test password verifiers and fingerprints.
+
+tests/server/passwords/test_verifiers.py compares them with PostgreSQL and libpq.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,7 @@ def scram(count: str = "4096", salt: str = SALT, stored: str = STORED, server: s
 
 
 def scram_of(password: bytes, count: int = 10, salt: bytes = b"salt") -> str:
-    """A verifier, computed as RFC 5802 writes it down."""
+    """Compute a verifier as specified in RFC 5802."""
     salted = block = hmac.new(password, salt + b"\0\0\0\1", hashlib.sha256).digest()
     for _round in range(count - 1):
         block = hmac.new(password, block, hashlib.sha256).digest()
@@ -58,7 +61,7 @@ def without_md5(*args: Any, **kwargs: Any) -> Any:
     raise ValueError("disabled for FIPS")
 
 
-# --- which texts are verifiers ---
+# Recognizing verifiers
 
 
 LONGEST = scram(count="0" * (512 - len(scram())) + "4096")
@@ -153,13 +156,13 @@ PLAIN = [
 
 
 @pytest.mark.parametrize("text", NO_SCRAM + NO_MD5)
-def test_text_like_a_verifier_is_refused(text: str) -> None:
+def test_malformed_verifier_is_rejected(text: str) -> None:
     assert detect_verifier_kind(text) is None
     assert "looks like a verifier" in (find_password_problem(text, "app") or "")
 
 
 @pytest.mark.parametrize("text", PLAIN)
-def test_ordinary_passwords_are_no_verifiers(text: str) -> None:
+def test_ordinary_passwords_are_not_verifiers(text: str) -> None:
     assert detect_verifier_kind(text) is None
     assert find_password_problem(text, "app") is None
 
@@ -168,20 +171,20 @@ def test_ordinary_passwords_are_no_verifiers(text: str) -> None:
     "around", [" {}", "{} ", "{}\n", "\r\n{}", "\t{}", "{}\u00a0", "\ufeff{}", "\ufeff{}\n", "{}\u200b"]
 )
 @pytest.mark.parametrize("verifier", [scram(), MD5])
-def test_white_space_around_a_verifier_is_refused(verifier: str, around: str) -> None:
+def test_whitespace_around_a_verifier_is_rejected(verifier: str, around: str) -> None:
     text = around.format(verifier)
     assert detect_verifier_kind(text) is None
     assert "leading or trailing whitespace" in (find_password_problem(text, "app") or "")
 
 
-def test_verifiers_have_at_most_512_bytes() -> None:
+def test_verifiers_are_limited_to_512_bytes() -> None:
     longer = LONGEST.replace("$0", "$00", 1)
     assert len(LONGEST) == 512 and detect_verifier_kind(longer) is None
     assert find_password_problem(LONGEST, "app") is None
     assert "longer than 512 bytes" in (find_password_problem(longer, "app") or "")
 
 
-# --- what else is wrong with a declared password ---
+# Other invalid passwords
 
 
 @pytest.mark.parametrize(
@@ -197,18 +200,18 @@ def test_iterations_out_of_range_are_refused(count: str) -> None:
     assert "iteration count" in (find_password_problem(scram(count), "app") or "")
 
 
-def test_the_verifier_of_an_empty_password() -> None:
+def test_verifier_of_an_empty_password_is_detected() -> None:
     of_app = "md5" + hashlib.md5(b"app", usedforsecurity=False).hexdigest()
     assert "empty" in (find_password_problem(scram_of(b""), "app") or "")
     assert find_password_problem(scram_of(b" "), "app") is None
     assert "empty" in (find_password_problem(of_app, "app") or "")
     assert find_password_problem(of_app, "other") is None
-    # The server finds it by the server key alone.
+    # PostgreSQL detects it from the server key alone.
     text = scram_of(b"").replace(scram_of(b"").split("$")[2].split(":")[0], STORED)
     assert "empty" in (find_password_problem(text, "app") or "")
 
 
-def test_no_problem_shows_the_text() -> None:
+def test_errors_do_not_reveal_the_password() -> None:
     seen = set()
     for text in [*NO_SCRAM, *NO_MD5, *PLAIN, scram("0"), " " + scram(), scram_of(b""), "sec\0ret", "sec\ud800ret"]:
         problem = find_password_problem(text, "app")
@@ -218,13 +221,13 @@ def test_no_problem_shows_the_text() -> None:
     assert len(seen) == 6
 
 
-# --- what is hashed ---
+# Hashing
 
 
 @pytest.mark.parametrize(
     ("text", "prepared"),
     [
-        # RFC 4013, section 3; where it refuses, PostgreSQL takes the text as it is.
+        # RFC 4013, section 3. If SASLprep rejects a password, PostgreSQL uses it unchanged.
         ("I\u00adX", "IX"),
         ("user", "user"),
         ("USER", "USER"),
@@ -232,7 +235,7 @@ def test_no_problem_shows_the_text() -> None:
         ("\u2168", "IX"),
         ("\u0007", "\u0007"),
         ("\u06271", "\u06271"),
-        # What the others are there for.
+        # Further normalization cases.
         ("", ""),
         ("a\u00a0b\u3000c", "a b c"),
         ("a\u200bb", "a b"),
@@ -248,18 +251,18 @@ def test_no_problem_shows_the_text() -> None:
         ("\u0627\u2160\u0628", "\u0627\u2160\u0628"),
         ("\u0627 \u00ad\u0628", "\u0627 \u0628"),
         ("\ufefb", "\u0644\u0627"),
-        # Refused before the normalisation: the digit with a full stop is younger than Unicode 3.2, "0." is not.
+        # Rejected before normalization: the digit with a period was added after Unicode 3.2, unlike "0.".
         ("\U0001f100", "\U0001f100"),
         ("a\u0340", "a\u0340"),
         ("\u1100\u1161\u11a7", "\u1100\u1161\u11a7"),
         ("\u1100\u1161", "\uac00"),
     ],
 )
-def test_passwords_are_normalized_like_the_servers(text: str, prepared: str) -> None:
+def test_passwords_are_normalized_as_in_postgresql(text: str, prepared: str) -> None:
     assert saslprep(text) == prepared.encode("utf-8")
 
 
-def test_the_example_of_the_rfc() -> None:
+def test_rfc_example_matches() -> None:
     assert matches("pencil", scram(), "anybody") is True
     assert matches("Pencil", scram(), "anybody") is False
     signature = hmac.new(base64.b64decode(SERVER), AUTH_MESSAGE, hashlib.sha256).digest()
@@ -268,7 +271,7 @@ def test_the_example_of_the_rfc() -> None:
 
 @pytest.mark.parametrize("count", [1, 2, 4096, 5000])
 @pytest.mark.parametrize("salt", [b"s", b"0123456789abcdef", b"x" * 64])
-def test_its_own_salt_and_iterations(count: int, salt: bytes) -> None:
+def test_comparison_uses_the_salt_and_iterations_of_the_verifier(count: int, salt: bytes) -> None:
     assert matches("IX\u00e9", scram_of("IX\u00e9".encode(), count, salt), "app") is True
     assert matches("\u2168e\u0301", scram_of("IX\u00e9".encode(), count, salt), "app") is True
     assert matches("ix\u00e9", scram_of("IX\u00e9".encode(), count, salt), "app") is False
@@ -279,13 +282,13 @@ def test_both_keys_must_match() -> None:
     assert matches("pencil", scram(server=STORED), "app") is False
 
 
-def test_md5_contains_the_role() -> None:
+def test_md5_hash_includes_the_role_name() -> None:
     stored = "md5" + hashlib.md5(b"s3cretapp", usedforsecurity=False).hexdigest()
     assert compute_md5_verifier("s3cret", "app") == stored
     assert matches("s3cret", stored, "app") is True
     assert matches("s3cret", stored, "ap") is False
     assert matches("S3cret", stored, "app") is False
-    # MD5 knows no SASLprep.
+    # MD5 passwords are not normalized with SASLprep.
     assert matches("I\u00adX", compute_md5_verifier("IX", "app") or "", "app") is False
     assert matches("p\u00e4ss", compute_md5_verifier("p\u00e4ss", "z\u00f6e") or "", "z\u00f6e") is True
 
@@ -293,7 +296,7 @@ def test_md5_contains_the_role() -> None:
 @pytest.mark.parametrize(
     "verifier", ["", "s3cret", scram("0"), scram("10000001"), scram(salt=""), MD5.upper(), scram() + "\n"]
 )
-def test_unreadable_verifier_gives_no_answer(verifier: str) -> None:
+def test_malformed_verifier_cannot_be_compared(verifier: str) -> None:
     assert matches("s3cret", verifier, "app") is None
 
 
@@ -307,18 +310,18 @@ def test_host_without_md5_still_compares_scram(monkeypatch: pytest.MonkeyPatch) 
     assert matches("s3cret", MD5, "app") is None
 
 
-def test_a_host_that_refuses_weak_hashes(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_host_that_disallows_weak_hashes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(hashlib, "pbkdf2_hmac", without_md5)
     assert matches("pencil", scram(), "app") is None
     assert find_password_problem(scram(), "app") is None
 
 
-def test_a_repr_shows_no_key() -> None:
+def test_repr_does_not_reveal_the_key() -> None:
     parsed = passwords._parse_scram(scram())
     assert repr(parsed) == "_ScramVerifier(iterations=4096)"
 
 
-# --- fingerprints ---
+# Fingerprints
 
 
 def _fingerprint(**changed: Any) -> bytes:
@@ -334,8 +337,8 @@ def _fingerprint(**changed: Any) -> bytes:
     return fingerprint(key, **arguments)
 
 
-def test_a_fingerprint_is_what_it_always_was() -> None:
-    """Records are kept for years: a change of the format is a new version, which sends every password again."""
+def test_fingerprint_format_is_stable() -> None:
+    """Fingerprints are stored for years, and changing their format would resend every password."""
     parts: list[bytes] = [b"1", b"7000000000000000000", b"16384", b"app", b"scram-sha-256", b"s3cret"]
     message = b"".join(bytes([0, 0, 0, len(part)]) + part for part in parts)
     assert _fingerprint() == hmac.new(b"k" * 32, message, hashlib.sha256).digest()
@@ -355,11 +358,11 @@ def test_a_fingerprint_is_what_it_always_was() -> None:
         ("password", "s\u00e9cret"),
     ],
 )
-def test_every_part_changes_the_fingerprint(name: str, value: Any) -> None:
+def test_every_input_affects_the_fingerprint(name: str, value: Any) -> None:
     assert _fingerprint(**{name: value}) != _fingerprint()
     assert len(_fingerprint(**{name: value})) == 32
 
 
-def test_parts_do_not_run_into_each_other() -> None:
+def test_fingerprint_inputs_are_delimited() -> None:
     assert _fingerprint(role="ap", encryption="pserver") != _fingerprint(role="app", encryption="server")
     assert _fingerprint(system_identifier="1", oid=23) != _fingerprint(system_identifier="12", oid=3)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The YAML text of an export is read back as exactly the manifest."""
+"""Test that exported YAML parses back to the same manifest."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ MANIFEST = {
 }  # fmt: skip
 
 
-def test_the_text_is_read_back_as_the_manifest() -> None:
+def test_manifest_round_trip() -> None:
     text = to_yaml(MANIFEST)
     assert yaml.safe_load(text) == MANIFEST
     assert list(yaml.safe_load(text)) == list(MANIFEST)
@@ -53,7 +53,7 @@ def test_each_item_is_one_line() -> None:
     ]
 
 
-def test_an_empty_section_is_a_manifest_too() -> None:
+def test_empty_section_is_valid_yaml() -> None:
     assert yaml.safe_load(to_yaml({"roles": []})) == {"roles": []}
 
 
@@ -62,7 +62,7 @@ TEXTS = ["", " ", "on", "1", "0x1", "1:2", "- a", "a: b", "#", "'", '"', "\\", "
 
 
 @pytest.mark.parametrize("text", TEXTS)
-def test_every_text_survives(text: str) -> None:
+def test_any_string_survives_a_round_trip(text: str) -> None:
     for loader in (yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
         assert yaml.load(quote_string(text), loader) == text
         value: dict[str, Any] = {"roles": [{"name": text, "config": {text: text}}], "ignore_roles": [text]}

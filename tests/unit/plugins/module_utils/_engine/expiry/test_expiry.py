@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Expiry changes need approval, count as revokes, and fire only once they are recorded."""
+"""Test that expiry changes need approval, count as revokes, and take effect only once recorded."""
 
 from __future__ import annotations
 

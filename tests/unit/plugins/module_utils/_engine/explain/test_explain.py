@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Why roles have what they have, without a server: ways, reasons, what the plan does, and the shape of the answers."""
+"""Test privilege explanations without a server: paths, statuses, planned changes and the result format."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.world import Wor
 def explained(
     world: World, names: Sequence[str], lookups: Lookups | None = None, **raw: Any
 ) -> tuple[Explanation, ...]:
-    """What is said of these roles, where a manifest of these sections is applied."""
+    """Return the explanations for these roles under a manifest with these sections."""
     policy = world.policy(raw)
     lookups = lookups or Lookups()
     outcome = make_plan(policy, world.state, world.scope(policy), lookups, PolicyOptions())
@@ -34,7 +34,7 @@ def explained(
 
 
 def of(found: Sequence[Explanation], kind: str, privilege: str, role: str | None = None) -> Explanation:
-    """The only answer about a kind and a privilege."""
+    """Return the single explanation for an object type and a privilege."""
     wanted = [
         item
         for item in found
@@ -45,7 +45,7 @@ def of(found: Sequence[Explanation], kind: str, privilege: str, role: str | None
 
 
 def chain(version: int, **inherits: bool) -> World:
-    """app in team in readers, who may read the table t of the owner o."""
+    """Make app a member of team, and team a member of readers, which has SELECT on o's table t."""
     world = World(version)
     for name in ("app", "team", "readers"):
         world.role(name, inherit=inherits.get(name, True))
@@ -57,9 +57,7 @@ def chain(version: int, **inherits: bool) -> World:
 
 @pytest.mark.parametrize("version", [15, 16])
 @pytest.mark.parametrize(("inherits", "set_role"), [({}, None), ({"app": False}, "team"), ({"team": False}, "readers")])
-def test_the_path_and_the_role_that_has_to_be_set(
-    version: int, inherits: dict[str, bool], set_role: str | None
-) -> None:
+def test_path_and_required_set_role_are_reported(version: int, inherits: dict[str, bool], set_role: str | None) -> None:
     found = of(explained(chain(version, **inherits), ["app"]), "table", "SELECT")
     assert found.held.via == ("team", "readers")
     assert found.held.set_role == set_role
@@ -72,21 +70,21 @@ def test_the_shortest_path_is_shown_once() -> None:
     assert of(explained(world, ["app"]), "table", "SELECT").held.via == ("readers",)
 
 
-def test_what_is_both_direct_and_public_is_there_twice() -> None:
+def test_privilege_held_directly_and_through_public_is_listed_twice() -> None:
     world = World()
     world.table("s", "t", "o", ("app", "SELECT", "o"), ("PUBLIC", "SELECT", "o"))
     found = [item.held for item in explained(world, ["app"]) if item.held.kind == "table"]
     assert [(answer.source, answer.via) for answer in found] == [("direct", ()), ("public", ("PUBLIC",))]
 
 
-def test_grantors_are_told_apart() -> None:
+def test_grantors_are_distinguished() -> None:
     world = World()
     world.table("s", "t", "o", ("b", "SELECT*", "o"), ("app", "SELECT", "o"), ("app", "SELECT", "b"))
     found = [item.held for item in explained(world, ["app"]) if item.held.kind == "table"]
     assert [answer.grantor for answer in found] == ["b", "o"]
 
 
-def test_columns_of_the_same_objects_are_one_answer_beside_that_of_the_whole() -> None:
+def test_column_privileges_are_grouped_separately_from_table_privileges() -> None:
     world = World()
     table = world.table("s", "t", "o", ("app", "UPDATE", "o"))
     world.column("s", table, "a", "o", ("app", "UPDATE", "o"))
@@ -95,7 +93,7 @@ def test_columns_of_the_same_objects_are_one_answer_beside_that_of_the_whole() -
     assert found == [(), ("a", "b")]
 
 
-def test_a_revoke_on_the_relation_is_what_takes_the_columns() -> None:
+def test_revoke_on_a_table_explains_the_loss_of_column_privileges() -> None:
     world = World()
     table = world.table("s", "t", "o", ("app", "UPDATE", "o"))
     world.column("s", table, "a", "o", ("app", "UPDATE", "o"))
@@ -107,7 +105,7 @@ def test_a_revoke_on_the_relation_is_what_takes_the_columns() -> None:
     assert [(answer.plan, answer.status, answer.entry) for answer in found] == [("lost", "absent", "grants[0]")] * 2
 
 
-def test_a_rule_that_names_one_table_is_behind_that_one_only() -> None:
+def test_entry_for_one_table_explains_only_that_table() -> None:
     world = World()
     world.objects("table", "s", ["t", "u", "v"], "o", ("app", "SELECT", "o"))
     raw = {
@@ -136,7 +134,7 @@ def test_a_predefined_role_and_a_superuser_need_no_objects() -> None:
 
 
 @pytest.mark.parametrize(("version", "reached"), [(18, False), (19, True)])
-def test_predefined_roles_reach_large_objects_from_19_on(version: int, reached: bool) -> None:
+def test_predefined_roles_cover_large_objects_in_19_and_later(version: int, reached: bool) -> None:
     world = World(version)
     for group, member in (("pg_read_all_data", "reader"), ("pg_write_all_data", "writer")):
         world.role(group)
@@ -146,14 +144,14 @@ def test_predefined_roles_reach_large_objects_from_19_on(version: int, reached: 
     assert [(answer.role, answer.privilege, answer.source) for answer in found] == (told if reached else [])
 
 
-def test_nobody_but_a_superuser_writes_the_systems_tables() -> None:
+def test_only_superusers_can_modify_system_catalogs() -> None:
     world = World()
     world.table("pg_catalog", "pg_t", "postgres", ("app", "SELECT", "postgres"), ("app", "INSERT", "postgres"))
     assert {item.held.privilege for item in explained(world, ["app"]) if item.held.kind == "table"} == {"SELECT"}
 
 
 @pytest.mark.parametrize("names, path", [(["app", "ap"], "explain[1]"), (["public", "x"], "explain[1]")])
-def test_a_role_that_is_not_there_is_a_problem(names: list[str], path: str) -> None:
+def test_unknown_role_is_an_error(names: list[str], path: str) -> None:
     world = World()
     world.role("app")
     policy = world.policy({})
@@ -163,7 +161,7 @@ def test_a_role_that_is_not_there_is_a_problem(names: list[str], path: str) -> N
     assert problems[0].code == "object_missing"
 
 
-def test_a_role_that_the_plan_makes_gains_everything() -> None:
+def test_all_privileges_of_a_new_role_are_gains() -> None:
     world = World()
     world.table("s", "t", "o")
     raw = {"roles": declared("app"), "grants": [rule("app", "SELECT", "table", "s", "t")]}
@@ -172,7 +170,7 @@ def test_a_role_that_the_plan_makes_gains_everything() -> None:
     assert of(found, "table", "SELECT").held.entry == "grants[0]"
 
 
-def test_a_schemas_new_owner_is_one_and_the_old_one_is_not_any_more() -> None:
+def test_schema_ownership_moves_to_the_new_owner() -> None:
     world = World()
     world.schema("s", "old")
     world.role("new")
@@ -182,10 +180,10 @@ def test_a_schemas_new_owner_is_one_and_the_old_one_is_not_any_more() -> None:
     assert (gained.plan, gained.entry, lost.plan, lost.entry) == ("gained", "schemas[0]", "lost", "schemas[0]")
 
 
-# ---- the shape of the answers ----------------------------------------------------------------------------------------
+# Result format
 
 
-def test_many_objects_are_counted_and_named_while_there_is_room() -> None:
+def test_objects_are_counted_and_listed_up_to_the_limit() -> None:
     world = World()
     world.objects("table", "s", [f"t{number}" for number in range(5)], "o", ("app", "SELECT", "o"))
     world.table("s", "u", "o")
@@ -196,7 +194,7 @@ def test_many_objects_are_counted_and_named_while_there_is_room() -> None:
     assert full["count"] == brief["count"] == 5
 
 
-def test_all_tables_of_a_schema_are_a_star() -> None:
+def test_all_tables_in_a_schema_become_a_wildcard() -> None:
     world = World()
     world.objects("table", "s", ["t", "u"], "o", ("app", "SELECT", "o"))
     (item,) = build_items([i for i in explained(world, ["app"]) if i.held.kind == "table"], brief=False)

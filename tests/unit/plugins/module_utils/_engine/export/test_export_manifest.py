@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What an export makes of a server's roles and privileges."""
+"""Test the conversion of a server's roles and privileges to a manifest."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def exported(world: World) -> dict[str, Any]:
     return build_manifest(world.state, Extras(), Selection(), lambda _text: False, Records()).manifest
 
 
-def test_a_grant_option_on_one_table_is_one_on_that_table_only() -> None:
+def test_grant_option_is_exported_only_for_its_table() -> None:
     world = World()
     world.table("s", "t", "o", ("a", "SELECT*", "o"))
     world.table("s", "u", "o", ("a", "SELECT", "o"))
@@ -33,7 +33,7 @@ def test_a_grant_option_on_one_table_is_one_on_that_table_only() -> None:
     ]
 
 
-def test_what_public_has_lost_is_absent() -> None:
+def test_privilege_revoked_from_public_is_exported_as_absent() -> None:
     world = World()
     world.objects("function", "s", ["f"], "o", arguments="")
     function = {"type": "function", "schema": "s", "name": "f()"}
@@ -41,14 +41,14 @@ def test_what_public_has_lost_is_absent() -> None:
     assert line in exported(world)["grants"]
 
 
-def test_a_member_that_may_not_set_the_role_stays_one() -> None:
+def test_membership_without_set_option_is_preserved() -> None:
     world = World()
     world.member("a", "g", set=False)
     assert exported(world)["memberships"] == [{"role": "g", "members": [{"name": "a", "set": False}]}]
 
 
 @pytest.mark.parametrize(("comment", "found"), [("an app", "an app"), (f"was {SECRET}", None)])
-def test_a_comment_with_a_verifier_stays_out(comment: str, found: Any) -> None:
+def test_comment_containing_a_verifier_is_omitted(comment: str, found: Any) -> None:
     world = World()
     world.role("a", comment=comment)
     assert [role.get("comment") for role in exported(world)["roles"] if role["name"] == "a"] == [found]

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Which names an export may write, and the patterns that keep runs away from the others."""
+"""Test which names can be exported, and the patterns that exclude the others from reconciliation."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export
         ("raw_\udce9", "raw_*"),
     ],
 )
-def test_a_pattern_means_a_name_that_a_manifest_cannot_hold(name: str, pattern: str) -> None:
+def test_pattern_matches_a_name_that_cannot_be_exported(name: str, pattern: str) -> None:
     assert make_pattern(name) == pattern
     assert matches_any(name, [pattern])
     assert is_valid_in_manifest(pattern, "pattern")
@@ -56,7 +56,7 @@ def test_a_pattern_means_a_name_that_a_manifest_cannot_hold(name: str, pattern: 
         ("two\nlines", "column", True),
     ],
 )
-def test_what_a_manifest_can_hold(name: str, check: str, fit: bool) -> None:
+def test_exportable_names(name: str, check: str, fit: bool) -> None:
     assert is_valid_in_manifest(name, check) is fit
 
 
@@ -75,11 +75,11 @@ def test_what_a_manifest_can_hold(name: str, check: str, fit: bool) -> None:
         ("{{f}}()", "{{f}}", False),
     ],
 )
-def test_which_routines_a_rule_can_name(label: str, name: str, fit: bool) -> None:
+def test_exportable_routines(label: str, name: str, fit: bool) -> None:
     assert is_valid_routine_label(label, name) is fit
 
 
-def test_points_in_time() -> None:
+def test_timestamps() -> None:
     assert format_iso_timestamp(parse_catalog_timestamp("0")) == "1970-01-01T00:00:00Z"
     assert format_iso_timestamp(parse_catalog_timestamp("-1")) == "1969-12-31T23:59:59.999999Z"
     assert format_iso_timestamp(parse_catalog_timestamp("253402300800000000")) is None
@@ -88,7 +88,7 @@ def test_points_in_time() -> None:
         assert CHECKS["instant"](format_iso_timestamp(instant)) == instant
 
 
-def test_common_names_are_a_services_own_only_where_the_service_is() -> None:
+def test_generic_provider_role_names_are_reserved_only_on_that_provider() -> None:
     assert not is_provider_here("pgbouncer", {"pgbouncer", "anon"})
     assert is_provider_here("pgbouncer", {"pgbouncer", "supabase_admin"})
     assert is_provider_here("rds_superuser", {"rds_superuser"})

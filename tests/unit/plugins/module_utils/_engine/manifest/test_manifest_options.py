@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Every rule by which a manifest given as options is judged, with the exact place that the message names."""
+"""Test each validation rule for an inline manifest, including the path that its error reports."""
 
 from __future__ import annotations
 
@@ -91,12 +91,12 @@ def profile_grant(**keys: Any) -> dict[str, Any]:
     return profile(grants=[{"privileges": ["USAGE"], "object": {"type": "schema"}, **keys}])
 
 
-#: Kinds that lie in no schema, besides schemas and databases.
+#: Object types that do not belong to a schema, other than schemas and databases.
 OUTSIDE = ("language", "foreign_data_wrapper", "foreign_server", "tablespace", "parameter", "large_object")
 
-# Each: what is given, where the message points, what it says.
+# Each case has the input, the expected path and the expected message.
 RULES: list[tuple[dict[str, Any], str, str]] = [
-    # names are text
+    # names must be strings
     (
         role(name=123),
         "roles[0].name",
@@ -119,7 +119,7 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
         "roles[0].comment",
         "must be a string, not the number 5. Hint: Quote it, or use | string in a template",
     ),
-    # names that PostgreSQL can hold
+    # names must be valid in PostgreSQL
     (role(name=""), "roles[0].name", "must not be empty"),
     (role(name="a\0b"), "roles[0].name", "must not contain a NUL character"),
     (role(name="\ud800"), "roles[0].name", "is not valid Unicode"),
@@ -146,7 +146,7 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
     (grant(role="None"), "grants[0].role", 'role name "None" is reserved'),
     ({"schemas": [{"name": "pg_x"}]}, "schemas[0].name", '"pg_x" is reserved for PostgreSQL'),
     ({"schemas": [{"name": "information_schema"}]}, "schemas[0].name", "is reserved for PostgreSQL"),
-    # PUBLIC is a grantee only
+    # PUBLIC can only be a grantee
     ({"schemas": [{"name": "s", "owner": "public"}]}, "schemas[0].owner", "can only be a grantee"),
     ({"memberships": [{"role": "Public"}]}, "memberships[0].role", "can only be a grantee"),
     (
@@ -237,7 +237,7 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
     ),
     (target(type="tabel", schema="s", name="t"), "grants[0].object.type", 'not "tabel". Hint: Did you mean "table"?'),
     (default({"owner": "o"}, on_type="view"), "default_privileges[0].grant[0].on_type", "Use table, which covers"),
-    # points in time
+    # timestamps
     *(
         (role(password_valid_until=given), "roles[0].password_valid_until", message)
         for given, message in (
@@ -262,7 +262,7 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
             ("comment", "x"),
         )
     ),
-    # declared twice
+    # duplicate declarations
     (
         {"roles": [{"name": "x"}, {"name": "y"}, {"name": "x"}]},
         "roles[2]",
@@ -532,7 +532,7 @@ RULES: list[tuple[dict[str, Any], str, str]] = [
 
 
 @pytest.mark.parametrize("raw, path, message", RULES, ids=[f"{rule[1]}-{n}" for n, rule in enumerate(RULES)])
-def test_a_mistake_is_one_problem_at_its_place(raw: dict[str, Any], path: str, message: str) -> None:
+def test_each_error_is_reported_once_with_its_path(raw: dict[str, Any], path: str, message: str) -> None:
     problem = only(raw)
     assert problem.path == path
     assert message in f"{problem.message}. Hint: {problem.hint}"
@@ -556,11 +556,11 @@ def test_a_mistake_is_one_problem_at_its_place(raw: dict[str, Any], path: str, m
         {},
     ],
 )
-def test_null_means_omitted_and_other_options_are_not_judged(raw: dict[str, Any]) -> None:
+def test_null_means_omitted_and_other_options_are_not_validated(raw: dict[str, Any]) -> None:
     read(raw)
 
 
-def test_all_problems_come_at_once_and_in_order() -> None:
+def test_all_problems_are_reported_together_in_order() -> None:
     raw = {
         "roles": [{"name": "app", "lgin": True}, {"name": 5}],
         "schemas": [{"owner": "x"}],
@@ -581,11 +581,11 @@ def test_all_problems_come_at_once_and_in_order() -> None:
     )
 
 
-def test_a_problem_tells_the_role() -> None:
+def test_problem_names_the_role() -> None:
     assert only(role(login="yes")).role == "app"
 
 
-def test_no_secret_is_ever_in_a_message() -> None:
+def test_messages_never_contain_secrets() -> None:
     raw = {
         "roles": [
             {"name": "a", "password": "s3cret-1", "pasword": "s3cret-2", "config": {"x": ["s3cret-3"]}},
@@ -606,7 +606,7 @@ def test_no_secret_is_ever_in_a_message() -> None:
     assert "s3cret" not in repr(caught.value.problems)
 
 
-# ---- what is accepted ----------------------------------------------------------------------------------------------
+# Valid input
 
 
 def one_role(**keys: Any) -> DesiredRole:
@@ -635,7 +635,7 @@ def one_default(raw: dict[str, Any]) -> DefaultPrivilegeEntry:
 @pytest.mark.parametrize(
     "name", ["PG_mine", "pgloader_pg", "a b", 'q"uote', "dot.ted", "a" * 63, "é" * 31, "*", "100%"]
 )
-def test_odd_role_names_are_kept_as_they_are(name: str) -> None:
+def test_unusual_role_names_are_preserved(name: str) -> None:
     assert one_role(name=name).name == name
 
 
@@ -646,12 +646,12 @@ def test_a_predefined_role_can_be_declared_external() -> None:
 @pytest.mark.parametrize(
     "text, value", [("true", True), ("True", True), ("FALSE", False), (True, True), (False, False)]
 )
-def test_booleans_that_a_template_made_text_of(text: Any, value: bool) -> None:
+def test_templated_booleans_are_converted_from_strings(text: Any, value: bool) -> None:
     assert one_role(login=text).attributes["login"] is value
 
 
 @pytest.mark.parametrize("given, value", [("20", 20), ("-1", -1), ("0", 0), (0, 0), (-1, -1), (2147483647, 2147483647)])
-def test_numbers_that_a_template_made_text_of(given: Any, value: int) -> None:
+def test_templated_numbers_are_converted_from_strings(given: Any, value: int) -> None:
     assert one_role(connection_limit=given).attributes["connection_limit"] == value
 
 
@@ -675,11 +675,11 @@ def test_omitted_is_not_false() -> None:
         ("Infinity", "infinity"),
     ],
 )
-def test_valid_until_is_a_point_in_time(text: str, value: Any) -> None:
+def test_valid_until_is_parsed_as_a_timestamp(text: str, value: Any) -> None:
     assert one_role(password_valid_until=text).attributes["valid_until"] == value
 
 
-def test_privileges_are_canonical_and_merge() -> None:
+def test_privileges_are_normalized_and_merged() -> None:
     database = {"type": "database", "name": "app"}
     found = one_grant(object=database, privileges=["temp", "TEMPORARY", "connect", " Connect "])
     assert found.privileges == {"TEMPORARY", "CONNECT"}
@@ -689,7 +689,7 @@ def test_privileges_are_canonical_and_merge() -> None:
 
 
 @pytest.mark.parametrize("name", ["PUBLIC", "public", "Public"])
-def test_public_in_any_case_is_the_pseudo_role(name: str) -> None:
+def test_public_is_case_insensitive(name: str) -> None:
     assert one_grant(role=name).roles == (privileges.PUBLIC,)
 
 
@@ -711,13 +711,13 @@ def test_objects_of_system_schemas_can_be_named() -> None:
     assert one_grant(object={"type": "schema", "name": "pg_catalog"}, privileges=["USAGE"]).name == "pg_catalog"
 
 
-def test_a_grant_is_present_unless_it_says_absent() -> None:
+def test_grant_state_defaults_to_present() -> None:
     assert one_grant().present
     assert one_grant(state="present", with_grant_option=False).present
     assert not one_grant(state="absent").present
 
 
-def test_columns_are_sorted_and_each_once() -> None:
+def test_columns_are_sorted_and_deduplicated() -> None:
     found = one_grant(columns=["b", "a", "B", "b"], privileges=["update", "SELECT"])
     assert found.columns == ("B", "a", "b")
     assert found.privileges == {"SELECT", "UPDATE"}
@@ -727,7 +727,7 @@ def test_columns_are_sorted_and_each_once() -> None:
 
 @pytest.mark.parametrize("kind", ["table", "view", "materialized_view"])
 @pytest.mark.parametrize("name", ["t", "*"])
-def test_all_on_columns_is_what_columns_have(kind: str, name: str) -> None:
+def test_all_on_columns_expands_to_column_privileges(kind: str, name: str) -> None:
     target_ = {"type": kind, "schema": "s", "name": name}
     found = one_grant(object=target_, columns=["a"], privileges=["ALL"])
     assert found.privileges == {"SELECT", "INSERT", "UPDATE", "REFERENCES"}
@@ -746,7 +746,7 @@ def test_profiles_can_grant_columns() -> None:
     assert (rule.privileges, rule.columns, target_of(rule)) == (columns, ("a", "b"), ("table", None, "*"))
 
 
-def test_columns_that_cannot_be_used_do_not_become_the_whole_object() -> None:
+def test_invalid_columns_do_not_widen_a_grant_to_the_table() -> None:
     broken = {**grant(columns=[5])["grants"][0], "state": "absent"}
     assert places({"grants": [grant()["grants"][0], broken]}) == ["grants[1].columns[0]"]
     for columns in ([5], []):
@@ -763,7 +763,7 @@ def test_grant_option_is_read_in_every_section(text: Any, value: bool | None) ->
     assert entry.with_grant_option is value
 
 
-def test_no_grant_option_is_fine_for_public_and_for_absent() -> None:
+def test_grant_option_false_is_allowed_for_public_and_absent() -> None:
     assert not one_grant(role="PUBLIC", with_grant_option=False).with_grant_option
     assert not one_grant(state="absent", with_grant_option=False).with_grant_option
 
@@ -809,13 +809,13 @@ def test_default_privileges_of_every_kind() -> None:
     assert set(spec_privileges.ON_TYPES) == {"table", "sequence", "function", "type", "schema", "large_object"}
 
 
-def test_default_privileges_keep_owner_and_place() -> None:
+def test_default_privileges_keep_their_owner_and_path() -> None:
     assert one_default(default({"owner": "o"}, on_type="function", privileges="EXECUTE")) == DefaultPrivilegeEntry(
         "o", None, "function", "app", frozenset({"EXECUTE"}), "default_privileges[0].grant[0]"
     )
 
 
-def test_public_can_get_per_schema_and_lose_globally() -> None:
+def test_public_defaults_can_be_granted_per_schema_and_revoked_globally() -> None:
     for kind, name in (("function", "EXECUTE"), ("type", "USAGE")):
         rule = {"on_type": kind, "privileges": [name], "role": "PUBLIC"}
         read(default({"owner": "o", "schema": "s"}, **rule))
@@ -823,7 +823,7 @@ def test_public_can_get_per_schema_and_lose_globally() -> None:
     read(default({"owner": "o", "schema": "s"}, role="PUBLIC", state="absent"))
 
 
-def test_membership_keeps_options_and_places() -> None:
+def test_membership_keeps_its_options_and_paths() -> None:
     raw = {"memberships": [{"role": "g", "members": [{"name": "m", "admin": "true", "set": False}], "exclusive": True}]}
     found = read(raw)
     path = "memberships[0].members[0]"
@@ -832,7 +832,7 @@ def test_membership_keeps_options_and_places() -> None:
     assert found.named_roles == [("g", "memberships[0].role"), ("m", f"{path}.name")]
 
 
-def test_a_member_says_its_groups() -> None:
+def test_member_of_declares_groups() -> None:
     found = read(role(member_of=["x", {"name": "y", "admin": True, "inherit": "false", "set": None}]))
     path = "roles[0].member_of"
     assert found.memberships == {
@@ -869,7 +869,7 @@ def test_a_member_says_its_groups() -> None:
         ([{"name": "y", "role": "z"}], "[0].role", ["unknown key"]),
     ],
 )
-def test_members_and_groups_that_are_wrong(key: str, items: Any, path: str, words: list[str]) -> None:
+def test_invalid_members_and_groups_are_rejected(key: str, items: Any, path: str, words: list[str]) -> None:
     raw = role(member_of=items) if "member_of" in key else {"memberships": [{"role": "app", "members": items}]}
     problem = only(raw)
     assert (problem.path, problem.role) == (f"{key}{path}", "app")
@@ -877,7 +877,7 @@ def test_members_and_groups_that_are_wrong(key: str, items: Any, path: str, word
         assert word in f"{problem.message}. Hint: {problem.hint}"
 
 
-# ---- the spec itself -----------------------------------------------------------------------------------------------
+# The spec
 
 
 def walk(options: dict[str, Any], path: str = "") -> list[tuple[str, dict[str, Any]]]:
@@ -892,14 +892,14 @@ def test_no_option_of_the_manifest_has_a_default() -> None:
     assert [path for path, option in walk(MANIFEST_OPTIONS) if "default" in option] == []
 
 
-def test_every_option_is_described_and_says_what_omitting_it_means() -> None:
+def test_every_option_documents_its_meaning_and_default() -> None:
     for path, option in walk({**MANIFEST_OPTIONS, **RUN_OPTIONS}):
         assert option["description"], path
         if path.startswith("roles.") and not option.get("required") and path != "roles.password_from_env":
             assert "in_effect" in option, path
 
 
-def test_the_argument_spec_has_only_what_ansible_knows() -> None:
+def test_argument_spec_uses_only_ansible_keys() -> None:
     known = {"type", "elements", "required", "choices", "aliases", "default", "options", "no_log"}
     found = to_argument_spec({**MANIFEST_OPTIONS, **RUN_OPTIONS})
     assert set(found) == {*MANIFEST_OPTIONS, *RUN_OPTIONS}
@@ -908,7 +908,7 @@ def test_the_argument_spec_has_only_what_ansible_knows() -> None:
     assert found["passwords"]["no_log"] is found["fingerprint_key"]["no_log"] is True
 
 
-def test_a_long_name_is_not_repeated_in_places_and_messages() -> None:
+def test_long_name_is_not_repeated_in_paths_and_messages() -> None:
     name = "x" * 100000
     found = problems({"roles": [{"name": "app", name: 1}, {"name": name, "login": 1}]})
     assert len(found) == 3
@@ -917,12 +917,12 @@ def test_a_long_name_is_not_repeated_in_places_and_messages() -> None:
         assert len(json.dumps(problem.as_dict())) < 1500
 
 
-def test_a_pattern_is_not_longer_than_names_could_need() -> None:
+def test_pattern_length_is_limited() -> None:
     assert only({"ignore_roles": ["x" * 1001]}).message.endswith("has 1001 characters, but the limit is 1000")
     assert read({"ignore_roles": "x" * 1000}).ignore_roles == ("x" * 1000,)
 
 
-def test_problems_without_number_end_somewhere() -> None:
+def test_number_of_problems_is_limited() -> None:
     found = problems({"grants": [1] * 20000})
     assert len(found) == 10001
     assert found[9999].message == "must be a dict, not the number 1"
@@ -930,14 +930,14 @@ def test_problems_without_number_end_somewhere() -> None:
 
 
 @pytest.mark.parametrize("name", ["schemas", "roles", "memberships", "grants"])
-def test_text_in_the_place_of_a_section_is_not_shown(name: str) -> None:
-    """A template that went wrong can put a whole manifest there, with its passwords."""
+def test_string_in_place_of_a_section_is_not_shown(name: str) -> None:
+    """A faulty template can put an entire manifest there, including its passwords."""
     problem = only({name: "roles: [{name: a, password: hunter22-secret}]"})
     assert problem.path == name
     assert "hunter22" not in problem.message
 
 
-def test_the_keys_that_a_host_knows_match_the_spec() -> None:
+def test_keys_known_on_the_managed_host_match_the_spec() -> None:
     aliases = {alias for option in spec_roles.ROLE_OPTIONS.values() for alias in option.get("aliases", ())}
     assert tuple(spec.SECTIONS) == manifest_keys.SECTION_NAMES
     assert {*spec_roles.ROLE_OPTIONS, *aliases} == manifest_keys.ROLE_KEYS

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Give roles the passwords of the option, and refuse wrong ones before connecting."""
+"""Test how the ``passwords`` option is validated and assigned to roles before connecting."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def policy(raw: dict[str, Any]) -> Policy:
 
 
 def one(entry: dict[str, Any], **options: Any) -> tuple[Password | None, Any]:
-    """The password and the login of a role called app."""
+    """Return the password and the LOGIN attribute of the role app."""
     role = policy({"roles": [{"name": "app", **entry}], **options}).roles["app"]
     return role.password, role.attributes.get("login")
 
@@ -46,14 +46,14 @@ def problem(raw: dict[str, Any]) -> Problem:
     return found
 
 
-def test_the_options_password_is_that_of_a_role_that_says_login() -> None:
+def test_password_is_assigned_to_a_login_role() -> None:
     password, login = one({"login": True}, passwords={"app": HUSH})
     assert password == Password(HUSH, "passwords.app")
     assert login is True
 
 
 @pytest.mark.parametrize("given", [None, {}, {"app": None}])
-def test_a_password_that_is_not_given_leaves_the_role_as_it_is(given: Any) -> None:
+def test_omitted_password_leaves_the_role_unchanged(given: Any) -> None:
     assert one({"login": True}, passwords=given) == (None, True)
 
 
@@ -95,7 +95,7 @@ def test_no_representation_shows_a_password() -> None:
     assert HUSH not in repr(policy({"roles": [{"name": "app", "password": HUSH}]}))
 
 
-# ---- what is refused -------------------------------------------------------------------------------------------------
+# Invalid passwords
 
 
 @pytest.mark.parametrize("text", [scram(""), "md5" + hashlib.md5(b"app", usedforsecurity=False).hexdigest()])
@@ -121,7 +121,7 @@ def test_the_verifier_of_an_empty_password_is_refused(text: str) -> None:
         (scram("x").replace("$4096:", "$10000001:"), "between 1 and 10,000,000"),
     ],
 )
-def test_what_no_server_or_not_every_server_would_take_as_meant_is_refused(text: str, words: str) -> None:
+def test_ambiguous_or_nonportable_passwords_are_rejected(text: str, words: str) -> None:
     found = problem({"roles": [{"name": "app", "login": True}], "passwords": {"app": text}})
     assert words in found.message
     assert text.strip() not in found.text
@@ -145,18 +145,18 @@ def test_the_option_may_name_only_managed_roles(raw: dict[str, Any], words: str)
     assert (found.path, found.role) == ("passwords.app", "app")
 
 
-def test_where_roles_are_unreadable_the_option_is_not_blamed() -> None:
+def test_invalid_roles_section_causes_no_password_errors() -> None:
     found = problems({"roles": "x", "passwords": {"app": HUSH}})
     assert [item.path for item in found] == ["roles"]
 
 
-def test_all_problems_of_passwords_are_told_at_once() -> None:
+def test_all_password_errors_are_reported_together() -> None:
     roles = [{"name": name, "login": True} for name in "abe"]
     raw = {"roles": roles, "passwords": {"a": f"{HUSH}\0", "b": HUSH, "d": HUSH, "e": 5}}
     assert sorted(str(item.path) for item in problems(raw)) == ["passwords.a", "passwords.d", "passwords.e"]
 
 
-# ---- the option ------------------------------------------------------------------------------------------------------
+# The passwords option
 
 
 def option(raw: Any) -> tuple[dict[str, Password], list[str]]:
@@ -167,12 +167,12 @@ def option(raw: Any) -> tuple[dict[str, Password], list[str]]:
     return found, texts
 
 
-def test_the_option_may_be_json_text() -> None:
+def test_option_can_be_a_json_string() -> None:
     assert option('{"app": "hush-hush", "b": null}') == ({"app": Password(HUSH, "passwords.app")}, [])
 
 
 @pytest.mark.parametrize("raw", [HUSH, f"app={HUSH}", f'["{HUSH}"]', [HUSH], 5, True, f'{{"app": "{HUSH}"'])
-def test_an_option_that_is_no_dict_is_refused_without_being_shown(raw: Any) -> None:
+def test_non_dict_option_is_rejected_without_being_shown(raw: Any) -> None:
     found, texts = option(raw)
     assert found == {}
     assert len(texts) == 1
@@ -180,7 +180,7 @@ def test_an_option_that_is_no_dict_is_refused_without_being_shown(raw: Any) -> N
 
 
 @pytest.mark.parametrize("value", [5, 1.5, True, [HUSH], {"x": HUSH}])
-def test_a_password_that_is_no_text_is_refused_without_being_shown(value: Any) -> None:
+def test_non_string_password_is_rejected_without_being_shown(value: Any) -> None:
     found, texts = option({"app": value, "b": HUSH})
     assert list(found) == ["b"]
     assert len(texts) == 1
@@ -189,13 +189,13 @@ def test_a_password_that_is_no_text_is_refused_without_being_shown(value: Any) -
 
 
 @pytest.mark.parametrize("key", ["{{ app_role }}", "{% if x %}app{% endif %}"])
-def test_a_templated_key_is_refused_with_the_form_that_works(key: str) -> None:
+def test_templated_key_is_rejected_with_a_hint(key: str) -> None:
     found, texts = option({key: HUSH})
     assert not found
     assert 'passwords: "{{ {app_role: secret} }}"' in texts[0]
 
 
-def test_a_key_that_is_no_text_is_refused() -> None:
+def test_non_string_key_is_rejected() -> None:
     found, texts = option({5: HUSH})
     assert not found
     assert "must be a string" in texts[0]

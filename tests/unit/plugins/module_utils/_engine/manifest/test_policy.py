@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a manifest means: profiles expanded, memberships united, and everything checked that refers to something else."""
+"""Test manifest compilation: profile expansion, membership merging and cross-reference checks."""
 
 from __future__ import annotations
 
@@ -60,14 +60,14 @@ def only(raw: dict[str, Any]) -> Problem:
     return found[0]
 
 
-# ---- what comes out --------------------------------------------------------------------------------------------------
+# The compiled policy
 
 
-def test_an_empty_manifest_wants_nothing() -> None:
+def test_empty_manifest_declares_nothing() -> None:
     assert expand(Declarations()) == Policy()
 
 
-def test_a_profile_makes_a_role_for_each_schema() -> None:
+def test_profile_generates_a_role_for_each_schema() -> None:
     policy = read_policy(
         {
             "profiles": {"reader": {**READER, "login": False, "inherit": True}},
@@ -96,7 +96,7 @@ def test_a_profile_makes_a_role_for_each_schema() -> None:
     }
 
 
-def test_direct_rules_keep_their_order_before_those_of_profiles() -> None:
+def test_direct_grants_precede_profile_grants_in_order() -> None:
     policy = read_policy(
         {
             "roles": roles("app"),
@@ -124,7 +124,7 @@ def test_direct_rules_keep_their_order_before_those_of_profiles() -> None:
         (None, "{schema}{schema}{profile}", "invinveditor"),
     ],
 )
-def test_schemas_role_pattern_wins(whole: Any, own: Any, name: str) -> None:
+def test_role_pattern_of_a_schema_takes_precedence(whole: Any, own: Any, name: str) -> None:
     raw = {
         "role_pattern": whole,
         "profiles": {"editor": {}},
@@ -133,12 +133,12 @@ def test_schemas_role_pattern_wins(whole: Any, own: Any, name: str) -> None:
     assert set(read_policy(raw).roles) == {name}
 
 
-def test_a_pattern_is_filled_in_once() -> None:
+def test_placeholders_are_substituted_once() -> None:
     raw = {"profiles": {"{schema}": {}}, "schemas": [{"name": "{profile}", "profiles": ["{schema}"]}]}
     assert set(read_policy(raw).roles) == {"{profile}_{schema}"}
 
 
-def test_declared_roles_hold_only_what_is_given() -> None:
+def test_declared_roles_have_only_the_specified_attributes() -> None:
     policy = read_policy(
         {
             "roles": [
@@ -153,7 +153,7 @@ def test_declared_roles_hold_only_what_is_given() -> None:
     }
 
 
-def test_memberships_of_one_group_are_united() -> None:
+def test_memberships_of_one_group_are_merged() -> None:
     policy = read_policy(
         {
             "roles": roles("g", "m", "n"),
@@ -173,7 +173,7 @@ def test_memberships_of_one_group_are_united() -> None:
     assert policy.exclusive_groups == {"g"}
 
 
-def test_named_roles_have_the_first_place_that_names_them() -> None:
+def test_referenced_roles_keep_the_path_of_their_first_reference() -> None:
     policy = read_policy(
         {
             "roles": roles("app"),
@@ -189,7 +189,7 @@ def test_named_roles_have_the_first_place_that_names_them() -> None:
     }
 
 
-# ---- unknown names ---------------------------------------------------------------------------------------------------
+# Unknown names
 
 
 @pytest.mark.parametrize(
@@ -204,7 +204,7 @@ def test_named_roles_have_the_first_place_that_names_them() -> None:
         ({"default_privileges": [default("app", None, "type", "ap", "ALL")]}, "default_privileges[0].grant[0].role"),
     ],
 )
-def test_a_role_that_is_only_named_has_to_exist(raw: dict[str, Any], path: str) -> None:
+def test_referenced_role_must_exist(raw: dict[str, Any], path: str) -> None:
     world = World()
     world.role("app")
     world.role("app2")
@@ -220,13 +220,13 @@ def test_unknown_profile_gets_a_suggestion() -> None:
     assert (problem.message, problem.hint) == ('unknown profile "editr"', 'Did you mean "editor"?')
 
 
-def test_unreadable_declarations_do_not_make_every_name_unknown() -> None:
+def test_invalid_declarations_cause_no_unknown_name_errors() -> None:
     assert [problem.path for problem in problems({"roles": {"app": {}}, "grants": [rule("app")]})] == ["roles"]
     raw = {"profiles": [], "schemas": [{"name": "s", "profiles": ["x"]}], "grants": [rule("s_x")]}
     assert [problem.path for problem in problems(raw)] == ["profiles"]
 
 
-def test_a_declaration_with_a_mistake_still_declares() -> None:
+def test_invalid_declaration_still_declares_its_name() -> None:
     raw = {
         "roles": [{"name": "app", "login": "yes"}],
         "profiles": {"p": {"login": 1}},
@@ -236,15 +236,15 @@ def test_a_declaration_with_a_mistake_still_declares() -> None:
     assert {problem.path for problem in problems(raw)} == {"roles[0].login", "profiles.p.login", "schemas[0].owner"}
 
 
-def test_problems_of_form_and_of_reference_come_together() -> None:
+def test_syntax_and_reference_errors_are_reported_together() -> None:
     raw = {"roles": [{"name": "app", "lgin": True}], "schemas": [{"name": "s", "profiles": "x"}]}
     assert [problem.path for problem in problems(raw)] == ["roles[0].lgin", "schemas[0].profiles"]
 
 
-# ---- generated roles -------------------------------------------------------------------------------------------------
+# Generated roles
 
 
-def test_two_schemas_and_profiles_that_make_one_name() -> None:
+def test_generated_role_names_collide() -> None:
     raw = {
         "profiles": {"c": {}, "b_c": {}},
         "schemas": [{"name": "a_b", "profiles": ["c"]}, {"name": "a", "profiles": ["b_c"]}],
@@ -255,12 +255,12 @@ def test_two_schemas_and_profiles_that_make_one_name() -> None:
     assert "schemas[1].profiles[0]" in problem.message
 
 
-def test_a_profile_twice_in_one_schema() -> None:
+def test_duplicate_profile_in_a_schema() -> None:
     raw = {"profiles": {"p": {}}, "schemas": [{"name": "s", "profiles": ["p", "p"]}]}
     assert only(raw).path == "schemas[0].profiles[1]"
 
 
-def test_a_declared_role_that_a_profile_generates_too() -> None:
+def test_declared_role_collides_with_a_generated_role() -> None:
     raw = {"roles": roles("s_p"), "profiles": {"p": {}}, "schemas": [{"name": "s", "profiles": ["p"]}]}
     problem = only(raw)
     assert problem.path == "schemas[0].profiles[0]"
@@ -276,14 +276,14 @@ def test_a_declared_role_that_a_profile_generates_too() -> None:
         ("s", "x", "pg_{profile}", 'starts with "pg_"'),
     ],
 )
-def test_a_generated_name_that_no_role_can_have(schema: str, profile: str, pattern: Any, message: str) -> None:
+def test_invalid_generated_role_name(schema: str, profile: str, pattern: Any, message: str) -> None:
     raw = {"profiles": {profile: {}}, "schemas": [{"name": schema, "profiles": [profile], "role_pattern": pattern}]}
     problem = only(raw)
     assert problem.path == "schemas[0].profiles[0]"
     assert message in problem.message
 
 
-def test_two_spellings_are_one_set_of_memberships() -> None:
+def test_both_membership_notations_are_merged() -> None:
     policy = read_policy(
         {
             "roles": [
@@ -303,7 +303,7 @@ def test_two_spellings_are_one_set_of_memberships() -> None:
     assert policy.member_lists == {"g": "memberships[0]", "e": "memberships[1]"}
 
 
-# ---- memberships -----------------------------------------------------------------------------------------------------
+# Memberships
 
 
 def member(group: str, name: str, **options: Any) -> dict[str, Any]:
@@ -316,7 +316,7 @@ def test_role_cannot_be_a_member_of_itself() -> None:
     assert problem.message == 'role "a" cannot be a member of itself'
 
 
-def test_a_cycle_is_printed() -> None:
+def test_cycle_is_reported_with_its_roles() -> None:
     raw = {
         "roles": roles("a", "b", "c", "d"),
         "memberships": [member("a", "b"), member("b", "c"), member("c", "a"), member("d", "a"), member("c", "d")],
@@ -332,7 +332,7 @@ def test_a_cycle_is_printed() -> None:
     assert all(str(problem.path).startswith("memberships[") for problem in found)
 
 
-def test_two_ways_to_a_group_are_no_cycle() -> None:
+def test_two_paths_to_a_group_are_not_a_cycle() -> None:
     raw = {
         "roles": roles("a", "b", "c", "d"),
         "memberships": [member("a", "b"), member("a", "c"), member("b", "d"), member("c", "d")],
@@ -347,7 +347,7 @@ def test_two_ways_to_a_group_are_no_cycle() -> None:
         (member("a", "pg_database_owner"), "cannot be a member"),
     ],
 )
-def test_pg_database_owner_takes_and_gives_no_membership(stanza: dict[str, Any], message: str) -> None:
+def test_pg_database_owner_cannot_be_a_group_or_a_member(stanza: dict[str, Any], message: str) -> None:
     problem = only({"roles": roles("a"), "memberships": [stanza]})
     assert problem.path == "memberships[0].members[0]"
     assert message in problem.message
@@ -363,7 +363,7 @@ def test_one_membership_with_different_options(one: dict[str, Any], other: dict[
     assert "memberships[0].members[0]" in problem.message
 
 
-# ---- rules -----------------------------------------------------------------------------------------------------------
+# Grants
 
 
 ABSENT = {"state": "absent"}
@@ -396,12 +396,12 @@ STAR = {"object": {"type": "table", "schema": "s", "name": "*"}}
         ),
     ],
 )
-def test_a_line_that_gives_nothing_is_a_warning(given: dict[str, Any], taken: dict[str, Any], idle: bool) -> None:
+def test_entry_without_effect_causes_a_warning(given: dict[str, Any], taken: dict[str, Any], idle: bool) -> None:
     warnings = read_policy({"grants": [taken, given]}).warnings
     assert warnings == (("grants[1] has no effect, because grants[0] revokes the same privileges",) if idle else ())
 
 
-def test_rules_carry_columns_and_the_grant_option() -> None:
+def test_grants_keep_their_columns_and_grant_option() -> None:
     line = {"role": "app", "privileges": "ALL", "on_type": "large_object", "with_grant_option": True}
     policy = read_policy(
         {
@@ -430,7 +430,7 @@ def test_rules_carry_columns_and_the_grant_option() -> None:
     )
 
 
-def test_a_line_can_take_what_a_profile_gives() -> None:
+def test_absent_entry_can_override_a_profile() -> None:
     raw = {
         "profiles": {"r": {"grants": [SELECT_ON_TABLES]}},
         "schemas": [{"name": "s", "profiles": ["r"]}],
@@ -447,7 +447,7 @@ def test_default_privileges_need_an_owner(owner: Any) -> None:
     assert problem.path == "default_privileges[0].owner"
 
 
-# ---- size ------------------------------------------------------------------------------------------------------------
+# Scalability
 
 
 def big(rules: int) -> dict[str, Any]:
@@ -470,13 +470,13 @@ def seconds(raw: dict[str, Any]) -> float:
     return time.process_time() - start
 
 
-def test_the_time_grows_with_the_rules_and_not_faster() -> None:
-    """Ten times the rules take ten times as long; a loop in a loop would take a hundred times."""
+def test_compile_time_is_linear_in_the_number_of_entries() -> None:
+    """Ten times as many entries should take ten times as long, whereas quadratic code would take a hundred times."""
     few = min(seconds(big(1000)) for attempt in range(3))
     assert seconds(big(10000)) < 30 * few
 
 
-def test_three_hundred_profile_roles_expand_at_once() -> None:
+def test_three_hundred_profile_roles_expand_quickly() -> None:
     raw = {
         "profiles": dict.fromkeys(("a", "b", "c"), READER),
         "schemas": [{"name": f"s{number}", "profiles": ["a", "b", "c"]} for number in range(100)],
@@ -487,19 +487,19 @@ def test_three_hundred_profile_roles_expand_at_once() -> None:
     assert (len(policy.roles), len(policy.grants)) == (300, 600)
 
 
-def test_load_and_expand_say_the_same_as_both_at_once() -> None:
+def test_separate_load_and_expand_match_the_combined_call() -> None:
     raw = {"roles": roles("app"), "grants": [rule()]}
     assert expand(read(raw)) == read_policy(raw)
 
 
-def test_one_membership_in_two_spellings_with_different_options() -> None:
+def test_membership_in_both_notations_with_different_options() -> None:
     raw = {"roles": [{"name": "m", "member_of": {"name": "g", "admin": True}}], "memberships": [member("g", "m")]}
     problem = only(raw)
     assert (problem.path, problem.role) == ("roles[0].member_of", "m")
     assert "memberships[0].members[0]" in problem.message
 
 
-def test_a_cycle_through_every_spelling() -> None:
+def test_cycle_is_detected_across_all_notations() -> None:
     raw = {
         "roles": [{"name": "a", "member_of": ["b"]}, {"name": "b", "member_of": "c"}],
         "memberships": [member("a", "c")],
@@ -509,7 +509,7 @@ def test_a_cycle_through_every_spelling() -> None:
     assert all(f"{name} -> " in problem.message for name in "abc")
 
 
-def test_no_role_belongs_to_itself_or_to_the_database_owners_group() -> None:
+def test_no_role_can_be_a_member_of_itself_or_pg_database_owner() -> None:
     problem = only({"roles": [{"name": "a", "member_of": "a"}]})
     assert (problem.path, problem.role) == ("roles[0].member_of", "a")
     problem = only({"roles": [{"name": "a", "member_of": ["pg_database_owner"]}]})

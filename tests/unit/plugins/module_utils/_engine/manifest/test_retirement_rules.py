@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What may stand in ``retirements``, and what it means."""
+"""Test the validation and compilation of ``retirements``."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def refused(raw: dict[str, Any]) -> list[tuple[str, str]]:
     return [(str(problem.path), f"{problem.message} {problem.hint or ''}".strip()) for problem in caught.value.problems]
 
 
-def test_what_a_retirement_says() -> None:
+def test_retirement_options_are_parsed() -> None:
     policy = read_policy(
         {
             "roles": ROLES,
@@ -86,13 +86,13 @@ WRONG: list[tuple[dict[str, Any], str, str]] = [
 
 
 @pytest.mark.parametrize(("raw", "path", "words"), WRONG, ids=[f"{n}-{path}" for n, (_r, path, _w) in enumerate(WRONG)])
-def test_a_retirement_that_cannot_be_is_one_problem_at_its_place(raw: dict[str, Any], path: str, words: str) -> None:
+def test_invalid_retirement_is_reported_once_with_its_path(raw: dict[str, Any], path: str, words: str) -> None:
     found = refused({"roles": ROLES, **raw})
     assert [place for place, _message in found] == [path], found
     assert words in found[0][1]
 
 
-def test_retiring_a_role_with_the_override_names_both_places() -> None:
+def test_retiring_a_role_with_an_override_reports_both_paths() -> None:
     roles = [{"name": "a"}, {"name": "old", "privilege_reconciliation": "additive"}]
     found = refused({"roles": roles, "retirements": [{"role": "old"}]})
     assert [path for path, _message in found] == ["retirements[0].role"]

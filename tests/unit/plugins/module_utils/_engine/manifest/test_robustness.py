@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Whatever is given, the answer is a policy or a list of problems, never an exception of another kind."""
+"""Test that any input yields either a policy or a list of problems, never an unexpected exception."""
 
 from __future__ import annotations
 
@@ -131,11 +131,11 @@ def outcome(raw: Any) -> str:
     return "fine"
 
 
-def test_the_whole_manifest_is_fine() -> None:
+def test_complete_manifest_is_valid() -> None:
     assert outcome(WHOLE) == "fine"
 
 
-def test_no_option_crashes_the_judge() -> None:
+def test_no_option_crashes_the_validator() -> None:
     source = random.Random(1)  # noqa: S311
     outcomes = {outcome(changed(source)) for _try in range(3000)}
     assert outcomes == {"fine", "manifest_invalid"}

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""PostgreSQL's rules for ACLs, each on a few entries. The server tests compare them with the server."""
+"""Test PostgreSQL's ACL semantics on small examples. The server tests compare them with a real server."""
 
 from __future__ import annotations
 
@@ -33,7 +33,10 @@ ROLES = {"o": OWNER, "a": A, "b": B, "c": C, "d": D}
 
 
 def entries(text: str) -> MutableEntries:
-    """SELECT as psql shows it, without the letter: ``a*/o b/a`` is with grant option for a from o, and b has it from a."""
+    """Parse SELECT entries in psql's notation, without the privilege letter.
+
+    In ``a*/o b/a``, o granted SELECT to a with grant option, and a granted it to b.
+    """
     found: MutableEntries = {}
     for item in text.split():
         grantee, _slash, grantor = item.partition("/")
@@ -42,7 +45,7 @@ def entries(text: str) -> MutableEntries:
 
 
 def members(**groups: str) -> Callable[[int, int], bool]:
-    """Whose privileges each role has: ``a="b"`` makes a a member of b."""
+    """Return the roles whose privileges each role inherits. ``a="b"`` makes a a member of b."""
     inherited: dict[int, set[int]] = {ROLES[name]: {ROLES[other] for other in of} for name, of in groups.items()}
     return lambda role, other: role == other or other in inherited.get(role, ())
 
@@ -50,7 +53,7 @@ def members(**groups: str) -> Callable[[int, int], bool]:
 NOBODY = members()
 
 
-# ---- GRANT, REVOKE and OWNER TO --------------------------------------------------------------------------------------
+# GRANT, REVOKE and OWNER TO
 
 
 def test_a_grant_keeps_the_grant_option() -> None:
@@ -59,12 +62,12 @@ def test_a_grant_keeps_the_grant_option() -> None:
     assert found == entries("a*/o")
 
 
-def test_an_entry_gives_and_needs_a_grant_option() -> None:
+def test_entry_provides_and_requires_a_grant_option() -> None:
     entry = Entry(B, "SELECT", A)
     assert (entry.gives, entry.needs) == ((B, "SELECT"), (A, "SELECT"))
 
 
-def test_a_revoke_says_whether_a_grant_option_went() -> None:
+def test_revoke_reports_whether_a_grant_option_was_removed() -> None:
     found = entries("a*/o b/o")
     assert revoke(found, Entry(A, "SELECT", OWNER), option_only=True)
     assert not revoke(found, Entry(A, "SELECT", OWNER), option_only=True)
@@ -73,7 +76,7 @@ def test_a_revoke_says_whether_a_grant_option_went() -> None:
     assert found == entries("a/o")
 
 
-def test_a_new_owner_takes_the_place_of_the_old_one() -> None:
+def test_new_owner_replaces_the_old_one() -> None:
     assert change_owner(entries("o/o a/o c/b"), OWNER, D) == entries("d/d a/d c/b")
 
 
@@ -85,14 +88,14 @@ def test_entries_that_become_equal_merge_and_keep_the_grant_option() -> None:
     ("before", "after"),
     [
         ("a*/o b*/a c/b", "a/o"),
-        # b has the option from another role too.
+        # b also has the grant option from another role.
         ("a*/o b*/a b*/o c/b", "a/o b*/o c/b"),
         ("a*/o a*/d d*/o c/a", "a/o a*/d d*/o c/a"),
-        # a and b hold each other's.
+        # a and b granted the option to each other.
         ("a*/o b*/a a*/b c/b", "a/o b*/a a*/b c/b"),
     ],
 )
-def test_cascade_removes_what_nobody_can_grant_any_more(before: str, after: str) -> None:
+def test_cascade_removes_grants_without_a_supporting_grant_option(before: str, after: str) -> None:
     found = entries(before)
     revoke(found, Entry(A, "SELECT", OWNER), option_only=True)
     cascade(found, (A, "SELECT"), OWNER, NOBODY)
@@ -100,17 +103,17 @@ def test_cascade_removes_what_nobody_can_grant_any_more(before: str, after: str)
 
 
 @pytest.mark.parametrize("groups", [{"a": "o"}, {"a": "d"}])
-def test_cascade_keeps_what_a_role_can_still_grant_as_a_member_of_another(groups: dict[str, str]) -> None:
+def test_cascade_keeps_grants_supported_by_an_inherited_grant_option(groups: dict[str, str]) -> None:
     found = entries("a/o b/a d*/o")
     cascade(found, (A, "SELECT"), OWNER, members(**groups))
     assert found == entries("a/o b/a d*/o")
 
 
-def test_dropped_roles_neither_hold_nor_granted_anything() -> None:
+def test_dropped_roles_are_removed_as_grantees_and_grantors() -> None:
     assert drop_roles(entries("a*/o b/a c/o"), {A}) == entries("c/o")
 
 
-# ---- who can grant ---------------------------------------------------------------------------------------------------
+# Grantors
 
 
 def test_the_grantor_is_the_first_role_that_can_grant_everything() -> None:
@@ -128,21 +131,21 @@ def test_a_grant_option_cannot_be_granted_back() -> None:
     assert not is_circular(found, Entry(C, "SELECT", B), OWNER, NOBODY)
 
 
-def test_options_above_are_those_that_an_option_depends_on() -> None:
+def test_supporting_grant_options_are_found() -> None:
     above = find_options_above(entries("a*/o b*/a c*/b d*/o c/d"), (C, "SELECT"), OWNER)
     assert above == {(A, "SELECT"), (B, "SELECT"), (C, "SELECT")}
 
 
-def test_depths_count_the_grants_between_the_owner_and_a_role() -> None:
+def test_depth_is_the_number_of_grants_from_the_owner() -> None:
     chain = entries("a*/o b*/a c*/b c*/a d/c")
     assert measure_depths(chain, OWNER) == {(A, "SELECT"): 1, (B, "SELECT"): 2, (C, "SELECT"): 2}
     assert measure_depths(entries("b*/a"), OWNER, [(A, "SELECT")]) == {(A, "SELECT"): 1, (B, "SELECT"): 2}
 
 
-# ---- comparing -------------------------------------------------------------------------------------------------------
+# Comparison
 
 
-def test_what_a_role_holds_is_one_entry_whoever_granted_it() -> None:
+def test_held_privileges_are_merged_across_grantors() -> None:
     assert merge_grantors(OWNER, entries("b/o b*/a c/a")) == entries("b*/o c/o")
 
 
@@ -150,10 +153,10 @@ def test_entries_and_grant_options_can_be_missing() -> None:
     assert find_missing(entries("a*/o b/o c/o d*/o"), entries("a/o b*/o d*/o")) == entries("a*/o c/o")
 
 
-# ---- ACLs ------------------------------------------------------------------------------------------------------------
+# ACLs
 
 
-def test_an_acl_answers_by_grantee_with_every_grantor() -> None:
+def test_acl_lookup_by_grantee_includes_every_grantor() -> None:
     acl = Acl(entries("b/o b*/a a*/o"))
     assert acl.of(B) == {"SELECT": {OWNER: False, A: True}}
     assert set(acl.grantees()) == {A, B}
@@ -161,7 +164,7 @@ def test_an_acl_answers_by_grantee_with_every_grantor() -> None:
     assert Acl().grantees() == {}
 
 
-def test_acls_are_equal_by_what_they_hold_not_by_what_was_asked() -> None:
+def test_acl_equality_depends_only_on_entries() -> None:
     asked = Acl(entries("b/o"))
     asked.grantees()
     assert asked == Acl(entries("b/o"))
@@ -180,7 +183,7 @@ def test_acls_are_equal_by_what_they_hold_not_by_what_was_asked() -> None:
         ("large_object", set()),
     ],
 )
-def test_the_default_acl_gives_public_what_the_kind_gives_it(kind: str, public: set[str]) -> None:
+def test_default_acl_includes_the_public_privileges_of_the_object_type(kind: str, public: set[str]) -> None:
     found = default_acl(kind, OWNER, 17)
     assert set(found.of(PUBLIC_OID)) == public
     assert set(found.of(OWNER)) == KINDS[kind].privileges_on(17)
@@ -189,5 +192,5 @@ def test_the_default_acl_gives_public_what_the_kind_gives_it(kind: str, public: 
 
 
 @pytest.mark.parametrize(("version", "there"), [(14, False), (16, False), (17, True), (18, True)])
-def test_maintain_is_part_of_a_tables_default_from_17_on(version: int, there: bool) -> None:
+def test_default_table_acl_includes_maintain_in_17_and_later(version: int, there: bool) -> None:
     assert ("MAINTAIN" in default_acl("table", OWNER, version).of(OWNER)) is there

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The state as plain data: groups of objects, and who is who."""
+"""Test the catalog snapshot: object groups and role lookups."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 
-def test_members_are_decoded_in_the_order_of_their_oids() -> None:
+def test_members_are_decoded_in_oid_order() -> None:
     members = ObjectList(2, '[[9, "b"], [5, "f", "integer"]]')
     assert members.objects() == [Object(5, "f", "integer"), Object(9, "b")]
     assert members.objects()[0].label == "f(integer)"
@@ -52,17 +52,17 @@ def test_known_members_are_sorted_and_counted() -> None:
         (Membership(1, 2, 10, True), False),
     ],
 )
-def test_only_the_creators_row_of_16_looks_automatic(row: Membership, automatic: bool) -> None:
+def test_only_the_creator_membership_in_16_is_automatic(row: Membership, automatic: bool) -> None:
     assert row.automatic is automatic
 
 
-def test_a_membership_is_self_granted_only_where_rows_have_grantors_of_their_own() -> None:
+def test_self_granted_membership_requires_per_grantor_rows() -> None:
     assert Membership(1, 2, 2, False, True, True).self_granted
     assert not Membership(1, 2, 3, False, True, True).self_granted
     assert not Membership(1, 2, 2, False).self_granted
 
 
-def test_a_role_that_is_gone_is_named_by_its_number() -> None:
+def test_dropped_role_is_named_by_its_oid() -> None:
     assert World().state.ref(4711) == RoleRef(4711, "4711")
     assert World().state.ref(PUBLIC_OID) == RoleRef(0, "PUBLIC")
 
@@ -77,7 +77,7 @@ def test_names_are_looked_up_exactly() -> None:
     assert state.schema_named("sales") is None
 
 
-def test_a_later_state_knows_what_was_added_and_what_was_renamed() -> None:
+def test_derived_snapshot_reflects_added_and_renamed_roles() -> None:
     world = World()
     world.schema("s")
     state = world.state

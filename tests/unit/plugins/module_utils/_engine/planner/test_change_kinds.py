@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Every kind of change: its SQL and place in the order, its reason in a script, its undo, and what users see of it."""
+"""Test every kind of change: its SQL, its order, its reason in a script, its undo statement and its diff."""
 
 from __future__ import annotations
 
@@ -44,10 +44,10 @@ SELECT = frozenset(("SELECT",))
 
 
 class Example(NamedTuple):
-    """A change, and what its kind has to define.
+    """A change, and the output that its kind must define.
 
-    ``reason``: why a script says that the plan has it. ``undo``: the statement that undoes it, or a sentence about what
-    stays. ``diff``: its line before the plan with a minus, and after the plan with a plus.
+    ``reason`` is the comment that explains it in a script. ``undo`` is the statement that reverts it, or a sentence
+    saying why it cannot be reverted. ``diff`` has its lines before (-) and after (+) the plan.
     """
 
     change: Change
@@ -135,7 +135,7 @@ EXAMPLES = (
         'GRANT SELECT ON TABLE "s"."t" TO "b"',
         ("- {role: b, privileges: [SELECT], object: table s.t}",),
     ),
-    # It has no statement without those that run as this role, and they undo it.
+    # This change produces SQL only together with statements that run as this role, and they revert it.
     Example(model.TransientUsage(A, "s"), "", "only for the statements that need it", ""),
     Example(
         model.GrantDefault(O, "s", "table", A, SELECT, sources=("default_privileges[0]",)),
@@ -180,7 +180,7 @@ def test_every_kind_has_an_example() -> None:
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: type(example.change).__name__)
-def test_a_kind_defines_what_others_need(example: Example) -> None:
+def test_kind_defines_all_required_output(example: Example) -> None:
     change, state = example.change, WORLD.state
     statements = [statement.text for statement in compose_statements([change], {}, 17)]
     assert statements == list(filter(None, [example.sql])), "does it have a place in planner/sql/order.py?"
@@ -202,7 +202,7 @@ def test_a_kind_defines_what_others_need(example: Example) -> None:
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: type(example.change).__name__)
-def test_a_kind_that_can_be_withheld_says_what_it_is_about(example: Example) -> None:
+def test_skippable_kind_describes_its_subject(example: Example) -> None:
     if example.change.result_name:
         (item,) = list_skipped_changes([SkippedChange(example.change, "mode")], brief=False).first()
         assert item["change"] == example.change.result_name

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""How much work there is for each item where there are very many, counted in calls and not in seconds."""
+"""Test the cost per item of very large plans, measured in function calls rather than seconds."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ ROLES = [RoleRef(100 + number, f"role_{number:02}") for number in range(40)]
 
 
 def revokes(number: int) -> tuple[Revoke, ...]:
-    """Each of another table, with several of other roles on each: no two tables have the same ACL."""
+    """Return revokes on distinct tables, each with several other grantees, so that no two ACLs are equal."""
     found: list[Revoke] = []
     for at in range(number // 4):
         target = Target("table", "s", (Object(1000 + at, f"a_table_{at:05}"),), OWNER)
@@ -73,7 +73,7 @@ def result(run: Outcome) -> Any:
 
 
 def calls(work: Callable[[], object]) -> int:
-    """How many functions are called, Python's own included."""
+    """Return the number of function calls, including calls to built-ins."""
     count = 0
 
     def called(_frame: Any, event: str, _what: Any) -> None:
@@ -90,7 +90,7 @@ def calls(work: Callable[[], object]) -> int:
 
 
 def each(work: Callable[[int], Callable[[], object]], fewer: int = 4_000) -> float:
-    """The calls for one more item: work that is the same for any number of them does not count."""
+    """Return the number of calls per additional item, excluding fixed overhead."""
     few, many = calls(work(fewer)), calls(work(2 * fewer))
     return (many - few) / fewer
 
@@ -125,7 +125,7 @@ def speakable(number: int) -> Callable[[], object]:
 
 
 @pytest.mark.parametrize(
-    # Between what it takes and what it took: 25 instead of 856 for an item of the backlog.
+    # Each limit lies between the current and the former cost, such as 25 and 856 calls per backlog item.
     ("work", "most"),
     [
         pytest.param(lambda number: result_with(number, suppressed=revokes), 100, id="a result with a backlog"),
@@ -138,5 +138,5 @@ def speakable(number: int) -> Callable[[], object]:
         pytest.param(speakable, 20, id="names that can be spelt"),
     ],
 )
-def test_an_item_more_is_little_work(work: Any, most: int) -> None:
+def test_cost_per_additional_item_is_low(work: Any, most: int) -> None:
     assert each(work) <= most

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Other databases: what is done there, in which order and words, and what a run says that fails afterwards."""
+"""Test retirement in other databases: the changes, their order, their SQL, and failures after a partial commit."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def state(name: str = "app", **parts: Any) -> Snapshot:
 
 
 def elsewhere(*dependencies: Dependency, **parts: Any) -> Snapshot:
-    """The connected database, beside one called b that holds these."""
+    """Return the connected database and a second one, b, that contains these objects."""
     return state(
         other_databases={"b": state("b", role_dependencies=RoleDependencies(dependencies=dependencies))}, **parts
     )
@@ -96,10 +96,10 @@ def there(changes: Sequence[Change]) -> list[str]:
     return [text for text in statements(changes, {}, 17) if "in database" in text]
 
 
-# ---- what is done ----------------------------------------------------------------------------------------------------
+# Planned changes
 
 
-def test_a_database_that_allows_no_connections_is_left_out() -> None:
+def test_database_that_disallows_connections_is_skipped() -> None:
     retired = {"role": "old", "drop_owned": True}
     belongings = RoleDependencies(
         dependencies=(OWNS, replace(OWNS, database="shut")), closed_databases=frozenset({"shut"})
@@ -110,7 +110,7 @@ def test_a_database_that_allows_no_connections_is_left_out() -> None:
     assert found == {"b": (OLD,)}
 
 
-def test_a_role_is_emptied_as_in_the_connected_database() -> None:
+def test_reassign_and_drop_owned_match_the_connected_database() -> None:
     found = RoleDependencies(dependencies=(OWNS, HOLDS, DEFAULTS), policies={OLD.oid: ("p on t",)})
     reassign, drop = plan_database_cleanup("b", state("b", role_dependencies=found), RETIRED)
     assert reassign == ReassignOwned(OLD, HEIR, "retirements[0]", database="b")
@@ -129,7 +129,7 @@ def test_nothing_is_reassigned_where_nothing_is_owned() -> None:
     assert sorts() == []
 
 
-def test_what_nobody_inherits_is_named_without_default_privileges() -> None:
+def test_objects_to_be_dropped_are_listed_without_default_privileges() -> None:
     (drop,) = plan_database_cleanup(
         "b", state("b", role_dependencies=RoleDependencies(dependencies=(OWNS, DEFAULTS))), RETIRED[1:]
     )
@@ -150,7 +150,7 @@ def test_the_changes_of_other_databases_come_first() -> None:
     ]
 
 
-def test_a_database_that_was_not_read_stops_the_plan() -> None:
+def test_uninspected_database_blocks_the_plan() -> None:
     tied = state(
         role_dependencies=RoleDependencies(dependencies=(OWNS,)), unreadable_databases={"b": "permission denied"}
     )
@@ -161,7 +161,7 @@ def test_a_database_that_was_not_read_stops_the_plan() -> None:
     assert there(changes) == []
 
 
-def test_an_heir_that_does_not_exist_yet() -> None:
+def test_new_owner_that_does_not_exist_yet() -> None:
     changes = [ReassignOwned(OLD, NEW, "retirements[0]"), *RETIRED[1:]]
     after = elsewhere(OWNS, roles={**ROLES, -1: Role(-1, "new")})
     (problem,) = check_other_databases(add_other_databases(changes, after), after, elsewhere(OWNS), ())
@@ -170,7 +170,7 @@ def test_an_heir_that_does_not_exist_yet() -> None:
     assert check_other_databases(add_other_databases(changes, owns_nothing), owns_nothing, elsewhere(HOLDS), ()) == []
 
 
-def test_what_the_executor_lacks_everywhere_is_told_once() -> None:
+def test_privilege_missing_in_every_database_is_reported_once() -> None:
     weak = RoleRef(60, "weak")
     roles = {**ROLES, weak.oid: Role(weak.oid, weak.name)}
     server = Server(17, "17.0", "b", 2, "", False, weak.oid, weak.oid)
@@ -185,7 +185,7 @@ def test_what_the_executor_lacks_everywhere_is_told_once() -> None:
     ]
 
 
-# ---- shared objects --------------------------------------------------------------------------------------------------
+# Shared objects
 
 ENTRIES = {Entry(OLD.oid, "CONNECT", BOSS.oid): True, Entry(FRIEND.oid, "CONNECT", OLD.oid): False}
 APP = Database(1, "app", BOSS.oid, Acl(ENTRIES))
@@ -194,7 +194,7 @@ CONNECT = Grant(
 )
 
 
-def test_what_goes_with_drop_owned_is_granted_again_in_the_same_transaction() -> None:
+def test_privileges_removed_by_drop_owned_are_regranted_in_the_same_transaction() -> None:
     rows = (Membership(TEAM.oid, FRIEND.oid, OLD.oid, False, True, True),)
     changes = [AddMember(TEAM, FRIEND, {}, "", exists=True), RemoveMember(TEAM, FRIEND, OLD), CONNECT, *RETIRED]
     world = elsewhere(HOLDS, memberships=rows, databases={1: APP})
@@ -213,7 +213,7 @@ def test_what_goes_with_drop_owned_is_granted_again_in_the_same_transaction() ->
     ]
 
 
-def test_what_has_nothing_to_do_with_the_role_stays_where_it_is() -> None:
+def test_unrelated_changes_stay_in_the_connected_database() -> None:
     other = Database(1, "app", BOSS.oid, Acl({Entry(FRIEND.oid, "CONNECT", BOSS.oid): False}))
     rows = (Membership(TEAM.oid, FRIEND.oid, BOSS.oid, False, True, True),)
     changes = [AddMember(TEAM, FRIEND, {"admin": True}, "", exists=True), CONNECT, *RETIRED]
@@ -227,7 +227,7 @@ def test_a_new_role_is_granted_nothing_before_it_exists() -> None:
     assert there(add_other_databases(changes, world)) == ['/* in database "b" */ DROP OWNED BY "old"']
 
 
-# ---- words -----------------------------------------------------------------------------------------------------------
+# SQL text
 
 
 @pytest.mark.parametrize(
@@ -241,17 +241,17 @@ def test_a_new_role_is_granted_nothing_before_it_exists() -> None:
         ("a\\b\nc", r'U&"a\\b\000Ac"'),
     ],
 )
-def test_a_name_cannot_end_the_remark(name: str, shown: str) -> None:
+def test_database_name_cannot_terminate_the_comment(name: str, shown: str) -> None:
     (text,) = statements([DropOwned(OLD, "", database=name)], {}, 17)
     assert text == f'/* in database {shown} */ DROP OWNED BY "old"'
     assert re.findall(r"/[*]|[*]/", text) == ["/*", "*/"]
     assert "\n" not in text
 
 
-# ---- failures --------------------------------------------------------------------------------------------------------
+# Failures
 
 
-def test_a_failure_after_a_part_is_done() -> None:
+def test_failure_after_a_partial_commit() -> None:
     progress = Progress(plan=["first", "second"])
     failure = Failure("server_error", "not today", sqlstate="P0001", statement="second", detail="d", hint="h")
     assert progress.explain(failure) is failure
@@ -273,15 +273,15 @@ def test_a_failure_after_a_part_is_done() -> None:
     assert result["problems"][0]["message"] == "NOT TODAY"
 
 
-def test_a_fault_after_a_part_is_done_does_not_say_that_nothing_was() -> None:
+def test_internal_error_after_a_partial_commit_reports_that_commit() -> None:
     assert "Nothing was applied" in internal_failure(ValueError()).message
     assert "applied" not in internal_failure(ValueError(), "").message
 
 
-# ---- connections -----------------------------------------------------------------------------------------------------
+# Connections
 
 
-def test_a_place_wins_over_everything(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_explicit_address_overrides_all_other_parameters(monkeypatch: pytest.MonkeyPatch) -> None:
     psycopg = pytest.importorskip("psycopg")
     asked: list[dict[str, Any]] = []
 
@@ -303,7 +303,7 @@ def test_a_place_wins_over_everything(monkeypatch: pytest.MonkeyPatch) -> None:
     }
 
 
-def test_the_place_of_a_connection() -> None:
+def test_address_of_a_connection() -> None:
     tcp: Any = SimpleNamespace(info=SimpleNamespace(host="db", hostaddr="10.0.0.1", port=5433))
     local: Any = SimpleNamespace(info=SimpleNamespace(host="/run", hostaddr="", port=5432))
     assert get_server_address(tcp) == {"host": "db", "hostaddr": "10.0.0.1", "port": 5433}

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Passwords and their records on their way to a server that is made up: what it would be sent, and what is told."""
+"""Test the statements that send passwords and fingerprints, and the related warnings, against a fake server."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ SEAL = "ab" * 32
 
 
 class Cursor:
-    """Remembers what it was told to execute, or refuses it."""
+    """A fake cursor that records statements or rejects them."""
 
     def __init__(self, connection: Connection) -> None:
         self.statusmessage: str | None = None
@@ -71,7 +71,7 @@ class Cursor:
 
 
 class Connection:
-    """What this part of the module asks of a connection."""
+    """A fake connection with the methods that the code under test uses."""
 
     def __init__(self, refused: str | None = None) -> None:
         self.closed = False
@@ -86,10 +86,10 @@ class Connection:
         return Cursor(self)
 
     def add_notice_handler(self, _handler: Any) -> None:
-        """The server says nothing."""
+        """Do nothing, because the fake server sends no notices."""
 
     def remove_notice_handler(self, _handler: Any) -> None:
-        """The server says nothing."""
+        """Do nothing, because the fake server sends no notices."""
 
     def encrypt_password(self, password: bytes, role: bytes, algorithm: bytes) -> bytes:
         self.encrypted.append((password, role, algorithm))
@@ -121,7 +121,7 @@ def _without_pipeline(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 class Case:
-    """A server with some roles, of which the manifest says something."""
+    """A server with some roles, and a manifest that declares them."""
 
     def __init__(self, *entries: Mapping[str, Any], admin_login: str = "postgres", **facts: Any) -> None:
         self.world = World(admin_login=admin_login)
@@ -136,7 +136,7 @@ class Case:
         return replace(self.world.state, passwords=self.facts)
 
     def set(self, *names: str, **flags: Any) -> Plan:
-        """A plan that sets these passwords, and does something else as well."""
+        """Return a plan that sets these passwords and makes one unrelated change."""
         others = (CommentRole(self.world.ref("other"), "x", None, ""),)
         return Plan((*others, *(SetPassword(self.world.ref(name), "", **flags) for name in names)))
 
@@ -166,7 +166,7 @@ def unsealed(block: str) -> str:
     return opened(block, SEAL).decode()
 
 
-# ---- what is sent ----------------------------------------------------------------------------------------------------
+# Passwords
 
 
 @pytest.mark.parametrize(
@@ -179,7 +179,7 @@ def unsealed(block: str) -> str:
         (entry(password="md5" + "0" * 32), "md5" + "0" * 32, False),
     ],
 )
-def test_clear_text_is_sent_only_where_the_server_is_to_hash(given: dict[str, Any], sent: str, encrypted: bool) -> None:
+def test_cleartext_is_sent_only_if_the_server_must_hash_it(given: dict[str, Any], sent: str, encrypted: bool) -> None:
     case = Case(given)
     found = case.hidden(case.set("app"))
     assert list(found) == [shown("app")]
@@ -197,13 +197,13 @@ def test_a_password_is_quoted_for_sql_inside_the_seal() -> None:
 
 
 @pytest.mark.parametrize("plan", [Plan(), Plan((SetPassword(RoleRef(5, "app"), "", clear=True),))])
-def test_where_no_password_is_sent_nothing_is_asked(plan: Plan) -> None:
+def test_no_query_runs_if_no_password_is_sent(plan: Plan) -> None:
     case = Case(entry())
     assert case.hidden(plan) == {}
     assert case.connection.keys == 0
 
 
-def test_many_passwords_share_a_key_and_no_pad() -> None:
+def test_passwords_share_a_key_but_not_a_pad() -> None:
     names = ["a", "b", "c"]
     case = Case(*(entry(name) for name in names))
     found = case.hidden(case.set(*names))
@@ -216,25 +216,25 @@ def test_many_passwords_share_a_key_and_no_pad() -> None:
 
 
 @pytest.mark.parametrize("name", ["app", 'a"b', "x PASSWORD 'y", "$sealed$"])
-def test_the_locks_are_taken_by_the_same_statement_without_a_word(name: str) -> None:
+def test_locks_are_taken_by_the_same_statement_without_the_password(name: str) -> None:
     case = Case(entry(name))
     block = next(iter(case.hidden(case.set(name)).values()))
     quoted = name.replace('"', '""')
     assert re.search(r"BEGIN\n\s*(.*?);\n\s*FOR", block).group(1) == f'ALTER ROLE "{quoted}"'  # type: ignore[union-attr]
 
 
-def test_the_executors_own_password_is_locked_by_all_that_15_lets_it_do() -> None:
+def test_executor_locks_its_own_role_with_a_statement_that_15_permits() -> None:
     case = Case(entry(), admin_login="app")
     block = next(iter(case.hidden(case.set("app")).values()))
     assert 'BEGIN\n    ALTER ROLE "app" PASSWORD NULL;' in block
 
 
-def test_where_nothing_can_be_sealed_the_statement_goes_as_it_is_with_a_verifier() -> None:
+def test_verifier_is_sent_unsealed_if_sealing_is_unavailable() -> None:
     case = Case(entry(), sealing=False)
     assert case.hidden(case.set("app")) == {shown("app"): f"ALTER ROLE \"app\" PASSWORD 'SCRAM-of-{HUSH}'"}
 
 
-# ---- what is remembered ----------------------------------------------------------------------------------------------
+# Fingerprints
 
 
 def rows_of(block: str) -> list[tuple[int, str]]:
@@ -251,7 +251,7 @@ def test_records_are_written_under_a_lock_and_sealed() -> None:
     assert "BEGIN\n    NULL;" in block
 
 
-def test_rows_go_in_batches_that_share_a_key_and_no_pad() -> None:
+def test_row_batches_share_a_key_but_not_a_pad() -> None:
     names = [f"r{number:02}" for number in range(2 * writes._FINGERPRINT_BATCH + 1)]
     case = Case(*(entry(name) for name in names))
     case.remember(*names)
@@ -267,7 +267,7 @@ def test_rows_go_in_batches_that_share_a_key_and_no_pad() -> None:
 
 
 @pytest.mark.parametrize("sealing", [True, False])
-def test_a_refusal_shows_no_fingerprint(sealing: bool) -> None:
+def test_server_error_does_not_reveal_a_fingerprint(sealing: bool) -> None:
     case = Case(entry())
     case.connection.has_plpgsql = sealing
     case.connection.refused = "DO $" if sealing else "UPDATE"
@@ -280,7 +280,7 @@ def test_a_refusal_shows_no_fingerprint(sealing: bool) -> None:
     assert caught.value.sqlstate == "42501"
 
 
-def test_no_md5_of_anything_is_needed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_md5_is_not_required(monkeypatch: pytest.MonkeyPatch) -> None:
     def refused(*_arguments: Any, **_options: Any) -> None:
         raise ValueError("disabled for FIPS")
 
@@ -290,7 +290,7 @@ def test_no_md5_of_anything_is_needed(monkeypatch: pytest.MonkeyPatch) -> None:
     case.remember("app")
 
 
-# ---- warnings --------------------------------------------------------------------------------------------------------
+# Warnings
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a run says about the server's version."""
+"""Test the warning about the server's version."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 
 
 @pytest.mark.parametrize("version", [OLDEST_SERVER, *SUPPORTED_SERVERS])
-def test_a_tested_version_is_no_matter_for_a_warning(version: int) -> None:
+def test_tested_version_causes_no_warning(version: int) -> None:
     assert not [text for text in _warn_about_server(World(version).state) if "newer" in text]
 
 
-def test_a_version_that_is_newer_than_this_release_is_a_warning() -> None:
+def test_newer_version_causes_a_warning() -> None:
     newest = SUPPORTED_SERVERS[-1]
     warnings = _warn_about_server(World(newest + 1).state)
     assert f"PostgreSQL {newest + 1} is newer than {newest}, the newest that is tested" in warnings

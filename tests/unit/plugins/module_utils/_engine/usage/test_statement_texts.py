@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Find out from its text what a statement can have used."""
+"""Test how a statement's text is matched to the objects and privileges that it may have used."""
 
 from __future__ import annotations
 
@@ -34,15 +34,15 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.
         ("hidden", "DO $$BEGIN EXECUTE 'TABLE hidden'; END$$"),
     ],
 )
-def test_a_name_is_found_in_every_text_that_has_it(name: str, text: str) -> None:
+def test_name_is_found_in_every_statement_that_contains_it(name: str, text: str) -> None:
     assert get_keyword(name) in find_words(text)
 
 
-def test_a_name_is_not_found_in_others() -> None:
+def test_name_is_not_found_in_other_statements() -> None:
     assert get_keyword("orders") not in find_words("SELECT orders_archive.id FROM orders_archive")
 
 
-def test_an_escaped_name_can_be_any() -> None:
+def test_escaped_name_matches_any_name() -> None:
     assert hides_names('SELECT * FROM U&"\\0061"') and hides_names(None)
     assert not hides_names("SELECT u & 1")
 
@@ -87,7 +87,7 @@ def test_tables_that_a_statement_names(text: str, expected: set[object]) -> None
         ),
     ],
 )
-def test_what_a_merged_text_can_stand_for(text: str, expected: dict[str, int]) -> None:
+def test_merged_statement_text_matches_every_candidate(text: str, expected: dict[str, int]) -> None:
     assert find_merged_privileges(text) == expected
 
 
@@ -107,12 +107,12 @@ def test_renamed_tables() -> None:
         ('INSERT INTO s.t ("price -- net") VALUES ($1) RETURNING x', True),
     ],
 )
-def test_who_only_adds_rows_does_not_read(text: str, *, reads: bool) -> None:
+def test_insert_alone_does_not_use_select(text: str, *, reads: bool) -> None:
     assert (find_insert_only(text) == set()) == reads
 
 
 @pytest.mark.parametrize("constant", ["'{}'", "E'{}'", "$${}$$", "$a1${}$a1$"])
-def test_notes_tell_nothing_about_a_password(constant: str) -> None:
+def test_usage_snapshots_reveal_no_password(constant: str) -> None:
     guesses = {
         make_statement_key("", f"ALTER ROLE app PASSWORD {constant.format(word)}", 1)
         for word in ("right", "wrong guess")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Words that people know from community.postgresql are answered with the ones of this collection."""
+"""Test that community.postgresql option names get a hint with this collection's equivalent."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.declared import 
 
 PAGE = CHECKOUT / "docs" / "migration.md"
 
-#: The section in which people write the options of a module, and an item of it.
+#: For each module, the manifest section where users would put its options, and a sample entry.
 SECTIONS: dict[str, tuple[str, dict[str, Any]]] = {
     "postgresql_user": ("roles", {"name": "app"}),
     "postgresql_membership": ("memberships", {"role": "app", "members": []}),
@@ -35,13 +35,13 @@ SECTIONS: dict[str, tuple[str, dict[str, Any]]] = {
 
 
 def documented() -> Iterator[tuple[str, str]]:
-    """Each option of another module that the page has an answer to."""
+    """Return the options of other modules for which the migration guide lists an equivalent."""
     for part in PAGE.read_text(encoding="utf-8").split("\n### ")[1:]:
         module = part.split("`")[1]
         if module in SECTIONS:
             for row in re.findall(r"^\| (.*?) \|", part.partition("\n## ")[0], re.M):
                 names = re.findall(r"`([a-z_]+)\b[^`]*`", row.partition("(")[0])
-                # After a colon there are values.
+                # Anything after a colon is a value.
                 yield from ((module, name) for name in names[: 1 if ":" in row else None])
 
 
@@ -54,7 +54,7 @@ def hints(raw: dict[str, Any]) -> list[str]:
 
 
 @pytest.mark.parametrize(("module", "option"), sorted(set(documented())))
-def test_every_documented_option_is_answered(module: str, option: str) -> None:
+def test_every_documented_option_has_a_hint(module: str, option: str) -> None:
     section, item = SECTIONS[module]
     if option not in item:
         for said in hints({section: [{**item, option: "x"}]}):
@@ -75,12 +75,12 @@ def test_every_documented_option_is_answered(module: str, option: str) -> None:
         ("unix_socket", "Write login_unix_socket."),
     ],
 )
-def test_options_of_other_modules_are_answered(option: str, words: str) -> None:
+def test_options_of_other_modules_get_a_hint(option: str, words: str) -> None:
     (said,) = hints({option: "x"})
     assert words in said
 
 
-def test_what_was_meant_is_not_missing_as_well() -> None:
+def test_intended_key_is_not_also_reported_as_missing() -> None:
     with pytest.raises(ManifestInvalid) as caught:
         read({"grants": [{"roles": "a", "privs": "SELECT", "type": "table", "objs": "t"}]})
     assert [problem.path for problem in caught.value.problems] == [

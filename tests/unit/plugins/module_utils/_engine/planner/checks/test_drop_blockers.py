@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What blocks a DROP ROLE after the plan's own statements, and the rights that drops need: cases that server tests do not reach."""
+"""Test DROP ROLE blockers and the privileges that a drop requires, in cases that the server tests cannot reach."""
 
 from __future__ import annotations
 
@@ -96,10 +96,10 @@ def test_plan_without_drops_has_no_problems() -> None:
     assert check_retirement_permissions([], world.state, Authority(world.state)) == []
 
 
-# ---- subscriptions ---------------------------------------------------------------------------------------------------
+# Subscriptions
 
 
-def test_subscription_needs_an_heir() -> None:
+def test_subscription_needs_a_new_owner() -> None:
     world = World(19)
     state = with_belongings(world.state, dependencies=(dependency(world, "o", "pg_subscription", 1),))
     assert find_drop_blockers(drops(world, "old", heir="new"), state) == []
@@ -111,7 +111,7 @@ def test_subscription_needs_an_heir() -> None:
 
 
 @pytest.mark.parametrize(("mapped", "blocked"), [("old", True), ("new", False), ("PUBLIC", False)])
-def test_subscription_through_a_server_needs_a_user_mapping_for_the_heir(mapped: str, blocked: bool) -> None:
+def test_subscription_through_a_server_needs_a_user_mapping_for_the_new_owner(mapped: str, blocked: bool) -> None:
     world = World(19)
     subscription = ServerSubscription(world.oid("old"), "sub", "srv", frozenset((world.oid(mapped),)))
     problems = find_drop_blockers(
@@ -122,7 +122,7 @@ def test_subscription_through_a_server_needs_a_user_mapping_for_the_heir(mapped:
         assert 'CREATE USER MAPPING FOR "new" SERVER "srv" OPTIONS (...)' in str(problems[0].hint)
 
 
-# ---- privileges ------------------------------------------------------------------------------------------------------
+# Privileges
 
 
 def table_of(world: World) -> Any:
@@ -150,7 +150,7 @@ def test_only_revoking_all_privileges_unblocks_a_drop(privileges: Any, flags: An
     revoke = world.revoke(world.target("table", "s", [table], "own"), "old", *privileges, **flags)
     problems = find_drop_blockers([revoke, *drops(world, "old")], state)
     assert bool(problems) == stays
-    # DROP OWNED does what is missing.
+    # DROP OWNED revokes the rest.
     assert find_drop_blockers([revoke, *drops(world, "old", drop_owned=True)], state) == []
 
 
@@ -195,7 +195,7 @@ def test_destroyed_objects_block_no_drop() -> None:
     )
     assert len(find_drop_blockers(drops(world, "old"), state)) == 1
     assert find_drop_blockers([*drops(world, "old"), *drops(world, "other", drop_owned=True)], state) == []
-    # But not what goes on to an heir.
+    # Objects that are reassigned to a new owner still block it.
     assert (
         len(find_drop_blockers([*drops(world, "old"), *drops(world, "other", heir="heir", drop_owned=True)], state))
         == 1
@@ -210,7 +210,7 @@ def test_new_owner_of_a_schema_replaces_the_old_one_in_its_acl() -> None:
     state = with_belongings(world.state, dependencies=(dependency(world, "o", "pg_namespace", schema.oid),))
     assert len(find_drop_blockers(drops(world, "old"), state)) == 1
     assert find_drop_blockers([move, *drops(world, "old")], state) == []
-    # Another retired role holds something there: by then from the new owner.
+    # Another retired role has a privilege on the schema, whose grantor is the new owner by then.
     state = with_belongings(
         world.state,
         dependencies=(
@@ -246,7 +246,7 @@ def test_roles_that_would_lose_privileges_are_named() -> None:
     assert "SELECT on thing 7, UPDATE on thing 7" in texts(problems)[0]
 
 
-# ---- default privileges, memberships, other sorts --------------------------------------------------------------------
+# Default privileges, memberships and other dependencies
 
 
 @pytest.mark.parametrize("kind", ["table", "sequence"])
@@ -267,7 +267,7 @@ def test_default_privileges_that_the_plan_revokes_block_no_drop(kind: str, schem
     only = replace(change, kind="table", schema="s", option_only=True)
     assert find_drop_blockers([only, *drops(world, "old")], state)
     assert find_drop_blockers(drops(world, "old", drop_owned=True), state) == []
-    # The row goes with its owner.
+    # The row is deleted along with its owner.
     assert find_drop_blockers([*drops(world, "old"), *drops(world, "own", heir="x", drop_owned=True)], state) == []
     # Another session has just removed the row.
     assert (
@@ -279,7 +279,7 @@ def test_default_privileges_that_the_plan_revokes_block_no_drop(kind: str, schem
 
 
 @pytest.mark.parametrize(("version", "stays"), [(15, False), (16, True)])
-def test_granted_memberships_block_a_drop_from_16_on(version: int, stays: bool) -> None:
+def test_granted_memberships_block_a_drop_in_16_and_later(version: int, stays: bool) -> None:
     world = World(version)
     world.role("old")
     world.member("x", "g", by="old")
@@ -289,7 +289,7 @@ def test_granted_memberships_block_a_drop_from_16_on(version: int, stays: bool) 
     assert find_drop_blockers([removal, *drops(world, "old")], world.state) == []
     assert bool(find_drop_blockers([replace(removal, option="admin"), *drops(world, "old")], world.state)) == stays
     assert find_drop_blockers(drops(world, "old", drop_owned=True), world.state) == []
-    # Those of roles that go as well end with them.
+    # Memberships of roles that are also dropped disappear with them.
     assert find_drop_blockers(drops(world, "old", "x"), world.state) == []
     assert find_drop_blockers(drops(world, "old", "g"), world.state) == []
 
@@ -302,7 +302,7 @@ def test_unknown_dependency_type_blocks_a_drop() -> None:
     assert find_drop_blockers(drops(world, "old", drop_owned=True), state) == []
 
 
-def test_initial_privileges_block_a_drop_without_an_heir() -> None:
+def test_initial_privileges_block_a_drop_without_a_new_owner() -> None:
     world = World(18)
     world.role("old")
     state = with_belongings(world.state, dependencies=(dependency(world, "i", "pg_proc", 3),))
@@ -311,7 +311,7 @@ def test_initial_privileges_block_a_drop_without_an_heir() -> None:
     assert find_drop_blockers(drops(world, "old", drop_owned=True), state) == []
 
 
-# ---- other databases -------------------------------------------------------------------------------------------------
+# Other databases
 
 
 def test_open_session_blocks_a_drop_unless_it_is_terminated() -> None:
@@ -350,7 +350,7 @@ def test_objects_in_other_databases_are_counted() -> None:
     kinds = "owner of default privileges 1, owner of objects 2, privileges for objects 1"
     assert first.message.endswith(f'4 objects in database "b": {kinds}')
     assert second.message.endswith('1 object in database "c": target of objects 1')
-    # The run reads these databases, so their own checks count.
+    # The run inspects these databases, so they are checked separately.
     read = replace(state, other_databases={"b": world.state}, unreadable_databases={"c": "permission denied"})
     assert find_drop_blockers(drops(world, "old", in_all_databases=True), read) == []
     closed = replace(state, role_dependencies=replace(state.role_dependencies, closed_databases=frozenset({"b", "c"})))
@@ -404,7 +404,7 @@ def test_hint_names_only_needed_options(ties: list[tuple[str, str]], hint: str) 
     assert problem.hint == hint
 
 
-# ---- who may ---------------------------------------------------------------------------------------------------------
+# Required privileges
 
 
 def missing_rights(world: World, changes: list[Change], state: Snapshot | None = None) -> list[str]:
@@ -413,7 +413,7 @@ def missing_rights(world: World, changes: list[Change], state: Snapshot | None =
 
 
 def admin(version: int = 16) -> World:
-    """``adm`` may do everything with ``old`` and ``heir``."""
+    """Return a server on which ``adm`` can fully manage ``old`` and ``keeper``."""
     world = World(version, admin_login="adm")
     world.role("adm", createrole=True, login=True)
     world.role("old")
@@ -426,7 +426,7 @@ def admin(version: int = 16) -> World:
 @pytest.mark.parametrize(
     ("release", "asked"), [("18.6", False), ("18.7 (Debian)", True), ("19.0", True), ("19beta1", True)]
 )
-def test_minor_releases_of_november_2026_need_more_rights(release: str, asked: bool) -> None:
+def test_minor_releases_of_november_2026_need_more_privileges(release: str, asked: bool) -> None:
     world = World(int(release[:2]), admin_login="adm")
     world.role("adm", createrole=True)
     world.member("adm", "old", admin=True)
@@ -443,7 +443,7 @@ def test_minor_releases_of_november_2026_need_more_rights(release: str, asked: b
     said = " ".join(
         texts(check_retirement_permissions(drops(world, "old", heir="new", drop_owned=True), state, Authority(state)))
     )
-    assert 'it cannot SET ROLE to "new"' in said  # for the database on any release
+    assert 'it cannot SET ROLE to "new"' in said  # required for the database in every release
     assert ("thing 1" in said, "without CREATEDB" in said, 'policies on tables of "own"' in said) == (
         asked,
         asked,
@@ -451,7 +451,7 @@ def test_minor_releases_of_november_2026_need_more_rights(release: str, asked: b
     )
 
 
-def test_rights_that_the_plan_revokes_do_not_count() -> None:
+def test_privileges_that_the_plan_revokes_do_not_count() -> None:
     world = admin()
     changes = drops(world, "old", heir="heir", drop_owned=True)
     assert missing_rights(world, changes) == []
@@ -460,7 +460,7 @@ def test_rights_that_the_plan_revokes_do_not_count() -> None:
     assert 'without the privileges of "heir"' in text
 
 
-def test_new_heir_needs_createrole_self_grant() -> None:
+def test_newly_created_owner_needs_createrole_self_grant() -> None:
     world = admin()
     state = world.state
     heir = RoleRef(-1, "fresh")
@@ -471,7 +471,7 @@ def test_new_heir_needs_createrole_self_grant() -> None:
     assert "createrole_self_grant" in str(problems[0].hint)
 
 
-def test_grants_of_the_plan_count_for_the_heir() -> None:
+def test_planned_grants_count_for_the_new_owner() -> None:
     world = admin()
     schema = world.schema("s", "own")
     state = with_belongings(
@@ -496,7 +496,7 @@ def test_grants_of_the_plan_count_for_the_heir() -> None:
     assert len(missing_rights(world, [taken, *changes], holding)) == 2
 
 
-def test_drop_owned_needs_rights_only_for_remaining_privileges() -> None:
+def test_drop_owned_needs_permission_only_for_remaining_privileges() -> None:
     world = admin()
     table = world.table("s", "t", "own", ("old", "SELECT", "own"))
     state = with_belongings(
@@ -524,7 +524,7 @@ def test_only_superusers_drop_superusers(version: int) -> None:
 
 
 @pytest.mark.parametrize(("version", "needed"), [(14, False), (15, False), (16, True), (18, True)])
-def test_from_16_on_a_drop_needs_admin_option(version: int, needed: bool) -> None:
+def test_drop_needs_admin_option_in_16_and_later(version: int, needed: bool) -> None:
     world = World(version, admin_login="adm")
     world.role("adm", createrole=True, login=True)
     lacking = ['role "adm" cannot drop role "old" without ADMIN OPTION on it']

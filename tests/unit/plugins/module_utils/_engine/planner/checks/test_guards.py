@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Which losses of access stop an apply, and which only cause a warning."""
+"""Test which losses of access block an apply, and which only cause a warning."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ CLOSED = [
 
 
 def build(*readers: str) -> World:
-    """Make a table in a schema that everybody can use. ``readers`` can read the table."""
+    """Create a table in a schema on which PUBLIC has USAGE, and grant SELECT on it to ``readers``."""
     world = World()
     for name in ("app", "old", "etl", "idle"):
         world.role(name, login=True)
@@ -63,18 +63,18 @@ def test_a_declared_login_is_guarded_while_it_is_connected() -> None:
     assert guards(build("old"), raw, "old") == ["old (connected) will lose SELECT on s.t"]
 
 
-def test_what_the_manifest_revokes_by_name_is_meant() -> None:
+def test_explicit_revoke_is_not_guarded() -> None:
     raw = manifest([*READ, rule("old", "SELECT", "table", "s", "t", state="absent")], "old")
     assert guards(build("old"), raw, "old") == []
 
 
-def test_only_what_is_revoked_by_name_is_meant() -> None:
+def test_only_the_explicitly_revoked_privilege_is_exempt() -> None:
     other = build("old")
     other.table("s", "u", "postgres", ("old", "SELECT", "postgres"), ("old", "INSERT", "postgres"))
     for name, told in (("t", ["s.u"]), ("u", ["s.t", "s.u"])):
         raw = manifest([*READ, rule("old", "SELECT", "table", "s", name, state="absent")], "old")
         assert [message.split()[-1] for message in guards(other, raw, "old")] == told
-    # Without the schema, its objects are out of reach.
+    # Without USAGE on the schema, its objects are inaccessible.
     world = World()
     world.role("old", login=True)
     world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
@@ -85,13 +85,13 @@ def test_only_what_is_revoked_by_name_is_meant() -> None:
     assert guards(world, manifest([], "old"), "old") == ["old (connected) will lose SELECT on s.t"]
 
 
-def test_access_by_a_group_is_access() -> None:
+def test_access_through_a_group_is_guarded() -> None:
     world = build("readers")
     world.member("old", "readers")
     raw = manifest(READ)
     switches = "old can SET ROLE to readers"
     assert guards(world, raw) == [f"old (undeclared), readers (undeclared) will lose SELECT on s.t; {switches}"]
-    # The login keeps its access, but not while it acts as the group.
+    # The login keeps its own access, but loses it after SET ROLE to the group.
     world = build("readers", "old")
     world.member("old", "readers")
     raw = manifest([*READ, rule("old", "SELECT", "table", "s", "*")], "old")
@@ -101,43 +101,43 @@ def test_access_by_a_group_is_access() -> None:
     assert guards(world, raw, "old") == []
 
 
-def test_logins_that_only_could_connect_do_not_stop_a_run() -> None:
+def test_losing_only_connect_does_not_block_a_run() -> None:
     raw = manifest([*READ, *CLOSED])
     world = build()
     assert guards(world, raw) == []
     assert guards(world, raw, "idle") == ["idle (undeclared, connected) will lose CONNECT, TEMPORARY on database app"]
-    # PostgreSQL's own groups give access that no ACL shows.
+    # Predefined roles confer access that does not appear in any ACL.
     world.member("etl", "pg_monitor")
     assert guards(world, raw) == ["etl (undeclared) will lose CONNECT, TEMPORARY on database app"]
 
 
-def test_a_declared_login_that_keeps_privileges_has_to_connect() -> None:
+def test_declared_login_with_privileges_must_keep_connect() -> None:
     raw = manifest([*READ, *CLOSED, rule("etl", "SELECT", "table", "s", "*")], "etl", "idle", "old")
     assert guards(build("etl"), raw) == [
         "etl will lose CONNECT, TEMPORARY on database app, while other privileges remain"
     ]
 
 
-def test_an_omitted_login_is_left_to_its_own_guard() -> None:
+def test_omitted_login_attribute_has_its_own_guard() -> None:
     """tests/server/checks/test_guards.py covers that guard."""
     raw = manifest([*READ, rule("etl", "SELECT", "table", "s", "*")])
     raw["roles"] += [{"name": "etl"}, {"name": "idle", "login": True, "connection_limit": 0}]
     assert guards(build("etl"), raw, "etl", "idle") == []
 
 
-def test_owners_of_definer_functions_count_without_a_login() -> None:
+def test_owners_of_security_definer_functions_are_guarded_without_login() -> None:
     world = build("api")
     assert guards(world, manifest(READ)) == []
     (message,) = guards(world, manifest(READ), code={"api": "s.f()"})
     assert message.startswith("api (undeclared) will lose SELECT on s.t;") and "s.f()" in message
 
 
-def test_declared_owners_of_definer_functions_count_too() -> None:
+def test_declared_owners_of_security_definer_functions_are_guarded() -> None:
     (message,) = guards(build("old"), manifest(READ, "old"), code={"old": "s.f()"})
     assert message == "old will lose SELECT on s.t; s.f() runs with the privileges of old"
 
 
-def test_who_needs_access_is_part_of_the_plan() -> None:
+def test_plan_records_the_roles_that_need_access() -> None:
     raw = manifest([*READ, *CLOSED])
     world = build()
     assert world.losses(raw, "idle").get_marks().in_use == world.losses(raw).get_marks().in_use
@@ -146,7 +146,7 @@ def test_who_needs_access_is_part_of_the_plan() -> None:
     assert world.losses(raw).get_marks().in_use != before
 
 
-def test_a_plan_beyond_its_limit_stops_the_apply() -> None:
+def test_plan_exceeding_its_limit_is_blocked() -> None:
     world = build()
     own, member = world.ref("postgres"), world.ref("app")
     target = world.target("table", "s", [world.table("s", "u", "postgres")], "postgres")
@@ -159,7 +159,7 @@ def test_a_plan_beyond_its_limit_stops_the_apply() -> None:
     assert problem.message == "the plan revokes 3 privileges, and max_revokes is 2"
 
 
-def test_a_second_look_leaves_out_what_appeared_since() -> None:
+def test_recheck_ignores_objects_created_since_planning() -> None:
     world = build()
     first, later = (world.table("s", name, "postgres") for name in ("first", "later"))
     target = world.target("table", "s", [first, later], "postgres")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What an admin login may do, without a server: rights of roles, the order of memberships, and hints."""
+"""Test the admin login's permission checks without a server: role attributes, membership order and hints."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ VERSIONS = [14, 15, 16, 17, 18, 19]
 
 
 def server(version: int = 18, **attributes: Any) -> World:
-    """A server whose admin login is adm, with these attributes."""
+    """Return a server whose admin login, adm, has these attributes."""
     world = World(version, admin_login="adm")
     world.role("adm", login=True, **attributes)
     return world
@@ -57,7 +57,7 @@ def messages(world: World, *changes: Any, **options: Any) -> list[str]:
     return [problem.message for problem in check_roles(changes, world.state, Authority(world.state), **options)]
 
 
-# ---- roles -----------------------------------------------------------------------------------------------------------
+# Roles
 
 
 @pytest.mark.parametrize("version", VERSIONS)
@@ -71,18 +71,18 @@ def test_a_role_can_change_its_own_password_and_settings(version: int) -> None:
 
 
 @pytest.mark.parametrize(("version", "refused"), [(14, True), (15, True), (16, False), (18, False)])
-def test_before_16_a_role_for_replication_cannot_change_its_own_password(version: int, refused: bool) -> None:
+def test_replication_role_cannot_change_its_own_password_before_16(version: int, refused: bool) -> None:
     world = server(version, replication=True, createrole=True)
     assert bool(messages(world, SetPassword(world.ref("adm"), ""))) is refused
-    # Settings and comments of such a role are like those of any other before 16.
+    # Before PostgreSQL 16, REPLICATION does not restrict changes to settings and comments.
     world.role("rep", replication=True)
     change = SetConfig(world.ref("rep"), "work_mem", ("1MB",), None, "")
     assert bool(messages(world, change, CommentRole(world.ref("rep"), "x", None, ""))) is not refused
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_attributes_that_the_plan_gives_the_admin_login_do_not_help_it(version: int) -> None:
-    """It could only give itself what it has no right to give."""
+def test_planned_attributes_of_the_admin_login_do_not_count(version: int) -> None:
+    """The admin login cannot grant itself an attribute that it is not allowed to grant."""
     world = server(version)
     for attribute in ("superuser", "createrole"):
         roles = [{"name": "adm", "login": True, attribute: True}, {"name": "n"}]
@@ -91,7 +91,7 @@ def test_attributes_that_the_plan_gives_the_admin_login_do_not_help_it(version: 
 
 
 @pytest.mark.parametrize("attribute", ["createdb", "replication", "bypassrls"])
-def test_from_16_on_an_admin_login_gives_only_attributes_that_it_has(attribute: str) -> None:
+def test_admin_login_can_grant_only_its_own_attributes_in_16_and_later(attribute: str) -> None:
     change = CreateRole(RoleRef(-1, "new"), {attribute: True}, "roles[0]")
     (message,) = messages(server(16, createrole=True), change)
     assert message.endswith(f" without {attribute.upper()}")
@@ -116,7 +116,7 @@ def test_no_hint_grants_a_role_to_itself() -> None:
     assert "GRANT" not in str(problem.hint)
 
 
-# ---- memberships -----------------------------------------------------------------------------------------------------
+# Memberships
 
 
 def add(world: World, group: str, member: str, **options: Any) -> AddMember:
@@ -134,7 +134,7 @@ def members(world: World, *changes: Any) -> tuple[list[Any], list[str]]:
     return ordered, [problem.message for problem in problems]
 
 
-def test_a_membership_that_gives_a_right_comes_before_those_that_need_it() -> None:
+def test_membership_is_granted_before_those_that_depend_on_it() -> None:
     world = server(16)
     world.member("adm", "a", admin=True, inherit=False, set=False)
     world.member("a", "b", admin=True)
@@ -147,14 +147,14 @@ def test_a_membership_that_gives_a_right_comes_before_those_that_need_it() -> No
     assert refused == 'role "adm" cannot grant membership in "c": it does not inherit ADMIN OPTION'
 
 
-def test_a_removal_can_cost_the_right_to_the_next_one() -> None:
+def test_removal_can_revoke_the_permission_for_the_next_one() -> None:
     world = server(16)
     world.member("adm", "h")
     world.member("h", "g", admin=True)
     world.member("m", "g", by="h")
     first = remove(world, "h", "adm", "postgres", depth=2)
     second = remove(world, "g", "m", "h", depth=1)
-    world.member("adm", "h", by="adm")  # so that the first is not refused itself
+    world.member("adm", "h", by="adm")  # so that the first removal is permitted
     assert members(world, second)[1] == []
     own = remove(world, "h", "adm", "adm", depth=2)
     assert members(world, own, second)[1] == [
@@ -164,7 +164,7 @@ def test_a_removal_can_cost_the_right_to_the_next_one() -> None:
 
 
 @pytest.mark.parametrize(("version", "allowed"), [(14, True), (15, False), (16, False)])
-def test_until_14_a_session_can_grant_its_own_role(version: int, allowed: bool) -> None:
+def test_session_can_grant_its_own_role_in_14(version: int, allowed: bool) -> None:
     world = server(version)
     assert (members(world, add(world, "adm", "m"))[1] == []) is allowed
 
@@ -199,7 +199,7 @@ def test_thousands_of_memberships_take_seconds() -> None:
     assert time.monotonic() - start < 5
 
 
-# ---- what the plan makes ---------------------------------------------------------------------------------------------
+# Roles that the plan creates
 
 OWN: dict[str, Any] = {
     "roles": declared("k", "r"),
@@ -238,7 +238,7 @@ def test_createrole_self_grant_decides_what_a_creator_can_do(
     assert len([c for c in outcome.plan.changes if getattr(c, "run_as", None) is not None]) == in_its_name
 
 
-# ---- hints -----------------------------------------------------------------------------------------------------------
+# Hints
 
 
 def test_hints_quote_names() -> None:

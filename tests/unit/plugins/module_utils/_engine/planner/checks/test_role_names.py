@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Role names that a server refuses."""
+"""Test role names that PostgreSQL rejects."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ BROKEN = {"roles": [{"name": "two\nlines"}]}
 
 
 @pytest.mark.parametrize("name", ["two\nlines", "two\rlines"])
-def test_a_new_role_name_with_a_line_break_is_refused_from_19_on(name: str) -> None:
+def test_new_role_name_with_a_line_break_is_rejected_in_19_and_later(name: str) -> None:
     raw = {"roles": [{"name": name}]}
     (problem,) = World(19).outcome(raw).problems
     assert (problem.code, problem.path) == ("not_supported", "roles[0]")

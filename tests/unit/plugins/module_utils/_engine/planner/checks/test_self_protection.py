@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What would disarm the admin login or leave nobody in charge, without a server."""
+"""Test the checks against locking out the admin login or the last superuser, without a server."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def alter(world: World, name: str, *omitted: str, external: bool = False, **attr
 
 
 def refused(world: World, *changes: AlterRole, external: Any = ()) -> dict[str, str]:
-    """Each role that the plan would disarm, with the last words of the message."""
+    """Return each protected role that the plan would weaken, with the end of its error message."""
     world.clock = NOW
     withheld = [SkippedChange(change, "external") for change in external]
     problems = check_protected_roles(changes, withheld, world.state, apply_role_changes(world.state, changes))
@@ -51,7 +51,7 @@ def refused(world: World, *changes: AlterRole, external: Any = ()) -> dict[str, 
 
 
 def server() -> World:
-    """A login that takes the place of a superuser, and a superuser that can log in."""
+    """Return a server with an admin login that stands in for a superuser, and a superuser that can log in."""
     world = World(18, admin_login="root", login="lo")
     world.role("root", superuser=True, createrole=True)
     world.role("lo", login=True)
@@ -76,7 +76,7 @@ def server() -> World:
         ("lo", {"login": True}, None),
     ],
 )
-def test_login_and_session_role_keep_what_they_need(role: str, attributes: dict[str, Any], words: Any) -> None:
+def test_login_and_session_role_keep_required_attributes(role: str, attributes: dict[str, Any], words: Any) -> None:
     world = server()
     assert refused(world, alter(world, role, **attributes)) == ({role: words} if words else {})
 
@@ -92,13 +92,13 @@ def test_the_last_superuser_who_can_log_in_is_not_dropped() -> None:
     assert "no superuser could log in" in problem.message
 
 
-def test_what_is_only_left_out_is_no_refusal() -> None:
-    """The filters withhold it, so it is not among the changes; the check relies on the names all the same."""
+def test_omitted_attribute_is_not_an_error() -> None:
+    """The filters skip this change, but the check must still consider the role's name."""
     world = server()
     assert refused(world, alter(world, "lo", "login", login=False)) == {}
 
 
-def test_the_bootstrap_superuser_is_disarmed_by_nobody() -> None:
+def test_bootstrap_superuser_is_always_protected() -> None:
     world = server()
     for name in ("superuser", "login", "createrole"):
         change = alter(world, "postgres", external=True, **{name: False})
@@ -129,16 +129,16 @@ LAST = "lose SUPERUSER and lose LOGIN"
         ({"login": True}, LAST),
     ],
 )
-def test_one_superuser_must_be_left_that_can_log_in(other: dict[str, Any], words: Any) -> None:
+def test_one_superuser_with_login_must_remain(other: dict[str, Any], words: Any) -> None:
     world = server()
     world._roles["postgres"] = replace(world._roles["postgres"], login=False)
     world.role("other", **other)
-    # What the manifest names and what it leaves out are two changes and one refusal.
+    # An explicit attribute and an omitted one are two changes, but cause only one error.
     changes = [alter(world, "admin", superuser=False), alter(world, "admin", "login", login=False)]
     assert refused(world, *changes) == ({"admin": words} if words else {})
 
 
-def test_where_no_superuser_can_log_in_none_is_the_last() -> None:
+def test_last_superuser_check_does_not_apply_if_none_can_log_in() -> None:
     world = World(18, admin_login="root", login="lo")
     world._roles["postgres"] = replace(world._roles["postgres"], login=False)
     for name in ("root", "spare"):
@@ -147,7 +147,7 @@ def test_where_no_superuser_can_log_in_none_is_the_last() -> None:
     assert refused(world, alter(world, "spare", "superuser", superuser=False)) == {}
 
 
-# ---- locked out
+# Lockout
 
 
 def messages(world: World, *changes: Any) -> list[str]:
@@ -163,7 +163,7 @@ def connect(world: World, grantee: str, **flags: Any) -> Any:
 
 
 @pytest.mark.parametrize("version", [14, 16])
-def test_login_keeps_one_way_to_connect(version: int) -> None:
+def test_admin_login_keeps_connect(version: int) -> None:
     world = World(version, admin_login="lo")
     world.role("lo", login=True)
     world.member("lo", "team")
@@ -178,13 +178,13 @@ def test_login_keeps_one_way_to_connect(version: int) -> None:
     assert messages(world, public, RemoveMember(world.ref("team"), world.ref("lo"), grantor)) == [lost]
 
 
-def test_a_superuser_connects_anywhere() -> None:
+def test_superuser_does_not_need_connect() -> None:
     world = World()
     world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
     assert messages(world, connect(world, "PUBLIC")) == []
 
 
-def test_login_keeps_its_way_to_the_session_role() -> None:
+def test_admin_login_keeps_its_path_to_the_session_role() -> None:
     world = World(18, admin_login="root", login="lo")
     world.role("root", superuser=True)
     world.role("lo", login=True)

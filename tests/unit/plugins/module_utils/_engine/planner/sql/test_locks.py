@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The locks that a plan takes, and what is said where the server's lock table is small for them."""
+"""Test the lock estimate for a plan, and the messages when the server's lock table is too small."""
 
 from __future__ import annotations
 
@@ -77,10 +77,10 @@ def owned(role: RoleRef, *oids: int, catalog: str = "pg_class", how: str = "o", 
     return Dependency(role.oid, how, catalog, database, len(oids), tuple((oid, 0) for oid in oids))
 
 
-# ---- counted ---------------------------------------------------------------------------------------------------------
+# Counting locks
 
 
-def test_an_object_is_counted_once_whatever_is_done_to_it() -> None:
+def test_object_is_counted_once_for_all_its_changes() -> None:
     on = target(number=3)
     changes = (
         grant(on),
@@ -96,12 +96,12 @@ def test_an_object_is_counted_once_whatever_is_done_to_it() -> None:
     assert taken(*changes, version=17) == {None: Locks(others=2)}
 
 
-def test_public_and_what_another_statement_does_take_nothing() -> None:
+def test_public_and_covered_changes_need_no_locks() -> None:
     covered = Revoke(target(), A, frozenset(("SELECT",)), O, covered=True)
     assert taken(covered, grant(target(first=200), PUBLIC_REF)) == {None: Locks(named=1)}
 
 
-def test_whole_schemas_are_not_counted_and_those_who_are_named_beside_them_are() -> None:
+def test_whole_schemas_are_not_counted_but_their_grantees_are() -> None:
     changes = (grant(target(number=9)), grant(target(first=200), A, "SELECT", "INSERT"))
     assert taken(*changes, inventory={("TABLES", "s"): 10}) == {None: Locks(named=1, others=1)}
     assert taken(*changes, inventory={("TABLES", "s"): 11}) == {None: Locks(named=10, others=1)}
@@ -131,7 +131,7 @@ def test_roles_are_locked(change: Change, before_16: int, since: int) -> None:
     assert taken(change)[None].total == since
 
 
-def test_possessions_are_counted_with_what_they_consist_of() -> None:
+def test_owned_objects_are_counted_with_their_dependent_objects() -> None:
     found = RoleDependencies(
         dependencies=(
             owned(A, 100, 101, 102),
@@ -147,14 +147,14 @@ def test_possessions_are_counted_with_what_they_consist_of() -> None:
     )
     handed = (ReassignOwned(A, O, ""), DropOwned(A, ""), DropRole(A, ""))
     assert taken(*handed, version=14, role_dependencies=found) == {None: Locks(reassigned=12, others=5 + 2)}
-    # What is named and handed over is one lock.
+    # An object that is both named and reassigned needs one lock.
     named = grant(target(number=2, first=102), B)
     assert taken(named, *handed, role_dependencies=found) == {None: Locks(named=1, reassigned=12, others=5 + 3)}
     gone = (DropOwned(A, "", destroyed_count=3), DropRole(A, ""))
     assert taken(*gone, role_dependencies=found) == {None: Locks(dropped=20, others=5 + 1)}
 
 
-def test_each_database_is_counted_by_itself() -> None:
+def test_each_database_is_counted_separately() -> None:
     world = World(18)
     here, there = world.state, World(18).state
     there = replace(
@@ -176,14 +176,14 @@ def test_each_database_is_counted_by_itself() -> None:
     assert found == {None: Locks(named=1, reassigned=3, others=2), "x": Locks(named=1, reassigned=7, others=2)}
 
 
-# ---- judged ----------------------------------------------------------------------------------------------------------
+# Assessing the estimate
 
 
 @pytest.mark.parametrize(
     ("number", "warned", "refused"),
     [(100, False, False), (101, True, False), (400, True, False), (401, False, True), (40000, False, True)],
 )
-def test_above_half_is_a_warning_and_above_twice_an_error(number: int, warned: bool, refused: bool) -> None:
+def test_over_half_the_capacity_warns_and_over_twice_fails(number: int, warned: bool, refused: bool) -> None:
     found = {None: Locks(named=number)}
     assert bool(find_lock_warnings(found, TABLE)) is warned
     problems = find_lock_problems(found, TABLE)
@@ -194,16 +194,14 @@ def test_above_half_is_a_warning_and_above_twice_an_error(number: int, warned: b
 @pytest.mark.parametrize(
     ("number", "warned", "refused"), [(100, False, False), (101, True, False), (330, True, False), (331, False, True)]
 )
-def test_a_table_that_does_not_grow_has_places_for_the_servers_own_processes(
-    number: int, warned: bool, refused: bool
-) -> None:
-    # 46 x 10, of which the run's own reading takes 130.
+def test_fixed_size_lock_table_includes_slots_for_server_processes(number: int, warned: bool, refused: bool) -> None:
+    # 46 x 10 slots, of which the run's catalog queries use 130.
     table, found = TABLE._replace(processes=26), {None: Locks(named=number)}
     assert (bool(find_lock_warnings(found, table)), bool(find_lock_problems(found, table))) == (warned, refused)
 
 
 @pytest.mark.parametrize(("number", "value"), [(401, 48), (480, 48), (481, 64), (20_000, 2000), (20_001, 2016)])
-def test_the_setting_that_is_named_is_enough(number: int, value: int) -> None:
+def test_suggested_setting_is_sufficient(number: int, value: int) -> None:
     found = {None: Locks(reassigned=number)}
     (problem,) = find_lock_problems(found, TABLE)
     assert f"Set max_locks_per_transaction to {value} or more" in str(problem.hint)
@@ -211,7 +209,7 @@ def test_the_setting_that_is_named_is_enough(number: int, value: int) -> None:
     assert find_lock_warnings(found, LockTable(value - 16, TABLE.transactions)) or value - 16 < TABLE.per_transaction
 
 
-def test_the_hint_is_about_what_there_is_most_of() -> None:
+def test_hint_addresses_the_largest_source_of_locks() -> None:
     named, owned_objects = (
         find_lock_problems({None: Locks(named=500)}, TABLE),
         find_lock_problems({"x": Locks(reassigned=500)}, TABLE),
@@ -221,7 +219,7 @@ def test_the_hint_is_about_what_there_is_most_of() -> None:
     assert '500 locks in one transaction in database "x" (500 for tables' in owned_objects[0].message
 
 
-def test_the_servers_own_refusal_is_explained() -> None:
+def test_lock_table_error_from_the_server_is_explained() -> None:
     own = 'You might need to increase "max_locks_per_transaction".'
 
     def refused(code: str, hint: str, locks: Mapping[str | None, Locks]) -> Failure:
@@ -239,8 +237,8 @@ def test_the_servers_own_refusal_is_explained() -> None:
     )
     assert "Set max_locks_per_transaction to 16 or more" in failure.hint
     assert failure.sqlstate == "53200" and failure.problems[0].hint == failure.hint
-    # A plan that takes little: the others do.
+    # The plan needs few locks, so other sessions must be holding them.
     assert "to 16 or more" in str(refused("too_many_locks", own, {}).hint)
-    # A process without memory is no matter of locks, and neither is anything else.
+    # Running out of process memory is unrelated to locks, as are other errors.
     assert refused("too_many_locks", "", found).hint == ""
     assert refused("server_error", own, found).hint == own

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Changes as SQL: the order, batches, ALL ... IN SCHEMA, quoting, and the roles in whose name statements run."""
+"""Test SQL generation: statement order, batching, ALL ... IN SCHEMA, quoting and SET ROLE."""
 
 from __future__ import annotations
 
@@ -69,10 +69,10 @@ def revoke(target: Target, grantee: RoleRef = A, *privileges: str, grantor: Role
     return Revoke(target, grantee, frozenset(privileges or ("SELECT",)), grantor, **flags)
 
 
-# ---- the order -------------------------------------------------------------------------------------------------------
+# Statement order
 
 
-def test_statements_come_in_the_documented_order_whatever_the_order_of_the_changes() -> None:
+def test_statements_follow_the_documented_order() -> None:
     new = RoleRef(-1, "n")
     schema = Target("schema", None, (Object(50, "s"),), O)
     ordered: list[Change] = [
@@ -123,21 +123,21 @@ def test_statements_come_in_the_documented_order_whatever_the_order_of_the_chang
     assert written(*reversed(ordered)) == expected
 
 
-def test_a_revoke_that_another_statement_covers_is_not_written() -> None:
+def test_revoke_covered_by_another_statement_is_omitted() -> None:
     assert written(revoke(table("t"), covered=True)) == []
 
 
-# ---- batches ---------------------------------------------------------------------------------------------------------
+# Batches
 
 
-def test_a_password_is_shown_masked_and_one_that_goes_as_null() -> None:
+def test_password_is_masked_and_a_removed_one_is_null() -> None:
     assert written(SetPassword(RoleRef(1, 'a"b'), ""), SetPassword(B, "", clear=True)) == [
         'ALTER ROLE "a""b" PASSWORD \'********\'',
         'ALTER ROLE "b" PASSWORD NULL',
     ]
 
 
-def test_alike_objects_and_grantees_share_a_statement_in_the_order_of_oids_and_names() -> None:
+def test_equivalent_objects_and_grantees_share_a_sorted_statement() -> None:
     found = written(
         grant(table("z", first=1), B),
         grant(table("z", first=1), A),
@@ -166,13 +166,13 @@ def test_a_brief_plan_names_three_objects_and_counts_the_rest() -> None:
     ]
 
 
-def test_privileges_stand_in_the_order_of_the_manual() -> None:
+def test_privileges_follow_the_order_of_the_postgresql_manual() -> None:
     assert written(grant(table("t"), A, "DELETE", "SELECT", "INSERT")) == [
         'GRANT SELECT, INSERT, DELETE ON TABLE "s"."t" TO "a"'
     ]
 
 
-def test_views_and_tables_are_named_together_because_grant_calls_both_table() -> None:
+def test_views_and_tables_share_a_statement() -> None:
     view = Target("view", "s", (Object(200, "v"),), O)
     assert written(grant(table("t")), grant(view)) == ['GRANT SELECT ON TABLE "s"."t", "s"."v" TO "a"']
 
@@ -187,7 +187,7 @@ def test_views_and_tables_are_named_together_because_grant_calls_both_table() ->
         (18, 1, ("t",), False),
     ],
 )
-def test_a_whole_schema_is_named_from_18_on_and_only_where_it_is_exact(
+def test_all_in_schema_is_used_in_18_and_later_only_if_exact(
     version: int, reached: int, names: Any, whole: bool
 ) -> None:
     for change in (grant(table(*names)), revoke(table(*names))):
@@ -203,8 +203,8 @@ def test_all_in_schema_counts_views_and_several_buckets_together() -> None:
     ]
 
 
-def test_a_few_objects_that_are_given_more_are_named_for_that_only() -> None:
-    """Else one table with more privileges would cost a lock for each of the others."""
+def test_few_objects_with_extra_privileges_are_listed_only_for_those() -> None:
+    """Otherwise, one table with extra privileges would cost a lock on every other table."""
     inventory = {("TABLES", "s"): 4, ("TABLES", "z"): 4}
     more = grant(table("x", first=200), A, "SELECT", "DELETE", "INSERT")
     changes = [
@@ -226,12 +226,12 @@ def test_a_few_objects_that_are_given_more_are_named_for_that_only() -> None:
     ]
 
 
-def test_where_many_objects_are_given_more_each_is_named_once() -> None:
+def test_many_objects_with_extra_privileges_are_each_listed_once() -> None:
     inventory = {("TABLES", "s"): 7}
     changes = [grant(table("t", "u", "v", "w", "x")), grant(table("y", "z", first=200), A, "SELECT", "INSERT")]
     first, second = written(*changes, version=18, inventory=inventory)
     assert "ALL" not in first + second and first.count('"s".') == 5 and second.count('"s".') == 2
-    # What is asked for by itself stays as it is.
+    # A privilege that is requested separately is unaffected.
     apart = [grant(table("t", "u", "v", "w", "x", "y", "z")), grant(table("t", "u", "v", "w", "x"), A, "INSERT")]
     assert written(*apart, version=18, inventory=inventory)[0] == 'GRANT SELECT ON ALL TABLES IN SCHEMA "s" TO "a"'
 
@@ -241,7 +241,7 @@ def test_an_object_that_two_changes_name_counts_once_for_all_in_schema() -> None
     assert "ALL" not in " ".join(written(*twice, version=18, inventory={("TABLES", "s"): 3}))
 
 
-def test_grant_options_and_names_to_act_in_are_no_part_of_a_whole_schema() -> None:
+def test_grant_options_and_set_role_are_excluded_from_all_in_schema() -> None:
     inventory = {("TABLES", "s"): 4}
     others = (grant(table("x", first=200), with_grant_option=True), grant(table("x", first=200), run_as=B))
     for other in others:
@@ -249,7 +249,7 @@ def test_grant_options_and_names_to_act_in_are_no_part_of_a_whole_schema() -> No
         assert "ALL" not in " ".join(sql)
 
 
-def test_all_in_schema_is_never_said_for_columns() -> None:
+def test_all_in_schema_is_never_used_for_columns() -> None:
     (statement,) = written(grant(table("t", "u", columns=["c"])), version=18, inventory={("TABLES", "s"): 2})
     assert "ALL" not in statement
 
@@ -264,10 +264,10 @@ def test_the_inventory_counts_relations_once_and_no_columns() -> None:
     assert count_inventory(world.state) == {("TABLES", "s"): 3, ("SEQUENCES", "s"): 1}
 
 
-# ---- names -----------------------------------------------------------------------------------------------------------
+# Names
 
 
-def test_odd_names_are_quoted_everywhere() -> None:
+def test_unusual_names_are_quoted_everywhere() -> None:
     odd = 'x"; DROP ROLE "y'
     quoted = '"x""; DROP ROLE ""y"'
     ref = RoleRef(5, odd)
@@ -288,11 +288,11 @@ def test_odd_names_are_quoted_everywhere() -> None:
 
 
 @pytest.mark.parametrize(("name", "shown"), [("*/ DROP", "* / DROP"), ("/* x", "/ * x")])
-def test_no_name_ends_a_comment(name: str, shown: str) -> None:
+def test_name_cannot_terminate_a_comment(name: str, shown: str) -> None:
     assert written(DropOwned(A, "", policies=(name,))) == [f'DROP OWNED BY "a" /* deletes policies: {shown} */']
 
 
-def test_public_is_the_word_and_a_role_of_that_name_is_quoted() -> None:
+def test_public_is_a_keyword_and_a_role_with_that_name_is_quoted() -> None:
     assert written(grant(table("t"), PUBLIC_REF), grant(table("t"), RoleRef(7, "PUBLIC"))) == [
         'GRANT SELECT ON TABLE "s"."t" TO PUBLIC, "PUBLIC"'
     ]
@@ -313,7 +313,7 @@ def test_public_is_the_word_and_a_role_of_that_name_is_quoted() -> None:
         ("materialized_view", "s", Object(1, "m"), "SELECT", 'TABLE "s"."m"'),
     ],
 )
-def test_each_kind_is_named_as_grant_takes_it(
+def test_each_object_type_uses_its_grant_keyword(
     kind: str, schema: str | None, item: Object, privilege: str, expected: str
 ) -> None:
     assert written(grant(Target(kind, schema, (item,), O), A, privilege)) == [f'GRANT {privilege} ON {expected} TO "a"']
@@ -334,10 +334,10 @@ def test_options_are_part_of_the_statement() -> None:
     ]
 
 
-# ---- roles and memberships -------------------------------------------------------------------------------------------
+# Roles and memberships
 
 
-def test_two_changes_of_one_roles_attributes_are_one_statement() -> None:
+def test_attribute_changes_of_one_role_share_a_statement() -> None:
     first = AlterRole(A, {"login": True}, {}, frozenset(), "")
     second = AlterRole(A, {"superuser": False, "connection_limit": -1}, {}, frozenset(("superuser",)), "")
     assert written(first, second) == ['ALTER ROLE "a" NOSUPERUSER LOGIN CONNECTION LIMIT -1']
@@ -354,7 +354,7 @@ def test_two_changes_of_one_roles_attributes_are_one_statement() -> None:
         (-(10**18), "before the year 1"),
     ],
 )
-def test_a_point_in_time_reads_the_same_everywhere(value: Any, expected: str) -> None:
+def test_timestamp_format_is_unambiguous(value: Any, expected: str) -> None:
     assert format_timestamp(parse_catalog_timestamp(str(value))) == expected
 
 
@@ -365,14 +365,14 @@ def test_members_with_the_same_options_share_a_statement() -> None:
     ]
 
 
-def test_admin_alone_is_spelled_as_14_and_15_know_it() -> None:
+def test_admin_option_alone_uses_the_syntax_of_14_and_15() -> None:
     assert written(AddMember(O, A, {"admin": True}, "")) == ['GRANT "o" TO "a" WITH ADMIN OPTION']
     assert written(AddMember(O, A, {"inherit": True}, "", grantor=A)) == [
         'GRANT "o" TO "a" WITH INHERIT TRUE GRANTED BY "a"'
     ]
 
 
-def test_an_option_of_a_membership_is_lowered_by_itself() -> None:
+def test_membership_option_is_revoked_separately() -> None:
     assert written(RemoveMember(O, A, B, option="admin")) == ['REVOKE ADMIN OPTION FOR "o" FROM "a" GRANTED BY "b"']
     assert written(RemoveMember(O, A, None)) == ['REVOKE "o" FROM "a"']
 
@@ -381,10 +381,10 @@ def test_an_empty_comment_removes_it() -> None:
     assert written(CommentRole(A, "", "x", "")) == ['COMMENT ON ROLE "a" IS NULL']
 
 
-# ---- default privileges ----------------------------------------------------------------------------------------------
+# Default privileges
 
 
-def test_alike_default_privileges_share_schemas_and_grantees_but_not_the_global_layer() -> None:
+def test_equivalent_default_privileges_are_merged_except_global_ones() -> None:
     changes = [
         GrantDefault(O, schema, "function", role, frozenset(("EXECUTE",)))
         for schema in ("s", "t", None)
@@ -397,7 +397,7 @@ def test_alike_default_privileges_share_schemas_and_grantees_but_not_the_global_
     ]
 
 
-def test_a_default_grant_option_is_given_and_taken_by_itself() -> None:
+def test_default_grant_option_is_granted_and_revoked_separately() -> None:
     head = 'ALTER DEFAULT PRIVILEGES FOR ROLE "o" IN SCHEMA "s"'
     assert written(
         GrantDefault(O, "s", "table", A, SELECT, with_grant_option=True),
@@ -408,10 +408,10 @@ def test_a_default_grant_option_is_given_and_taken_by_itself() -> None:
     ]
 
 
-# ---- in whose name ---------------------------------------------------------------------------------------------------
+# SET ROLE
 
 
-def test_a_role_is_set_once_for_its_statements_and_lent_the_schemas_it_cannot_use() -> None:
+def test_role_is_set_once_and_receives_transient_schema_usage() -> None:
     found = written(
         TransientUsage(O, "s"),
         TransientUsage(O, "r"),
@@ -441,25 +441,25 @@ def test_a_role_is_set_for_its_own_schemas_only() -> None:
     ]
 
 
-def test_without_a_session_role_the_way_back_is_none_and_never_reset() -> None:
+def test_role_is_restored_with_set_role_none_if_there_is_no_session_role() -> None:
     assert written(grant(table("t"), run_as=O))[-1] == "SET LOCAL ROLE NONE"
 
 
-def test_nothing_is_lent_to_a_section_that_names_other_schemas() -> None:
+def test_no_transient_usage_is_granted_for_unrelated_schemas() -> None:
     found = written(TransientUsage(O, "other"), revoke(table("t"), grantor=O, run_as=O))
     assert found == ['SET LOCAL ROLE "o"', 'REVOKE SELECT ON TABLE "s"."t" FROM "a"', "SET LOCAL ROLE NONE"]
 
 
-# ---- one change by itself --------------------------------------------------------------------------------------------
+# Individual changes
 
 
-def test_another_grantors_revoke_is_shown_in_its_name() -> None:
+def test_revoke_for_another_grantor_is_shown_with_that_grantor() -> None:
     assert write_sql(revoke(table("t"), grantor=B)) == (
         'SET LOCAL ROLE "b"; REVOKE SELECT ON TABLE "s"."t" FROM "a"; SET LOCAL ROLE NONE'
     )
     assert write_sql(revoke(table("t"))) == 'REVOKE SELECT ON TABLE "s"."t" FROM "a"'
 
 
-def test_what_no_statement_can_say_is_empty() -> None:
+def test_change_without_a_statement_renders_as_empty() -> None:
     assert write_sql(RevokeDefault(O, "s", "letter Z", A, SELECT)) == ""
     assert write_sql(revoke(table("t"), RoleRef(9, "\udce9"))) == ""

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The way back as statements, and what it says of what it cannot bring back."""
+"""Test the undo statements, and the report of changes that cannot be undone."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def managed(*grants: Any, **more: Any) -> dict[str, Any]:
     return {"schemas": [{"name": "s"}], "grants": list(grants), **more}
 
 
-def test_what_is_made_goes_dependents_first() -> None:
+def test_created_objects_are_dropped_dependents_first() -> None:
     world = World()
     world.table("s", "t", "o")
     manifest = managed(
@@ -69,7 +69,7 @@ def test_what_is_made_goes_dependents_first() -> None:
     ]
 
 
-def test_attributes_settings_and_comments_come_back() -> None:
+def test_attributes_settings_and_comments_are_restored() -> None:
     world = World()
     world.role(
         "a", login=True, connection_limit=5, valid_until=EPOCH, comment="old", config={"search_path": 'x, "Y z"'}
@@ -85,7 +85,7 @@ def test_attributes_settings_and_comments_come_back() -> None:
     ]
 
 
-def test_an_expiry_that_cannot_be_spelt_is_left() -> None:
+def test_expiry_that_cannot_be_expressed_is_not_restored() -> None:
     world = World()
     world.role("a", valid_until=AFTER_RANGE)
     undo = way_back(world, {"roles": declared("a")})
@@ -93,7 +93,7 @@ def test_an_expiry_that_cannot_be_spelt_is_left() -> None:
     assert undo.limitations == ("the previous VALID UNTIL of role a was outside the years 1 to 9999",)
 
 
-def test_what_another_grantor_gave_comes_back_in_its_name_grantors_first() -> None:
+def test_grants_are_restored_by_their_grantors_in_dependency_order() -> None:
     world = World()
     world.schema("s", "o", ("PUBLIC", "USAGE", "o"))
     world.table("s", "t", "o", ("g", "SELECT*", "o"), ("h", "SELECT*", "g"), ("x", "SELECT", "h"))
@@ -108,7 +108,7 @@ def test_what_another_grantor_gave_comes_back_in_its_name_grantors_first() -> No
     ]
 
 
-def test_a_grantor_that_cannot_use_the_schema_is_lent_it() -> None:
+def test_grantor_without_schema_usage_receives_transient_usage() -> None:
     world = World()
     world.table("s", "t", "o", ("g", "SELECT*", "o"), ("x", "SELECT", "g"))
     manifest = managed(
@@ -125,7 +125,7 @@ def test_a_grantor_that_cannot_use_the_schema_is_lent_it() -> None:
     ]
 
 
-def test_what_came_from_a_grantor_out_of_reach_comes_back_from_the_owner_and_says_so() -> None:
+def test_grant_from_an_unavailable_grantor_is_restored_by_the_owner_and_reported() -> None:
     world = World(admin_login="o")
     world.role("o")
     world.table("s", "t", "o", ("g", "SELECT*", "o"), ("x", "SELECT", "g"))
@@ -137,7 +137,7 @@ def test_what_came_from_a_grantor_out_of_reach_comes_back_from_the_owner_and_say
     assert undo.limitations == ("SELECT on table s.t is restored to x with grantor o instead of g",)
 
 
-def test_only_a_grant_option_goes_or_comes() -> None:
+def test_grant_option_alone_is_revoked_or_restored() -> None:
     world = World()
     world.schema("s", "o", ("a", "USAGE", "o"), ("b", "USAGE", "o"))
     world.table("s", "t", "o", ("a", "SELECT", "o"), ("b", "SELECT*", "o"))
@@ -152,7 +152,7 @@ def test_only_a_grant_option_goes_or_comes() -> None:
     ]
 
 
-def test_columns_that_a_relations_revoke_takes_along_come_after_it() -> None:
+def test_column_privileges_are_restored_after_the_table_revoke() -> None:
     world = World()
     world.schema("s", "o", ("a", "USAGE", "o"))
     item = world.table("s", "t", "o")
@@ -164,7 +164,7 @@ def test_columns_that_a_relations_revoke_takes_along_come_after_it() -> None:
     ]
 
 
-def test_a_schemas_owners_are_taken_apart_again() -> None:
+def test_merged_schema_owner_privileges_are_separated_again() -> None:
     world = World()
     world.schema("s", "old", ("new", "USAGE", "old"), ("a", "USAGE", "old"))
     manifest = {"roles": declared("new", "a"), "schemas": [{"name": "s", "owner": "new"}]}
@@ -174,7 +174,7 @@ def test_a_schemas_owners_are_taken_apart_again() -> None:
     ]
 
 
-def test_a_schema_goes_after_what_lies_in_it() -> None:
+def test_schema_is_dropped_after_its_contents_are_reverted() -> None:
     world = World()
     world.table("s", "t", "o")
     grants = (rule("a", "USAGE", "schema", None, "s"), rule("a", "SELECT", "table", "s", "t"))
@@ -185,7 +185,7 @@ def test_a_schema_goes_after_what_lies_in_it() -> None:
     ]
 
 
-def test_the_global_layer_is_what_it_was_built_in_parts_too() -> None:
+def test_global_default_privileges_are_restored_including_built_in_ones() -> None:
     world = World()
     manifest = {
         "roles": declared("o", "a"),
@@ -209,7 +209,7 @@ def test_the_global_layer_is_what_it_was_built_in_parts_too() -> None:
         (17, ['GRANT "g" TO "m" WITH ADMIN TRUE, INHERIT FALSE, SET TRUE GRANTED BY "x"']),
     ],
 )
-def test_a_membership_comes_back_from_its_grantor(version: int, statements: list[str]) -> None:
+def test_membership_is_restored_by_its_grantor(version: int, statements: list[str]) -> None:
     world = World(version)
     world.member("x", "g", admin=True)
     world.member("m", "g", by="x", admin=True, inherit=False)
@@ -220,7 +220,7 @@ def test_a_membership_comes_back_from_its_grantor(version: int, statements: list
     assert back(world, manifest) == statements
 
 
-def test_a_membership_whose_grantor_is_out_of_reach_comes_back_from_the_executor() -> None:
+def test_membership_from_an_unavailable_grantor_is_restored_by_the_executor() -> None:
     world = World(17, admin_login="cr")
     world.role("cr", createrole=True)
     world.member("cr", "g", admin=True)
@@ -229,14 +229,14 @@ def test_a_membership_whose_grantor_is_out_of_reach_comes_back_from_the_executor
     world.member("x", "g", admin=True)
     outcome = world.outcome({})
     g, m = world.ref("g"), world.ref("m")
-    # As DROP OWNED would do it, say: no plan of a login takes what it may not give.
+    # For example, after DROP OWNED. An ordinary plan never revokes a membership that its login could not grant.
     plan = Plan(changes=(RemoveMember(g, m, world.ref("x")),))
     undo = compose_undo(plan, world.state, outcome.after, outcome.authority)
     assert written(undo) == ['GRANT "g" TO "m" WITH ADMIN OPTION']
     assert undo.limitations == ("the membership of m in g is restored with grantor cr instead of x",)
 
 
-def test_a_row_that_got_another_grantor_before_16_is_made_anew() -> None:
+def test_membership_with_a_changed_grantor_is_recreated_before_16() -> None:
     world = World(15)
     world.member("m", "g", by="x")
     manifest = {
@@ -254,7 +254,7 @@ def _as_createrole(world: World) -> World:
     return world
 
 
-def test_a_reversed_direction_is_reversed_again() -> None:
+def test_reversed_membership_is_reversed_again() -> None:
     world = World()
     world.member("a", "b")
     manifest = {

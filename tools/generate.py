@@ -62,7 +62,7 @@ REFERENCE_TABLES = {
     "assertions": ("assertions",),
 }
 
-_TYPE_NAMES = {"str": "text", "bool": "true or false", "int": "number", "dict": "dict"}
+_TYPE_NAMES = {"str": "string", "bool": "boolean", "int": "integer", "dict": "dictionary"}
 
 #: Ansible's markup for options, values, code, return values and environment variables.
 _MARKUP = re.compile(r"\b(O|V|C|RV|E)\(([^()]*(?:\([^()]*\))?[^()]*)\)")
@@ -185,7 +185,7 @@ def _list_choices(option: Option, separator: str) -> str:
 
 def _describe_type(option: Option) -> str:
     if option["type"] == "list":
-        return "one or a list" if option.get("or_one") else "list"
+        return "item or list" if option.get("or_one") else "list"
     if "choices" in option:
         return _list_choices(option, " or ")
     return _TYPE_NAMES[option["type"]]
@@ -210,7 +210,7 @@ def render_option_table(options: Options) -> str:
         if name == "on_type":
             description += f" One of {_list_choices(option, ', ')}."
         rows.append([f"`{name}`", _describe_type(option), default, description])
-    return _format_table(["key", "value", "when left out", "meaning"], rows)
+    return _format_table(["Key", "Type", "Default", "Description"], rows)
 
 
 def _describe_object_kind(kind: Any) -> tuple[str, ...]:
@@ -220,7 +220,7 @@ def _describe_object_kind(kind: Any) -> tuple[str, ...]:
         if first_version <= privileges.OLDEST_SERVER:
             object_privileges.append(privilege)
         else:
-            object_privileges.append(f"{privilege} (from PostgreSQL {first_version})")
+            object_privileges.append(f"{privilege} (PostgreSQL {first_version} and later)")
     column_privileges = [privilege for privilege in kind.privileges if privilege in kind.column_privileges]
     in_schema = "yes" if kind.in_schema else "no"
     return in_schema, ", ".join(object_privileges), ", ".join(column_privileges)
@@ -233,7 +233,7 @@ def render_object_type_table() -> str:
         cells = _describe_object_kind(privileges.KINDS[kinds[0]])
         types_by_cells.setdefault(cells, []).append(f"`{object_type}`")
     rows = [[", ".join(object_types), *cells] for cells, object_types in types_by_cells.items()]
-    return _format_table(["type", "in a schema", "privileges", "on columns"], rows)
+    return _format_table(["Type", "Belongs to a schema", "Privileges", "Column privileges"], rows)
 
 
 def render_error_code_table() -> str:

@@ -236,7 +236,7 @@ def test_kinds_and_reasons_of_skipped_changes() -> None:
     }
     assert documented["change"] == {kind.result_name for kind in kinds_of_changes()} - {""}
     page = (ROOT / "docs/what-changes.md").read_text(encoding="utf-8")
-    rows = re.findall(r"^\| `(\w+)` \|", page.partition("| `reason` | meaning |")[2], re.M)
+    rows = re.findall(r"^\| `(\w+)` \|", page.partition("| `reason` | Meaning |")[2], re.M)
     assert documented["reason"] == set(rows)
     source = (ROOT / "plugins/module_utils/_engine/planner/diff/filters.py").read_text(encoding="utf-8")
     assert {reason for reason in rows if f'"{reason}"' not in source} == set(), "nothing is withheld for it"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-# Failed assertions in helpers show their values, too.
+# Enable pytest's assertion rewriting in the helpers too.
 pytest.register_assert_rewrite("tests.support")
 
 pytest_plugins = ["tests.support.selection"]

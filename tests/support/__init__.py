@@ -2,4 +2,4 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Code that tests share: servers, the harness, oracles and strategies. It contains no tests."""
+"""Shared test code: servers, the harness, oracles and Hypothesis strategies."""

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Draw random databases with many privilege paths."""
+"""Generate random databases with many privilege paths."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ ROLES = [f"r{number}" for number in range(7)]
 
 PREDEFINED = ["pg_database_owner", "pg_read_all_data", "pg_write_all_data", "pg_monitor", "pg_execute_server_program"]
 
-#: By kind: what CREATE and GRANT call an example, and the function that says who has a privilege.
+#: For each object type: a sample object's name in CREATE and GRANT, and its privilege inquiry function.
 OBJECTS = {
     "table": ("TABLE", "t", "CREATE TABLE {}.t (a int, b int)", "has_table_privilege"),
     "view": ("TABLE", "v", "CREATE VIEW {0}.v AS SELECT a FROM {0}.t", "has_table_privilege"),
@@ -94,10 +94,10 @@ def databases(draw: st.DrawFn, version: int) -> list[str]:
 def try_databases(
     server: Cluster, runner: Runner, check: Callable[[st.DataObject, psycopg.Connection[Any]], None]
 ) -> None:
-    """Run a check in random databases."""
+    """Run a check against random databases."""
     database = Database(server, runner)
     connection = database.connect()
-    # A prepared statement of one role would let the next one use a schema that is closed to it.
+    # A statement prepared by one role would let the next role bypass the schema's USAGE check.
     connection.prepare_threshold = None
 
     @create_settings(EXAMPLES, random=LONG)

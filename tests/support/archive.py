@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from pathlib import Path
 
-#: Runs a program of this environment, and returns its output.
+#: Runs a program from this environment and returns its output.
 RunResult = Callable[..., str]
 
 
 def build_archive(run: RunResult, collection: Path, output: Path) -> Path:
-    """Build the archive of a collection's folder."""
+    """Build the archive from a collection directory."""
     run("ansible-galaxy", "collection", "build", "--output-path", output, cwd=collection)
     (archive,) = output.glob("*.tar.gz")
     return archive

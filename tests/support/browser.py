@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Control a headless Chromium through a pipe, with the protocol of its developer tools. This needs no package."""
+"""Drive headless Chromium over a pipe with the DevTools protocol, using only the standard library."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any
 
-#: Seconds to wait for an answer.
+#: Seconds to wait for a response.
 PATIENCE = 60
 
 FONTS = """<?xml version="1.0"?>
@@ -33,14 +33,14 @@ FONTS = """<?xml version="1.0"?>
 
 
 def _move_descriptor(handle: int) -> int:
-    """Return a descriptor of the same file that does not collide with those of the protocol."""
+    """Duplicate a file descriptor so that it does not collide with those that the protocol uses."""
     moved = fcntl.fcntl(handle, fcntl.F_DUPFD_CLOEXEC, 10)
     os.close(handle)
     return moved
 
 
 class Chromium:
-    """The browser. ``program`` can be in an unpacked package, with its libraries and fonts beside it."""
+    """A browser process. ``program`` may be in an unpacked package, alongside its libraries and fonts."""
 
     def __init__(self, program: Path) -> None:
         self._scratch = tempfile.TemporaryDirectory(prefix="browser-")
@@ -57,7 +57,7 @@ class Chromium:
         }
         theirs_in, ours_out = map(_move_descriptor, os.pipe())
         ours_in, theirs_out = map(_move_descriptor, os.pipe())
-        # The protocol uses the file descriptors 3 and 4. A shell can redirect them from any others.
+        # The protocol uses file descriptors 3 and 4, so have a shell redirect the pipes to them.
         command = [
             "bash", "-c", f'exec "$@" 3<&{theirs_in} 4>&{theirs_out}', "browser", str(program), "--headless",
             "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars=false",
@@ -95,12 +95,12 @@ class Chromium:
         os.close(self._out)
         os.close(self._in)
         self._log.close()
-        # It can still be writing there.
+        # The browser may still be writing to the directory.
         shutil.rmtree(self._scratch.name, ignore_errors=True)
         self._scratch.cleanup()
 
     def call(self, method: str, session: str | None = None, **parameters: Any) -> dict[str, Any]:
-        """Send a request, and return the answer."""
+        """Send a request and return the response."""
         self._number += 1
         message: dict[str, Any] = {"id": self._number, "method": method, "params": parameters}
         if session is not None:
@@ -146,7 +146,7 @@ class Chromium:
 
 
 class Tab:
-    """A page in a new tab, with a given width, with or without scripts, in light or dark."""
+    """A browser tab with a given width and color scheme, and with scripts enabled or disabled."""
 
     def __init__(
         self, browser: Chromium, path: Path, *, width: int = 1600, height: int = 900, dark: bool = False,
@@ -167,7 +167,7 @@ class Tab:
         self.visit(path)
 
     def visit(self, path: Path) -> None:
-        """Load a file, and wait for it. Events of the last page are discarded."""
+        """Load a file and wait until it is ready, discarding events from the previous page."""
         self._browser.events.clear()
         self.call("Page.navigate", url=path.as_uri())
         self._browser.wait("Page.loadEventFired", self._session)
@@ -217,7 +217,7 @@ class Tab:
         return [event for event in self._browser.events if event.get("sessionId") == self._session]
 
     def save_picture(self, path: Path, *, whole: bool = False) -> None:
-        """Write the visible part as PNG, or the whole page."""
+        """Save a PNG screenshot of the viewport or the full page."""
         options: dict[str, Any] = {"captureBeyondViewport": True} if whole else {}
         data = self.call("Page.captureScreenshot", format="png", **options)["data"]
         path.write_bytes(base64.b64decode(data))

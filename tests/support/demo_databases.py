@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Build the demo databases, and list who can do what in a database, one fact each.
+"""Build the demo databases, and read a database's access as a list of facts.
 
-This uses nothing from ``plugins/``, so that it sees what an export forgets.
+This imports nothing from ``plugins/``, so it can detect omissions in an export.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ NAMES = tuple(sorted(path.name.split(".")[0] for path in FOLDER.glob("*.structur
 
 
 def build(db: Database, name: str, part: str) -> None:
-    """Run a part of a demo database: `structure` is everything but access, `access` is the rest.
+    """Run one part of a demo database's script: `access`, or `structure` for everything else.
 
-    In the scripts, ``:database`` is the database's name, and ``-- next`` separates what is sent at once. Lines between
-    ``-- from 16`` and ``-- end`` need PostgreSQL 16.
+    In the scripts, ``:database`` is the database name and ``-- next`` separates batches. Lines between ``-- from 16``
+    and ``-- end`` require PostgreSQL 16 or later.
     """
     lines: list[str] = []
     since = 0
@@ -124,7 +124,7 @@ SELECT o.kind, o.schema::text, o.name::text, o.col::text, pg_get_userbyid(o.owne
   FROM ({{sources}}) AS o(kind, schema, name, col, owner, acl) WHERE o.kind IS NOT NULL
 """
 
-# An owner without a row has the built-in default, which equals a row that says the same.
+# An owner without a row has the built-in default, which is equivalent to a row with the same entries.
 _LETTERS = "('r', 'r'), ('S', 's'), ('f', 'f'), ('T', 'T'), ('n', 'n')"
 _DEFAULTS = f"""
 SELECT d.owner::text, d.schema::text, d.kind, {_WHO}, e.privilege_type, bool_or(e.is_grantable)::text
@@ -142,7 +142,7 @@ SELECT d.owner::text, d.schema::text, d.kind, {_WHO}, e.privilege_type, bool_or(
 def read_facts(db: Database) -> set[Fact]:
     """Return all roles, memberships, owners, ACL entries and default privileges.
 
-    This leaves out grantors, because a manifest does not contain them: after an import, the owner grants everything.
+    Grantors are omitted because a manifest does not record them: after an import, the owner is always the grantor.
     """
     db.sql("SET search_path = pg_catalog")
     facts = {Fact("role", role, NOTHING, key, value) for role, key, value in db.query(_ROLES)}

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Read the YAML blocks of the documentation, and compose a database in which each of them runs unchanged."""
+"""Read the YAML examples in the documentation, and build a database in which each one runs unchanged."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ ROLE = "pg_access.reconcile.reconcile"
 
 _FENCE = re.compile(r"^( *)```ya?ml[^\n]*\n(.*?)^ *```", re.M | re.S)
 
-#: How to create an object that a rule names. The name of a routine includes its arguments.
+#: The SQL that creates each type of object that an entry can name. A routine's name includes its arguments.
 _CREATE = {
     "table": "CREATE TABLE {} ({})",
     "base_table": "CREATE TABLE {} ({})",
@@ -39,7 +39,7 @@ _CREATE = {
 
 
 class Example(NamedTuple):
-    """A YAML block with its page. The register refers to it by its first line."""
+    """A YAML block and the document that contains it. The register identifies it by its first line."""
 
     page: str
     line: int
@@ -65,7 +65,7 @@ class Example(NamedTuple):
 
 
 def read_examples() -> list[Example]:
-    """Return all YAML blocks, including indented ones, of the pages for users."""
+    """Return all YAML blocks in the user documentation, including indented ones."""
     pages = [
         *CHECKOUT.glob("*.md"),
         *CHECKOUT.glob("docs/*.md"),
@@ -83,7 +83,7 @@ def read_examples() -> list[Example]:
 
 
 def read_register() -> dict[str, dict[str, dict[str, str]]]:
-    """Return the register by page and first line. `*` stands for all blocks of a page."""
+    """Return the register by document and first line. `*` matches every block in a document."""
     register: dict[str, dict[str, dict[str, str]]] = yaml.safe_load(REGISTER.read_text(encoding="utf-8"))
     return register
 
@@ -93,7 +93,7 @@ def find_entry(example: Example) -> dict[str, str]:
     return page.get(example.first) or page.get("*") or {}
 
 
-# ---- a database for it ---------------------------------------------------------------------------------------------
+# Database setup
 
 
 def find_manifests(value: Any) -> Iterator[dict[str, Any]]:
@@ -127,7 +127,7 @@ def compose_setup(manifest: dict[str, Any]) -> list[str]:
         schemas += names
         for profile in _as_list(entry.get("profiles")):
             declared |= {f"{name}_{profile}" for name in names}
-            # Another file may have the profile.
+            # The profile may be defined in another file.
             grants = profiles.get(profile, {}).get("grants", [])
             rules += [{**rule, "object": {"schema": names, **rule["object"]}} for rule in grants]
     roles += [name for name in _find_role_names(manifest) if name not in declared]

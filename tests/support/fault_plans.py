@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Prepare a database for a plan with every kind of statement, and tell its states apart.
+"""Prepare a database for a plan with every kind of statement, and recognize its state before and after.
 
-Each kind occurs only as often as needed, because the fault tests run the plan again for each of its statements.
+The plan is kept minimal, because the fault tests rerun it once for each of its statements.
 """
 
 from __future__ import annotations
@@ -41,14 +41,14 @@ KINDS: dict[str, tuple[str, str, dict[str, Any]]] = {
     "parameter": ("SET", "PARAMETER work_mem", {"name": "work_mem"}),
     "large_object": ("SELECT", "LARGE OBJECT 4711", {"name": "4711"}),
 }
-#: Objects of these kinds belong to superusers. Another admin login needs the grant option.
+#: Objects of these types are owned by superusers, so any other admin login needs the grant option.
 FOREIGN = ("language", "foreign_data_wrapper", "foreign_server", "tablespace", "parameter")
-#: Objects of these kinds are in no schema: only a line with `state: absent` takes privileges on them.
+#: Objects of these types have no schema, so only an entry with `state: absent` revokes privileges on them.
 OUTSIDE = ("database", "large_object", *FOREIGN)
 
 ROLES = ("o", "o2", "d", "e", "g", "h", "c1", "c2", "app", "keep", "gone")
 
-#: Removes what is left of an earlier run.
+#: Cleans up after an earlier run.
 _REMOVE = """
 DO $$ DECLARE role text; roles text[]; BEGIN
     SELECT array_agg(quote_ident(rolname)) INTO roles FROM pg_roles WHERE oid >= 16384;
@@ -68,7 +68,7 @@ END $$;
 
 
 class FaultPlan:
-    """The database before the plan, and the manifest that leads to the plan.
+    """The initial database, and the manifest that produces the plan.
 
     ``admin_login`` is ``superuser`` or ``owner``, a CREATEROLE login that owns the database and can act as most owners.
     """
@@ -90,7 +90,7 @@ class FaultPlan:
             name: make_scram_verifier(text) for name, text in (("app", OLD), ("keep", KEPT), ("gone", GONE))
         }
 
-    # ---- before
+    # Initial state
 
     def reset(self) -> None:
         """Create the state before the plan."""
@@ -167,7 +167,7 @@ class FaultPlan:
             return []
         return [self.kinds[name][:2] for name in FOREIGN if name in self.kinds]
 
-    # ---- the plan
+    # The plan
 
     def _manifest(self) -> dict[str, Any]:
         def rule(role: str, privilege: str, kind: str, target: dict[str, Any], **more: Any) -> dict[str, Any]:
@@ -246,7 +246,7 @@ class FaultPlan:
             "retirements": [{"role": "leaver", "reassign_owned_to": "o", "drop_owned": True}],
         }  # fmt: skip
 
-    # ---- afterwards
+    # Final state
 
     def compute_fingerprint(self, role: str, password: str) -> bytes:
         """Return the fingerprint of a password as the specification defines it."""
@@ -256,7 +256,7 @@ class FaultPlan:
         return hmac.digest(KEY.encode(), message, hashlib.sha256)
 
     def identify_password(self, verifier: str | None) -> str:
-        """Return the known password that a verifier belongs to."""
+        """Return the known password that matches a verifier."""
         if verifier is None:
             return "none"
         if verifier not in self._matching:

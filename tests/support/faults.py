@@ -26,7 +26,7 @@ from tests.support.wire import Stop, StoppedConnection, Wire
 #: How long a session can outlive its module, in seconds.
 SESSION_TIMEOUT = 4.0
 
-#: The warning of a run that lost the answer to its COMMIT.
+#: The warning issued when the response to COMMIT is lost.
 LOST_ANSWER = "the connection broke during COMMIT; asked again, the server says that the transaction was committed"
 
 
@@ -36,11 +36,11 @@ class Tally:
 
     before: int = 0
     planned: int = 0
-    #: Trials that ended in a wrong state. The test fails for them, too.
+    #: Trials that ended in an incorrect state. These also fail the test.
     lost: int = 0
     #: Faults injected while a statement was running.
     inside: int = 0
-    #: Seconds until the last session had ended.
+    #: Seconds until the last session exited.
     longest: float = 0.0
     positions: set[Stop] = field(default_factory=set)
     versions: Counter[int] = field(default_factory=Counter)
@@ -64,7 +64,7 @@ TALLIES: dict[str, Tally] = defaultdict(Tally)
 
 
 def format_table() -> list[str]:
-    """Return the table as the documentation has it."""
+    """Return the table in the format that the documentation uses."""
     if not TALLIES:
         return []
     lines = [
@@ -84,7 +84,7 @@ def format_table() -> list[str]:
 
 
 class Fault:
-    """Something that happens to a run. `ends` means that the module returns no result."""
+    """A fault to inject into a run. If `ends` is true, the module returns no result."""
 
     ends = False
 
@@ -108,7 +108,7 @@ class Fault:
         raise NotImplementedError
 
     def clean_up(self) -> None:
-        """Restore the server after the module has ended."""
+        """Restore the server after the module exits."""
 
     def expects_commit(self, stop: Stop, last: int) -> bool:
         """Return whether a fault at this stop leaves the transaction committed. `last` is the number of the COMMIT."""
@@ -126,7 +126,7 @@ class Fault:
 
 
 class TerminateBackend(Fault):
-    """Terminate the backend. Its answers until then arrive."""
+    """Terminate the backend. Responses that it has already sent are delivered."""
 
     def __call__(self, stopped: StoppedConnection) -> bool:
         terminate(self.plan, stopped.backend)
@@ -135,7 +135,7 @@ class TerminateBackend(Fault):
 
 
 class DropConnection(Fault):
-    """Break the connection. The server's last answer is lost."""
+    """Drop the connection. The server's last response is lost."""
 
     def __call__(self, stopped: StoppedConnection) -> bool:
         return False
@@ -161,7 +161,7 @@ class KillModule(Fault):
 
 
 class KillModuleAfterSend(KillModule):
-    """Kill the module. Its last messages arrive."""
+    """Kill the module after its last messages are delivered."""
 
     def __call__(self, stopped: StoppedConnection) -> bool:
         os.kill(self.process, signal.SIGKILL)
@@ -173,7 +173,7 @@ class KillModuleAfterSend(KillModule):
 
 
 class SendSigterm(Fault):
-    """Ask the module to end."""
+    """Send SIGTERM to the module."""
 
     number = signal.SIGTERM
 
@@ -198,7 +198,7 @@ class SendSigint(SendSigterm):
     number = signal.SIGINT
 
 
-#: Catalogs that statements write to. Those that many of them write to, and late, come first.
+#: The catalogs that statements write to. Those written by many statements, late in the plan, come first.
 _CATALOGS = ("pg_shdepend", "pg_authid", "pg_auth_members", "pg_db_role_setting", "pg_shdescription", "pg_default_acl")
 _LOCK = "".join(
     f"BEGIN LOCK TABLE {name} IN SHARE MODE NOWAIT; EXCEPTION WHEN lock_not_available THEN NULL; END;"
@@ -207,8 +207,9 @@ _LOCK = "".join(
 
 
 class DuringStatement(Fault):
-    """Lock catalogs, so that the statement stops while it runs. This works if it needs a lock that the run does not
-    have.
+    """Block a statement during execution by locking catalogs.
+
+    This works only if the statement needs a lock that the run does not already hold.
     """
 
     def __init__(self, name: str, plan: FaultPlan) -> None:
@@ -263,7 +264,7 @@ class KillDuringStatement(DuringStatement):
 
 
 class CrashServer(Fault):
-    """Kill the backend as the system would, so that the whole server restarts. The answer is lost."""
+    """Kill the backend with a signal, which restarts the whole server. The response is lost."""
 
     crashed = False
 
@@ -273,7 +274,7 @@ class CrashServer(Fault):
         return False
 
     def clean_up(self) -> None:
-        """Wait until the server has ended every session and accepts connections again."""
+        """Wait until the server has terminated every session and accepts connections again."""
         if not self.crashed:
             return
         self.crashed = False
@@ -297,14 +298,14 @@ class CrashServer(Fault):
 
 
 class AtMoment(Fault):
-    """A fault at a moment, not at a statement."""
+    """A fault injected after a delay rather than at a statement."""
 
     def inject(self) -> None:
         if self.name.startswith("module"):
             try:
                 os.kill(self.process, signal.SIGKILL)
             except ProcessLookupError:
-                pass  # it had already ended
+                pass  # it has already exited
             return
         self.plan.db.cluster.connection.execute(
             "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'pg_access.reconcile'"
@@ -337,7 +338,7 @@ class DuringCommit(AtMoment):
 
 
 def terminate(plan: FaultPlan, backend: int) -> None:
-    """End a session and wait until it is gone."""
+    """Terminate a session and wait for it to exit."""
     rows = plan.db.cluster.connection.execute("SELECT pg_terminate_backend(%s, 10000)", [backend]).fetchall()
     assert rows == [(True,)], f"backend {backend} did not end"
 
@@ -361,7 +362,7 @@ class StateBefore:
 
 
 class Trial:
-    """One plan that is run again and again, each time with another fault."""
+    """A plan that is run repeatedly, with a different fault each time."""
 
     def __init__(self, plan: FaultPlan) -> None:
         self.plan = plan
@@ -409,8 +410,8 @@ class Trial:
     def try_fault(self, stop: Stop, fault: Fault, *, converge: bool = True) -> None:
         """Inject the fault at this stop, and check the state.
 
-        Before and afterwards, the database is in the state before the plan. Without ``converge``, the next trial serves
-        as the next run.
+        The database is in its initial state before and after this call. Without ``converge``, the next trial serves as
+        the follow-up run.
         """
         before = self.before
         note = f"{fault.name}, {stop.when} statement {stop.number} of {self.last}"
@@ -452,7 +453,7 @@ class Trial:
             committed = before.check_committed()
             result = None
             if answer[2] == -signal.SIGKILL:
-                # It can have returned its result before it was killed.
+                # The module may have returned its result before it was killed.
                 assert answer[:2] == ("", "") or (committed and not self.parse_result(answer).failed), answer
             else:
                 result = self.parse_result(answer)
@@ -472,7 +473,7 @@ class Trial:
             raise
 
     def converge(self, committed: bool = False) -> None:
-        """Check that the next run applies the rest of the plan, and that a further one finds nothing to do."""
+        """Check that the next run applies the rest of the plan, and that the run after it changes nothing."""
         expected = self.sql
         if committed:
             # Only the password changes whose fingerprints were not confirmed are repeated.
@@ -482,7 +483,7 @@ class Trial:
             if self.plan.admin_login == "superuser":
                 # A superuser compares the stored verifiers, and so resends nothing.
                 expected = [statement for statement in expected if statement.endswith("NULL")]
-        # What remains of a committed plan is a new plan.
+        # The remainder of a committed plan is a new plan.
         approval = {"approve": True} if committed and expected else {}
         with self.open_wire() as wire:
             result = self.parse_result(self.run(wire, **approval))
@@ -495,7 +496,7 @@ class Trial:
         self.check_passwords(interrupted=committed and self.plan.admin_login == "superuser")
 
     def check_sessions_ended(self, fault: Fault) -> None:
-        """Check that no session, lock or transaction of the module is left after a moment."""
+        """Check that the module's sessions, locks and transactions disappear promptly."""
         start = time.monotonic()
         text = sql.SQL("""
             SELECT pid, 'session', state FROM pg_stat_activity
@@ -516,7 +517,7 @@ class Trial:
         return {key: value for key, value in snapshot.items() if not key.startswith("state password_fingerprint ")}
 
     def read_state(self) -> dict[str, str]:
-        """Return the state without what differs each time it is created: OIDs, transaction IDs and salts."""
+        """Return the state without nondeterministic values: OIDs, transaction IDs and salts."""
         state: dict[str, str] = {}
         for key, value in self.read_snapshot().items():
             kind, _space, label = key.partition(" ")
@@ -540,9 +541,9 @@ class Trial:
         return dict(self.db.state.execute(query).fetchall())
 
     def check_passwords(self, *, interrupted: bool = False) -> None:
-        """Check that each fingerprint is that of the stored password, and that only this password works.
+        """Check that each fingerprint matches the stored password, and that only that password works.
 
-        An ``interrupted`` run can leave the fingerprints of the passwords in its plan NULL.
+        An ``interrupted`` run can leave NULL fingerprints for the passwords in its plan.
         """
         rows = self.db.query("SELECT rolname, rolpassword FROM pg_authid WHERE oid >= 16384 AND rolpassword <> ''")
         passwords = {name: self.plan.identify_password(verifier) for name, verifier in rows}
@@ -559,7 +560,7 @@ class Trial:
         assert passwords.get("fresh", FRESH) == FRESH
 
 
-#: Of these catalogs, count the server's own rows only if their ACL was changed. There are thousands.
+#: These catalogs have thousands of built-in rows, which are counted only if their ACL has changed.
 _OWN = {
     "pg_proc": "oid >= 16384 OR proacl IS NOT NULL",
     "pg_type": "oid >= 16384 OR typacl IS NOT NULL",

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run only a module, as a managed host does, with its arguments on standard input.
+"""Run only the module, as a managed host does, with its arguments on standard input.
 
 Usage: ``python host_program.py MODULE [BLOCKED_LIBRARY...]``
 """

@@ -72,8 +72,9 @@ RESET check_function_bodies;
 
 @contextmanager
 def set_traps(db: Database, *others: psycopg.Connection[Any]) -> Iterator[None]:
-    """Let new sessions find the traps first, in this database and those of the other sessions. Afterwards, check that
-    none was used.
+    """Put the traps first in the search path of new sessions, in this database and those of the other sessions.
+
+    After the block, check that no trap was triggered.
     """
     for session in (db.connection, *others):
         session.execute(_TRAPS)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Settings for tests with random examples."""
+"""Hypothesis settings for the property tests."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, Phase, settings
 
 
 def create_settings(count: float, *, random: bool, shrink: bool = True, several_bugs: bool = False) -> settings:
-    """Try `count` examples: the same ones each time, or other ones if `random` is true."""
+    """Return settings for `count` examples, which are deterministic unless `random` is true."""
     return settings(
         max_examples=max(1, int(count)),
         derandomize=not random,

@@ -18,7 +18,7 @@ import psycopg
 from tests.support.harness import Database
 from tests.support.servers import PASSWORD
 
-#: Takes the advisory lock that serializes runs.
+#: Acquires the advisory lock that serializes runs.
 TURN = "SELECT pg_advisory_xact_lock(1885823346, 1953854062)"
 
 APP = {"roles": [{"name": "app", "login": True}]}
@@ -33,7 +33,7 @@ def holder(db: Database, *statements: str, **options: Any) -> psycopg.Connection
 
 
 def run_while_locked(db: Database, other: psycopg.Connection[Any], manifest: Any, **options: Any) -> Any:
-    """Start a run that waits for the other session, commit there, and return the result."""
+    """Start a run that blocks on the other session, commit that session, and return the run's result."""
     run = db.start_reconcile(manifest, **options)
     for _attempt in range(300):
         if db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):

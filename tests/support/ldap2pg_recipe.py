@@ -3,10 +3,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check the recipe for ldap2pg in docs/migration.md, on PostgreSQL 18.
+"""Verify the ldap2pg recipe in docs/migration.md on PostgreSQL 18.
 
-``python -m tests.support.ldap2pg_recipe PROGRAM`` applies the page's file with the real ldap2pg. The page's manifest then
-has nothing to do. After all privileges were revoked, it grants the same ones.
+``python -m tests.support.ldap2pg_recipe PROGRAM`` applies the guide's file with the real ldap2pg. The guide's manifest
+must then change nothing, and must grant the same privileges after they are all revoked.
 """
 
 from __future__ import annotations
@@ -35,14 +35,14 @@ def read_block(language: str, beginning: str = "") -> str:
 
 
 def read_rules(database: str) -> dict[str, Any]:
-    """Return the page's `ldap2pg.yml` as version 5 reads it, which is the last one that package registries have."""
+    """Return the guide's `ldap2pg.yml` in the format of version 5, the last one in the package registries."""
     file = yaml.safe_load(read_block("yaml", "# ldap2pg.yml"))
     file["postgres"].update(databases_query=[database], owners_query=["app_owner"])
     return {**file, "version": 5, "sync_map": file.pop("rules")}
 
 
 def run_ldap2pg(program: str, db: Database) -> None:
-    """Let ldap2pg apply the page's file."""
+    """Apply the guide's file with ldap2pg."""
     address = db.cluster.address(db.name)
     variables = {"PGHOST": str(address["host"]), "PGPORT": str(address["port"]), "PGUSER": "postgres"}
     with tempfile.TemporaryDirectory() as folder:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Draw random memberships, and manifests for them."""
+"""Generate random memberships and manifests for them."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def _setup(draw: st.DrawFn, version: int, admin_login: str) -> list[str]:
     if draw(_often):
         setup.append("GRANT adm TO cr")
     top = ["cr"] if mine else ["postgres"]
-    # Start with groups that have admins, so that these can grant something.
+    # Start with groups that have admins, so that there are grantors other than the superuser.
     for group in draw(st.lists(st.sampled_from(ROLES[:5]), max_size=4)):
         admin = draw(st.sampled_from(["cr", "adm", "adm", *ROLES[:3]]))
         who = draw(st.sampled_from(["postgres", *top]))
@@ -129,7 +129,7 @@ def read_attributes(db: Database) -> dict[str, dict[str, bool]]:
 
 
 def prepare(case: Case, db: Database) -> None:
-    """Run the setup as far as the server accepts it, and declare the attributes as they are.
+    """Run the setup statements that the server accepts, and declare the resulting attributes.
 
     All examples share one database, because they only create roles.
     """

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Work out what the catalog must be after a run, as plainly as the specification says it.
+"""Compute the expected catalog after a run, following the specification as literally as possible.
 
-This looks at one object, grantee and privilege at a time, from the manifest and the catalog before the run. It uses
-nothing from ``plugins/``: a mistake would have to be made twice, in two different ways.
+The oracle considers one object, grantee and privilege at a time, using only the manifest and the initial catalog. It
+imports nothing from ``plugins/``, so a bug would have to occur in both implementations to go unnoticed.
 """
 
 from __future__ import annotations
@@ -49,12 +49,12 @@ class Row(NamedTuple):
 
     @property
     def automatic(self) -> bool:
-        """Whether PostgreSQL 16 grants such a row to the creator of a role."""
+        """Whether this is the row that PostgreSQL 16 and later grant to a role's creator."""
         return self.grantor == BOOTSTRAP and self.admin and self.inherit is False and self.set is False
 
     @property
     def self_granted(self) -> bool:
-        """Whether createrole_self_grant made this row. It depends on an ADMIN OPTION from another grantor."""
+        """Whether createrole_self_grant created this row, which depends on ADMIN OPTION from another grantor."""
         return self.inherit is not None and self.grantor == self.member
 
 
@@ -88,7 +88,7 @@ class Catalog:
     defaults: dict[tuple[str, str | None, str], Entries] = field(default_factory=dict)
 
     def find_owners(self, schema: str) -> set[str]:
-        """Return who owns something in a schema."""
+        """Return the roles that own objects in a schema."""
         return {
             owned.owner
             for (kind, place, _name), owned in self.objects.items()
@@ -177,7 +177,7 @@ _KINDS = {"r": "table", "S": "sequence", "f": "function", "T": "type", "n": "sch
 
 
 def read_catalog(connection: psycopg.Connection[Any]) -> Catalog:
-    """The catalog as it is."""
+    """Read the current catalog."""
 
     def select(query: str) -> list[tuple[Any, ...]]:
         return connection.execute(query).fetchall()
@@ -285,15 +285,15 @@ def build_default_acl(kind: str, owner: str, version: int) -> Entries:
     return entries
 
 
-# ---- the manifest, read plainly ------------------------------------------------------------------------------------
+# Manifest interpretation
 
 
 @dataclass(frozen=True)
 class Rule:
-    """Grant or revoke one privilege on what has this kind, schema and name, or on a column of it.
+    """A grant or revoke of one privilege on the objects or columns with this kind, schema and name.
 
-    The name can be a pattern, and ``excepted`` has patterns of what it leaves out. ``later``: it is also about objects
-    that are created later.
+    The name can be a pattern, and ``excepted`` lists patterns to exclude. If ``later`` is true, it also applies to
+    future objects.
     """
 
     who: str
@@ -306,7 +306,7 @@ class Rule:
     option: bool
     excepted: tuple[str, ...] = ()
     later: bool = False
-    #: Its line, whether that says ALL, and the type, the name and the schema there.
+    #: The source entry, whether it specifies ALL, and its type, name and schema.
     line: int = 0
     all: bool = False
     type: str = ""
@@ -314,7 +314,7 @@ class Rule:
     place: str = ""
 
     def takes_all_of(self, other: Rule) -> bool:
-        """Return whether it takes everything that the other one gives."""
+        """Return whether this revokes everything that the other one grants."""
         return (
             (self.who, self.privilege, self.kind, self.schema) == (other.who, other.privilege, other.kind, other.schema)
             and not self.present
@@ -328,7 +328,7 @@ class Rule:
         )
 
     def is_about(self, key: Key) -> bool:
-        """Return whether it is about this object. Patterns match a function without its input types."""
+        """Return whether this applies to the object. Patterns match a function's name without its argument types."""
         kind, schema, name = key
         if (kind, schema) != (self.kind, self.schema):
             return False
@@ -340,9 +340,10 @@ class Rule:
 
 @dataclass(frozen=True)
 class DefaultRule:
-    """Grant or revoke one privilege on future objects.
+    """A grant or revoke of one privilege on future objects.
 
-    ``permits``: existing objects may have the same. ``later``: it comes from a line about existing objects, too.
+    If ``permits`` is true, existing objects may have the same privilege. If ``later`` is true, it derives from an entry
+    that also covers existing objects.
     """
 
     who: str
@@ -385,7 +386,7 @@ def _is_system_schema(name: str) -> bool:
 
 
 class FlatManifest:
-    """The manifest as roles, memberships and single rules."""
+    """The manifest, flattened to roles, memberships and individual privileges."""
 
     def __init__(self, manifest: Manifest, before: Catalog, spellings: dict[tuple[str, str], str]) -> None:
         self.manifest = manifest
@@ -395,10 +396,10 @@ class FlatManifest:
         self.roles: dict[str, dict[str, Any]] = {role["name"]: role for role in manifest.get("roles") or []}
         self.rules: list[Rule] = []
         self.defaults: list[DefaultRule] = []
-        #: Names in rules that nothing has.
+        #: Names in entries that match no object.
         self.missing: set[str] = set()
         self.schemas: dict[str, dict[str, Any]] = {}
-        #: Schemas with a profile and what the profile's role is called.
+        #: Schemas that have a profile, with the name of the profile's role.
         self.bindings: list[tuple[str, str, str]] = []
         self._read_schemas()
         #: Every role that the manifest names.
@@ -434,7 +435,7 @@ class FlatManifest:
                     self.edges[group, member["name"]] = member
 
     def _leave_out_idle_lines(self) -> None:
-        """Leave out lines of which other lines take everything. Nothing else comes with them."""
+        """Discard entries that other entries completely override, along with the privileges that they imply."""
         taken = [rule for rule in self.rules if not rule.present]
         given = {rule.line for rule in self.rules if not any(other.takes_all_of(rule) for other in taken)}
         self.rules = [rule for rule in self.rules if not rule.present or rule.line in given]
@@ -455,17 +456,17 @@ class FlatManifest:
                 ]
 
     def _name_role(self, stanza: Manifest, schema: str, profile: str) -> str:
-        """Return what the role of a profile is called for one schema."""
+        """Return the name of a profile's role for one schema."""
         pattern = stanza.get("role_pattern") or self.manifest.get("role_pattern") or "{schema}_{profile}"
         words = {"{schema}": schema, "{profile}": profile}
         return re.sub(r"\{schema\}|\{profile\}", lambda match: words[match[0]], pattern)
 
     def _find_schemas(self, pattern: str) -> list[str]:
-        """Return the schemas that a line means. A pattern is only about managed ones."""
+        """Return the schemas that an entry applies to. A pattern matches only managed schemas."""
         return [name for name in self.schemas if matches(name, pattern)] if "*" in pattern else [pattern]
 
     def _add_rules(self, grant: Manifest, who: str, profile_schema: str | None = None) -> None:
-        """Add the rules of a line for one role."""
+        """Expand an entry for one role."""
         target = grant["object"]
         for type_ in as_list(target["type"]):
             if type_ == "schema":
@@ -519,7 +520,7 @@ class FlatManifest:
                         present,
                         bool(grant.get("with_grant_option")),
                         tuple(as_list(grant["object"].get("except"))),
-                        # Default privileges on tables are for views, too.
+                        # Default privileges on tables also apply to views.
                         later=later and kind == type_ and grant.get("future") is not False,
                         line=id(grant),
                         type=type_,
@@ -529,7 +530,7 @@ class FlatManifest:
                 )
 
     def _add_defaults(self, stanza: Manifest, grant: Manifest) -> None:
-        """Add the rules of one item of ``default_privileges``."""
+        """Expand one ``default_privileges`` entry."""
         present = grant.get("state", "present") == "present"
         option = bool(grant.get("with_grant_option"))
         schemas = [name for place in as_list(stanza.get("schema")) for name in self._find_schemas(place)]
@@ -541,7 +542,7 @@ class FlatManifest:
                 self.defaults.append(DefaultRule(_normalize_role(who), privilege, kind, owner, schema, present, option))
 
     def is_ignored(self, role: str) -> bool:
-        """Return whether no statement may name the role. A role that the manifest names never is."""
+        """Return whether statements must not mention the role. A role named in the manifest is never ignored."""
         patterns = as_list(self.manifest.get("ignore_roles"))
         return role not in self.named and role != PUBLIC and any(matches(role, pattern) for pattern in patterns)
 
@@ -555,7 +556,7 @@ class FlatManifest:
         return self.roles.get(role, {}).get("privilege_reconciliation") == "additive"
 
 
-# ---- the catalog afterwards ----------------------------------------------------------------------------------------
+# Expected catalog
 
 
 #: An object or one of its columns.
@@ -566,11 +567,11 @@ Grant: TypeAlias = "tuple[str, str, str]"
 
 @dataclass
 class Expected:
-    """The state after a run.
+    """The expected state after a run.
 
-    ``catalog`` is the expected catalog. ``refused`` has the error codes with which the run can fail instead.
-    ``suppressed`` has what only privilege_reconciliation keeps, as `harness.Kept` has it. The ACLs of ``untouched`` objects must not change by a
-    character.
+    ``catalog`` is the expected catalog. ``refused`` lists the error codes with which the run may fail instead.
+    ``suppressed`` lists the privileges kept only by privilege_reconciliation, in the format of `harness.Kept`. The ACLs
+    of ``untouched`` objects must remain byte-for-byte identical.
     """
 
     catalog: Catalog
@@ -579,8 +580,8 @@ class Expected:
     may_refuse: bool = False
     suppressed: set[tuple[Any, ...]] = field(default_factory=set)
     untouched: set[Key] = field(default_factory=set)
-    #: Grants that depended on nothing before the run, as a superuser can leave them. Afterwards, either the old grantor
-    #: or the owner can be their grantor.
+    #: Grants that had no supporting grant option before the run, which a superuser can cause. Afterward, their grantor
+    #: can be either the original one or the owner.
     unrooted: dict[Target, set[Grant]] = field(default_factory=dict)
     #: Whether the run revokes a grant that was not made by the owner.
     foreign: bool = False
@@ -593,7 +594,7 @@ def expect(
     spellings: dict[tuple[str, str], str],
     admin_login: str = BOOTSTRAP,
 ) -> Expected:
-    """Return what a run must make of the catalog."""
+    """Return the expected outcome of a run."""
     flat = FlatManifest(manifest, before, spellings)
     mode = options.get("reconciliation_mode", "authoritative")
     expected = Expected(copy.deepcopy(before))
@@ -630,7 +631,7 @@ def _expect_roles(flat: FlatManifest, mode: str, after: Catalog) -> None:
 def _expect_memberships(
     flat: FlatManifest, mode: str, before: Catalog, after: Catalog, expected: Expected, admin_login: str
 ) -> None:
-    """Combine the rows of each membership that stays into one."""
+    """Merge the rows of each remaining membership."""
     edges: set[Row] = set()
     for group, member in {row[:2] for row in before.memberships} | set(flat.edges):
         rows = [row for row in before.memberships if row[:2] == (group, member)]
@@ -704,7 +705,7 @@ def _has_cycle(edges: set[tuple[str, str]]) -> bool:
 def _expect_schemas(
     flat: FlatManifest, mode: str, options: dict[str, Any], before: Catalog, after: Catalog, admin_login: str
 ) -> set[tuple[str, str]]:
-    """Return schema and owner for each schema that keeps another owner because of the mode."""
+    """Return the schema and owner for each ownership change that the mode skips."""
     kept_owners: set[tuple[str, str]] = set()
     for name, schema in flat.schemas.items():
         key: Key = ("schema", None, name)
@@ -713,7 +714,7 @@ def _expect_schemas(
         if current is None:
             owner = owner or admin_login
             defaults = before.defaults.get((owner, None, "schema"))
-            # PostgreSQL takes empty default privileges for none.
+            # PostgreSQL treats an empty default ACL as no row.
             entries = set(defaults) if defaults else build_default_acl("schema", owner, before.version)
             after.objects[key] = OwnedObject(owner, entries, None)
         elif owner is not None and owner != current.owner:
@@ -741,7 +742,7 @@ def _add_rules_for_future_objects(flat: FlatManifest, after: Catalog) -> None:
     for rule in [rule for rule in flat.rules if rule.later]:
         assert rule.schema is not None
         for creator in _find_creators(flat, after, rule.schema):
-            # In one schema, PostgreSQL only adds to what PUBLIC has by default.
+            # Per-schema defaults can only add to PUBLIC's global default privileges.
             unable = rule.who == PUBLIC and not rule.present and rule.privilege in GIVEN_TO_PUBLIC.get(rule.kind, ())
             if rule.who == creator or unable:
                 continue
@@ -755,7 +756,7 @@ def _add_rules_for_future_objects(flat: FlatManifest, after: Catalog) -> None:
 
 
 def _find_creators(flat: FlatManifest, after: Catalog, schema: str) -> set[str]:
-    """Return who owns the schema or something in it, or may create there, and the members who inherit that."""
+    """Return the roles that own the schema or its objects or have CREATE on it, and their inheriting members."""
     named = as_list(flat.schemas.get(schema, {}).get("creators"))
     if named:
         return set(named)
@@ -776,14 +777,14 @@ def _find_creators(flat: FlatManifest, after: Catalog, schema: str) -> set[str]:
         creators |= members
 
 
-#: What PostgreSQL itself gives to PUBLIC on new objects.
+#: The privileges that PostgreSQL grants to PUBLIC on new objects.
 GIVEN_TO_PUBLIC = {"function": {"EXECUTE"}, "type": {"USAGE"}}
 
 
 class Declaration(NamedTuple):
-    """What the manifest says about one privilege of one role on one object or column.
+    """The manifest's position on one privilege of one role on one object or column.
 
-    ``needed``: something else that the role has is of no use without it.
+    ``needed`` is true if another of the role's privileges is unusable without it.
     """
 
     required: bool
@@ -823,7 +824,7 @@ def _find_declaration(
 
 
 def _is_needed(flat: FlatManifest, catalog: Catalog, key: Key, who: str, privilege: str) -> bool:
-    """Return whether privileges need USAGE here: those on things in a schema, and INSERT on tables with a sequence."""
+    """Return whether USAGE is implied here, by privileges on a schema's objects or INSERT on a sequence's table."""
     kind, _schema, name = key
     if privilege != "USAGE":
         return False
@@ -837,11 +838,11 @@ def _is_needed(flat: FlatManifest, catalog: Catalog, key: Key, who: str, privile
 
 
 def _find_spared(catalog: Catalog, key: Key, column: str | None, who: str) -> set[str]:
-    """Return what a role keeps in a managed schema although no rule gives it."""
+    """Return the undeclared privileges that a role keeps in a managed schema."""
     kind, _schema, name = key
     if who == PUBLIC:
         if key == ("schema", None, "public"):
-            # In databases that began before PostgreSQL 15, also CREATE.
+            # Databases created before PostgreSQL 15 also have CREATE.
             old = catalog.version < 15 or catalog.objects[key].owner == BOOTSTRAP
             return {"USAGE", "CREATE"} if old else {"USAGE"}
         return GIVEN_TO_PUBLIC.get(kind, set()) if column is None else set()
@@ -851,7 +852,7 @@ def _find_spared(catalog: Catalog, key: Key, column: str | None, who: str) -> se
 
 
 class PrivilegesAfter:
-    """Works out the privileges on objects after the run."""
+    """Computes the object privileges after the run."""
 
     def __init__(
         self, flat: FlatManifest, mode: str, options: dict[str, Any], before: Catalog, expected: Expected
@@ -900,7 +901,7 @@ class PrivilegesAfter:
         table.apply(set(), set(), set(), set())
         target.entries = table.entries
         if target.entries == old and key in self.before.objects and self.before.objects[key].owner == target.owner:
-            # Its grantor may have needed USAGE on the schema for a moment.
+            # Its grantor may have needed transient USAGE on the schema.
             if key[0] != "schema":
                 self.expected.untouched.add(key)
         could_grant = _list_grantors(old)
@@ -953,7 +954,7 @@ class AclChange:
         old = self.entries
         before = {(e.grantee, e.privilege, e.grantor): e.grantable for e in old}
         self._note_unrooted(before, could_grant)
-        # Revoke what is not declared.
+        # Revoke undeclared privileges.
         after = dict(before)
         for entry in old:
             row = (entry.grantee, entry.privilege, entry.grantor)
@@ -964,7 +965,7 @@ class AclChange:
             elif decision == "lower":
                 after[row] = False
                 self.lowered.add(row)
-        # Grant again from the owner what a REVOKE on the table removed.
+        # Regrant, as the owner, the privileges that a table-level REVOKE removed.
         restored: dict[Grant, bool] = {}
         for row in list(after):
             if row in revoked_with_table:
@@ -972,7 +973,7 @@ class AclChange:
             elif row in lowered_with_table and after[row]:
                 restored[row] = True
                 after[row] = False
-        # Grant what is missing.
+        # Grant missing privileges.
         for who in {r.who for r in self.flat.rules} | {d.who for d in self.flat.defaults}:
             for privilege in list_privileges("column" if self.column else self.key[0], self.before.version):
                 declaration = self.find_declaration(who, privilege)
@@ -981,7 +982,7 @@ class AclChange:
                     continue
                 granted = [grantable for row, grantable in before.items() if row[:2] == (who, privilege)]
                 if not granted and self.column and who == owner:
-                    # A privilege of the owner on the table covers every column.
+                    # The owner's table privilege covers every column.
                     granted = [True for e in self.after.objects[self.key].entries if e[:2] == (who, privilege)]
                 if not granted:
                     after[who, privilege, owner] = declaration.option
@@ -1052,13 +1053,13 @@ class AclChange:
         could_grant: set[tuple[str, str]],
         can_grant: set[tuple[str, str]],
     ) -> None:
-        """Let the owner grant what depends on a revoked grant option, if it is to stay."""
+        """Make the owner the grantor of declared privileges that depend on a revoked grant option."""
         had = {row[:2] for row, grantable in before.items() if grantable}
         while True:
             holders = {row[:2] for row, grantable in after.items() if grantable}
-            # For columns, a grant option on the whole table counts, too, if the column's own did not support the grant.
+            # A table-level grant option also counts for a column, if the column's own did not support the grant.
             holders |= can_grant - (had - holders)
-            # Grants that already depended on nothing can stay so.
+            # Grants that already lacked a supporting grant option may remain.
             orphans = [
                 row
                 for row in after
@@ -1071,7 +1072,7 @@ class AclChange:
                 row = (grantee, privilege, grantor)
                 self.revoked.add(row)
                 if self.flat.is_ignored(grantee):
-                    # It keeps what it has.
+                    # The role keeps its privileges.
                     self.expected.refused.add("dependent_privileges")
                 remaining = [o for other, o in after.items() if other[:2] == (grantee, privilege)]
                 if remaining and (any(remaining) or not option):
@@ -1087,7 +1088,7 @@ class AclChange:
     def _check_grantors(
         self, before: dict[Grant, bool], after: dict[Grant, bool], could_grant: set[tuple[str, str]]
     ) -> None:
-        """Note whether a superuser's grant would have to be revoked. A REVOKE by a superuser acts as the owner."""
+        """Record whether a superuser's grant would have to be revoked. A superuser's REVOKE acts as the owner."""
         holders = {row[:2] for row, grantable in before.items() if grantable} | could_grant
         for row in self.revoked | self.lowered:
             grantor = row[2]
@@ -1204,7 +1205,7 @@ def _compare_entries(expected: Expected, actual: Catalog, target: Target) -> tup
         entries = catalog.objects[key].entries if column is None else catalog.columns[key, column]
         best: dict[Grant, bool] = {}
         for grantee, privilege, grantor, grantable in entries:
-            # The owner can have granted again what a revoke on the table took from a column.
+            # The owner may have regranted a column privilege that a table-level revoke removed.
             is_open = column is not None or (grantee, privilege) in loose
             row = (grantee, privilege, "left open" if is_open else grantor)
             best[row] = best.get(row, False) or grantable

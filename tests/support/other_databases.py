@@ -22,7 +22,7 @@ MANIFEST: dict[str, Any] = {"roles": [{"name": "heir"}], "retirements": [RETIRE]
 
 
 def create_objects(session: Session, role: str = "old") -> None:
-    """Create objects, privileges, default privileges, a policy and a user mapping of the role."""
+    """Create objects, privileges, default privileges, a policy and a user mapping for the role."""
     session.execute(
         sql.SQL(
             """CREATE SCHEMA s AUTHORIZATION {role}; CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO {role};

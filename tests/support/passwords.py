@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Provide manifests and verifiers for tests of passwords, without code of the collection or libpq."""
+"""Provide manifests and verifiers for password tests, without using the collection's code or libpq."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def find_password_statements(result: Result) -> list[str]:
 
 def make_scram_verifier(password: str, iterations: int = 4096, salt: bytes = b"sixteen bytes ok") -> str:
     """Return a SCRAM verifier. The password must be one that SASLprep leaves unchanged."""
-    # PostgreSQL accepts any iteration count in a verifier. Impossible ones do not have to match the password.
+    # PostgreSQL accepts any iteration count in a verifier. With an invalid count, the password need not match.
     salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, max(1, min(iterations, 200000)))
     stored = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
     parts = [base64.b64encode(part).decode() for part in (salt, stored, hmac.digest(salted, b"Server Key", "sha256"))]

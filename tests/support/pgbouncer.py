@@ -83,7 +83,7 @@ def start(path: Path, server: servers.Server, size: int, users: tuple[str, ...] 
     directory = Path(tempfile.mkdtemp(prefix=f"pgar-{os.getpid()}-", dir="/tmp"))
     directory.chmod(0o755)
     port = servers.find_free_port()
-    # Its user may have no access to the folder that it was unpacked to.
+    # The server's user may not have access to the directory where it was unpacked.
     own = directory / "pgbouncer"
     shutil.copy(path, own)
     if path.parents[1] not in (Path("/usr"), Path("/usr/local"), Path("/")):

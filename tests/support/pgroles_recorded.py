@@ -3,10 +3,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare with catalogs that pgroles produced from the same manifests, recorded in ``pgroles_recorded.yml``.
+"""Compare with the catalogs that pgroles produced from the same manifests, recorded in ``pgroles_recorded.yml``.
 
-Tests only read the file. ``python -m tests.support.pgroles_recorded PROGRAM`` applies the manifests with the real
-pgroles, on PostgreSQL 18, and writes the file if anything differs. The module then has nothing to do in these databases.
+Tests only read that file. ``python -m tests.support.pgroles_recorded PROGRAM`` applies the manifests with the real
+pgroles on PostgreSQL 18, and updates the file if anything differs. The module must then find no changes in those
+databases.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from tests.support.harness import Cluster, Database, Runner
 from tests.support.paths import DATA
 
 FILE = DATA / "pgroles_recorded.yml"
-#: pgroles writes these comments for roles of profiles. The collection does not.
+#: pgroles sets these comments on profile roles, whereas the collection does not.
 _COMMENT = re.compile(r"\|Generated from profile .*")
 
 
@@ -37,7 +38,7 @@ def read_recorded() -> dict[str, Any]:
 
 
 def write_files(case: dict[str, Any], database: str, folder: Path) -> Path:
-    """Write the files of a case and return the one to give to the module."""
+    """Write the files of a case, and return the one to pass to the module."""
     folder.chmod(0o755)
     for name, text in case["files"].items():
         path = folder / name
@@ -48,7 +49,7 @@ def write_files(case: dict[str, Any], database: str, folder: Path) -> Path:
 
 
 def read_catalog(db: Any) -> dict[str, str]:
-    """Return a snapshot without what differs from run to run."""
+    """Return a snapshot without nondeterministic values."""
     schemas = dict(db.query("SELECT oid::regnamespace::text, nspname FROM pg_namespace"))
     objects: dict[str, str] = {}
     for key, value in db.snapshot().items():
@@ -71,18 +72,18 @@ def read_catalog(db: Any) -> dict[str, str]:
 
 
 def find_changes(before: dict[str, str], after: dict[str, str]) -> dict[str, str | None]:
-    """Return what differs afterwards. None means that it is gone."""
+    """Return the entries that changed, with None for those that were removed."""
     return {key: after.get(key) for key in sorted({*before, *after}) if before.get(key) != after.get(key)}
 
 
 def adapt_to_version(expected: dict[str, str | None], version: int) -> dict[str, str | None]:
-    """Return the catalog as this version has it: MAINTAIN came with PostgreSQL 17."""
+    """Adapt the catalog to this version. MAINTAIN was added in PostgreSQL 17."""
     if version >= 17:
         return expected
     return {key: value and value.replace("arwdDxtm", "arwdDxt") for key, value in expected.items()}
 
 
-# ---- recording -----------------------------------------------------------------------------------------------------
+# Recording
 
 
 def _apply(program: str, db: Any, path: Path, case: dict[str, Any]) -> None:

@@ -38,7 +38,7 @@ _ROLE = re.compile(
 _SCHEMA = re.compile(rf"(?:CREATE|ALTER) SCHEMA (?P<schema>{_IDENTIFIER}).*", re.S)
 _ONLY_SETS_ROLE = re.compile(rf"{_DATABASE}SET LOCAL ROLE .*", re.S)
 
-#: The keyword of GRANT for the types that are not spelled alike.
+#: The GRANT keyword for each type whose manifest name differs from it.
 _KEYWORDS = {"view": "TABLE", "materialized_view": "TABLE", "function": "ROUTINE"}
 
 #: The statements that a line with each action can stand for.
@@ -90,7 +90,7 @@ def _split_objects(text: str) -> list[str]:
 
 
 def _parse(statement: str) -> Iterator[Atom]:
-    """Yield what a statement does."""
+    """Yield the individual effects of a statement."""
     if match := _DEFAULTS.fullmatch(statement):
         schemas = _split_names(match["schemas"]) if match["schemas"] else ["*"]
         keyword = f"FUTURE {match['keyword'].removesuffix('S')}"

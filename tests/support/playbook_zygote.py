@@ -2,14 +2,14 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run ansible-playbook many times without paying for Ansible's start and for packing the modules each time.
+"""Run ansible-playbook repeatedly without the cost of starting Ansible and packaging the modules each time.
 
-This process has imported ansible-playbook and forks a child for each playbook, with its own folder and environment. The
-children share the settings that Ansible reads when it is imported (``ANSIBLE_*``), and the modules as Ansible packed
-them, which it keeps in the temporary folder of the importing process.
+This process imports ansible-playbook once and forks a child for each playbook, with its own directory and environment.
+The children share the settings that Ansible reads at import time (``ANSIBLE_*``), and the packaged modules, which
+Ansible caches in the importing process's temporary directory.
 
-Requests and answers are lines of JSON on standard input and output. A request has the command's words, folder,
-environment and timeout in seconds, an answer has the output and exit code.
+Requests and responses are JSON lines on standard input and output. A request contains the command line, directory,
+environment and timeout in seconds. A response contains the output and exit code.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ EARLY = (
 
 
 class Zygote:
-    """The process as tests use it. `environment` has the settings. `folder` must not contain an ansible.cfg."""
+    """A handle to the zygote. `environment` holds its settings, and `directory` must not contain an ansible.cfg."""
 
     def __init__(self, environment: Mapping[str, str], folder: Path, python: str | Path = sys.executable) -> None:
         self._process = subprocess.Popen(
@@ -73,7 +73,7 @@ class Zygote:
         self._process.wait(20)
 
 
-# ---- the process itself
+# The zygote process
 
 
 def run_in_child(request: dict[str, Any], output: int) -> None:
@@ -130,11 +130,11 @@ def play(request: dict[str, Any]) -> dict[str, object]:
 
 def main() -> None:
     answers = os.dup(1)
-    # Keep Ansible's output during the imports out of the answers.
+    # Keep Ansible's import-time output out of the responses.
     os.dup2(2, 1)
     for name in EARLY:
         importlib.import_module(name)
-    # Otherwise every task, which runs in its own process, would import what the collection's filters and lookups need.
+    # Otherwise every task, which runs in its own process, would import the dependencies of the filters and lookups.
     loader = importlib.import_module("ansible.plugins.loader")
     loader.init_plugin_loader()
     loader._configure_collection_loader = lambda *_words, **_more: None  # type: ignore[attr-defined]

@@ -18,13 +18,13 @@ from tests.support.harness import COLLECTIONS, Database
 from tests.support.paths import CHECKOUT
 from tests.support.playbook_zygote import Zygote
 
-#: The database and server as the pages call them.
+#: The database and server names that the documentation uses.
 SHOP = "shop"
 ADDRESS = "db.example.com:5432"
 
 
 class Fence(NamedTuple):
-    """A block of a page. `file` is the name in the first line of a YAML block."""
+    """A fenced code block. `file` is the file name in the first line of a YAML block."""
 
     language: str
     text: str
@@ -32,7 +32,7 @@ class Fence(NamedTuple):
 
 
 def read_fences(page: str) -> list[Fence]:
-    """Return the blocks of a page in docs/, in order."""
+    """Return the code blocks of a document in docs/, in order."""
     text = (CHECKOUT / "docs" / page).read_text(encoding="utf-8")
     blocks = re.findall(r"^```(\w+)\n(.*?)^```", text, re.M | re.S)
     names = [re.match(r"# ([\w./-]+\.yml)\n", block) for _language, block in blocks]
@@ -52,7 +52,7 @@ class Played(NamedTuple):
         return int(match.group(1))
 
     def check_shows(self, block: str) -> None:
-        """Check that the output has each paragraph of a page's block, in this order, with any line breaks."""
+        """Check that the output contains each paragraph of a documented block, in order, ignoring line breaks."""
         rest = " ".join(self.output.split())
         for paragraph in block.strip().split("\n\n"):
             text = " ".join(paragraph.split())
@@ -61,12 +61,12 @@ class Played(NamedTuple):
 
 
 def adapt_to_database(db: Database, text: str) -> str:
-    """Replace the database in a page's file with the test's."""
+    """Replace the database name in a documented file with that of the test."""
     return re.sub(rf"(?<=login_db[:=]){SHOP}\b|(?<=login_db: ){SHOP}\b", db.name, text)
 
 
 def _copy_environment() -> dict[str, str]:
-    """Return the environment without variables for another server or another Ansible."""
+    """Return the environment without variables that point to another server or Ansible installation."""
     return {name: value for name, value in os.environ.items() if not name.startswith(("PG", "ANSIBLE_"))}
 
 
@@ -94,7 +94,10 @@ def _start_zygote() -> tuple[Zygote, dict[str, str]]:
 
 
 def play(db: Database, folder: Path, playbook: str, *words: str) -> Played:
-    """Run a playbook in a folder as a user does. The environment has the connection, unless the playbook does."""
+    """Run a playbook in a directory, as a user would.
+
+    The connection parameters come from the environment unless the playbook sets them.
+    """
     zygote, settings = _start_zygote()
     connection = {"PGHOST": str(db.server.socket_directory), "PGPORT": str(db.server.port), "PGUSER": "postgres"}
     environment = {**_copy_environment(), **settings, **connection, "HOME": str(folder), "PWD": str(folder)}

@@ -88,7 +88,7 @@ def pause_after_connecting(seconds: float) -> None:
 
 
 def report_hot_standby(value: str) -> None:
-    """Make every connection report this ``in_hot_standby``, as a pooler does that has cached an old value."""
+    """Make every connection report this ``in_hot_standby`` value, like a pooler with a stale cache."""
 
     def parameter_status(_info: Any, name: str) -> str:
         return value if name == "in_hot_standby" else "UTF8"

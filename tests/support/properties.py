@@ -26,7 +26,7 @@ EXAMPLES = int(os.environ.get("PROPERTIES_EXAMPLES", "500" if LONG else "12"))
 
 Property = TypeVar("Property", bound=Callable[..., None])
 
-#: Reducing a failed example takes minutes.
+#: Shrinking a failing example takes minutes.
 SHRINK = os.environ.get("PROPERTIES_SHRINK", "yes") != "no"
 
 
@@ -36,12 +36,12 @@ def examples(factor: float = 1) -> settings:
 
 
 def seed_by_version(version: int) -> Callable[[Property], Property]:
-    """Use other examples for each version."""
+    """Use different examples for each PostgreSQL version."""
     return (lambda test: test) if LONG else seed(version)
 
 
 class Trial:
-    """An example: a new database with its objects, and the runs on it."""
+    """One example: a new database, its objects, and the runs against it."""
 
     def __init__(self, case: Case, server: Cluster, runner: Runner) -> None:
         self.case = case
@@ -82,7 +82,7 @@ class Trial:
         return statement.replace("CURRENT_DATABASE", self.db.name)
 
     def run(self, *, check: bool = False, diff: bool = False, **changed: Any) -> Result:
-        """Run the case. A plan that only a guard stops is approved."""
+        """Run the case, approving any plan that only a guard blocks."""
         options = {**self.case.options, **changed}
         manifest = options.pop("manifest", self.case.manifest)
         result = self.db.reconcile(manifest, check=check, diff=diff, **options)
@@ -116,7 +116,7 @@ class Trial:
 
     @contextmanager
     def connect_as_admin(self) -> Iterator[psycopg.Connection[Any]]:
-        """Open a transaction in which the statements of a plan can be run. It is rolled back."""
+        """Open a transaction for running a plan's statements, and roll it back afterward."""
         user = self.case.options.get("login_user", "postgres")
         with self.db.connect(user, autocommit=False) as connection:
             yield connection

@@ -19,7 +19,7 @@ ANSIBLE_KEYS = {"msg", "failed", "invocation", "warnings", "exception", "depreca
 
 
 def read_documentation(module: str) -> Mapping[str, Any]:
-    """Return what a module documents of its results."""
+    """Return a module's documented return values."""
     path = CHECKOUT / "plugins/modules" / f"{module}.py"
     for node in ast.parse(path.read_text(encoding="utf-8")).body:
         if isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") == "RETURN":
@@ -29,8 +29,9 @@ def read_documentation(module: str) -> Mapping[str, Any]:
 
 
 def check_documented(value: Any, keys: Mapping[str, Any], path: str = "") -> None:
-    """Check that every key is documented with its type, and that nested results have the documented keys: all, apart
-    from those that say when they are returned.
+    """Check that every key is documented with its type.
+
+    Nested results must contain every documented key, except those that are documented as conditional.
     """
     kinds = {"bool": bool, "str": str, "int": int, "list": list, "dict": dict, "raw": object}
     for name, inner in value.items():

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Read everything that the scripts for a plan and its undo can change, to compare it."""
+"""Read everything that a plan script or undo script can change, for comparison."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ from typing import Any
 from tests.support import oracle
 from tests.support.harness import Database
 
-#: A line of the undo script for a grant that comes back from another grantor.
+#: The undo script's remark for a grant that is restored by a different grantor.
 OTHER_GRANTOR = " with grantor "
 
 
 def read_access(db: Database, *, grantors: bool = True) -> dict[tuple[Any, ...], Any]:
     """Return roles, memberships, settings, comments, owners and effective ACLs, by object.
 
-    An ACL that is NULL equals the built-in one. Passwords and the fingerprint table are left out, because the scripts
-    do not contain them. Set ``grantors`` to False if grantors do not matter.
+    A NULL ACL equals the built-in default. Passwords and the fingerprint table are omitted, because the scripts do not
+    contain them. Set ``grantors`` to False to ignore grantors.
     """
     catalog = oracle.read_catalog(db.connection)
     access: dict[tuple[Any, ...], Any] = {}
@@ -67,12 +67,12 @@ def find_differences(before: dict[tuple[Any, ...], Any], after: dict[tuple[Any, 
 
 
 def read_not_undone(undo: Path) -> list[str]:
-    """Return what the undo script lists as not undone."""
+    """Return the changes that the undo script lists as not undone."""
     return [line[5:] for line in undo.read_text().splitlines() if line.startswith("-- - ")]
 
 
 def read_statements(script: Path) -> list[str]:
-    """Return the plan's own statements of a script."""
+    """Return the statements in a script that belong to the plan."""
     text = script.read_text()
     assert text.count("\nBEGIN") == 1
     body = text.partition("\nSET LOCAL lock_timeout = 3000;\n")[2].partition("\n")[2].rpartition("\nCOMMIT;\n")[0]

@@ -61,7 +61,7 @@ class Directory:
         self.uri = f"ldap://127.0.0.1:{self.port}"
 
     def load(self, ldif: str, *, limit: str = "unlimited") -> None:
-        """Replace all entries. ``limit``: the most entries of an answer."""
+        """Replace all entries. ``limit`` is the maximum number of entries that a search returns."""
         self.stop()
         shutil.rmtree(self._folder / "data", ignore_errors=True)
         (self._folder / "data").mkdir()

@@ -45,7 +45,7 @@ def select_entry(role: str, table: str, until: str | None = None, **more: Any) -
 
 
 def declare(kind: str, until: str | None) -> dict[str, Any]:
-    """Return a manifest that gives ann a `privilege`, a `membership` or a `login`."""
+    """Return a manifest that declares a `privilege`, a `membership` or a `login` for ann."""
     expiry = {"until": until} if until else {}
     manifests: dict[str, dict[str, Any]] = {
         "privilege": {"grants": [select_entry("ann", "t", until)]},

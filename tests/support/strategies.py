@@ -2,11 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Draw random databases and random manifests for them.
+"""Generate random databases and random manifests for them.
 
-A database is a list of SQL statements, so that a failed example can be run by hand. Statements that the server refuses,
-such as a membership that closes a cycle, are skipped. The code here therefore does not need to know the server's
-rules.
+A database is a list of SQL statements, so a failing example can be reproduced by hand. Statements that the server
+rejects, such as a circular membership, are skipped, so this code does not need to know the server's rules.
 """
 
 from __future__ import annotations
@@ -58,7 +57,7 @@ PRIVILEGES = {
     "parameter": ["SET", "ALTER SYSTEM"],
     "large_object": ["SELECT", "UPDATE"],
 }
-#: Types of objects in a schema, for lines about all of them.
+#: The types of objects in a schema, for wildcard entries.
 WILDCARD_TYPES = ["table", "table", "base_table", "view", "materialized_view", "sequence", "function", "type"]
 COLUMN_PRIVILEGES = ["SELECT", "INSERT", "UPDATE", "REFERENCES"]
 #: Objects that change owners in the random databases.
@@ -131,7 +130,7 @@ class DatabaseObject:
 
 
 def _write_flow(value: Any) -> str:
-    """Write a value as YAML on one line. JSON is YAML, too."""
+    """Write a value as single-line YAML, which JSON is a subset of."""
     return json.dumps(value, ensure_ascii=False)
 
 
@@ -163,7 +162,7 @@ class Case:
         printer.text(repr(self))
 
 
-# ---- the database --------------------------------------------------------------------------------------------------
+# The database
 
 
 def _draw_some(draw: Draw, values: list[str], least: int = 1, most: int = 3) -> list[str]:
@@ -176,13 +175,13 @@ def _maybe(draw: Draw, one_in: int = 2) -> bool:
 
 
 def _draw_count(draw: Draw, usual: int, most: int) -> int:
-    """Return a number from `usual` to `most`, but in one of eight examples, and when an example shrinks, less."""
+    """Return a number from `usual` to `most`, or a smaller one in one of eight examples and when shrinking."""
     many = draw(st.sampled_from([False, *[True] * 7]))
     return draw(st.integers(usual, most)) if many else draw(st.integers(0, usual))
 
 
 class DatabaseBuilder:
-    """Collect the statements that create a database, and what a manifest can refer to."""
+    """Collects the statements that create a database, and the names that a manifest can refer to."""
 
     def __init__(self, draw: Draw, version: int) -> None:
         self.draw = draw
@@ -237,7 +236,7 @@ class DatabaseBuilder:
             )
 
     def make_plain_admin(self) -> None:
-        """Run the module as a login that is no superuser, but a member of some roles."""
+        """Run the module as a non-superuser login that is a member of some roles."""
         self.admin_login = "plain"
         self.setup.append("CREATE ROLE plain LOGIN" + (" NOINHERIT" if _maybe(self.draw, 4) else ""))
         # Half of these logins can do nearly everything.
@@ -430,7 +429,7 @@ class DatabaseBuilder:
                 # Revoke from PUBLIC and the owner, which can leave an empty ACL.
                 self.setup.append(f"REVOKE ALL ON {target} FROM PUBLIC, OWNER_OF {item.kind} {item.sql}")
             elif action == "dangling" and item.kind in ("table", "view", "sequence"):
-                # This is what remains if a role is dropped while another session grants it a privilege.
+                # This state results from dropping a role while another session grants it a privilege.
                 letter = "s" if item.kind == "sequence" else "r"
                 self.setup.append(
                     f"UPDATE pg_class SET relacl = coalesce(relacl, acldefault('{letter}', relowner))"
@@ -475,12 +474,12 @@ class DatabaseBuilder:
                 if option:
                     holders.append(grantee)
             if item.schema is not None and _maybe(self.draw, 3):
-                # The grantors do not need USAGE afterwards.
+                # The grantors no longer need USAGE.
                 self.setup += [
                     f"REVOKE USAGE ON SCHEMA {quote(item.schema)} FROM {quote(name)}" for name in holders if name
                 ]
             if _maybe(self.draw, 6) and len(holders) > 1:
-                # The run cannot revoke what a superuser granted before it became one.
+                # The run cannot revoke privileges that a role granted before it became a superuser.
                 self.setup.append(f"ALTER ROLE {quote(self.draw(st.sampled_from(holders[1:])))} SUPERUSER")
             if _maybe(self.draw, 5) and len(holders) > 1:
                 # Make one of the grantors the new owner.
@@ -514,11 +513,11 @@ class DatabaseBuilder:
                 self.setup.append(f"{head} GRANT {tail} TO {quote_grantee(grantee)}{option}")
 
 
-# ---- the manifest --------------------------------------------------------------------------------------------------
+# The manifest
 
 
 class ManifestWriter:
-    """Write a valid manifest about the objects of a random database."""
+    """Writes a valid manifest for the objects of a random database."""
 
     def __init__(self, draw: Draw, world: DatabaseBuilder, modes: tuple[str, ...], override: bool) -> None:
         self.draw = draw
@@ -531,7 +530,7 @@ class ManifestWriter:
         self.managed: list[str] = []
 
     def write_plain(self) -> tuple[dict[str, Any], dict[str, Any]]:
-        """Return a manifest of grants only, for an admin login that is no superuser."""
+        """Return a manifest with only grants, for a non-superuser admin login."""
         draw, world = self.draw, self.world
         named = [name for name in world.roles if name not in ("ign_x", world.admin_login)]
         roles: list[dict[str, Any]] = [{"name": name, "external": True} for name in named if not _maybe(draw, 5)]
@@ -565,7 +564,7 @@ class ManifestWriter:
         if _maybe(draw, 8):
             manifest["roles"].append({"name": "pg_monitor", "external": True})
         undeclared = [name for name in others if name not in declared]
-        # A role that is only named has to exist.
+        # A role that is referenced but not declared must exist.
         named = declared + [name for name in undeclared if _maybe(draw, 3)]
         profiles = self._draw_profiles()
         if profiles:
@@ -638,7 +637,7 @@ class ManifestWriter:
         return profiles
 
     def _limit(self, grant: dict[str, Any]) -> None:
-        """Sometimes leave out some of the objects that a line with `*` is about."""
+        """Sometimes exclude some of the objects that a wildcard entry matches."""
         draw, target = self.draw, grant["object"]
         if _maybe(draw, 5):
             target["name"] = draw(st.sampled_from(["t*", "*r", "*e*", ["o*", "a*"]]))
@@ -775,7 +774,7 @@ class ManifestWriter:
         return grants
 
     def _name_object(self, item: DatabaseObject, items: list[DatabaseObject]) -> dict[str, Any]:
-        """Return an object as a line names it, sometimes together with others, or all in its schema."""
+        """Return an entry's object: a single name, several names, or a wildcard for the schema."""
         draw = self.draw
         if item.schema is None:
             return {"type": item.kind, "name": draw(st.sampled_from(item.spellings))}
@@ -873,7 +872,7 @@ def cases(
     foreign: bool = False,
     plain: bool = False,
 ) -> Case:
-    """Draw a random database and a random manifest for it."""
+    """Generate a random database and a random manifest for it."""
     world = DatabaseBuilder(draw, version)
     world.make_roles()
     world.make_memberships()

@@ -2,11 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Pass messages between the module and the server, and stop at a chosen statement.
+"""Proxy the protocol between the module and the server, and pause at a chosen statement.
 
-This socket reads the messages of both sides and counts statements (Execute and Query). At the chosen one, it stops both
-directions, lets the test inject a fault, and then goes on or not. "After statement N" is therefore exact: the server
-has answered N statements and has not received a byte of the next.
+The proxy reads the messages in both directions and counts statements (Execute and Query). At the chosen one, it pauses
+both directions, lets the test inject a fault, and then optionally resumes. "After statement N" is therefore exact: the
+server has responded to N statements and has not received a byte of the next.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ _ENDS = frozenset(b"CIsE")
 
 
 class Stop(NamedTuple):
-    """When to stop.
+    """The point at which to pause.
 
-    ``after``: the server has executed statement ``number``, but the module does not know it yet. 0 is the end of the
-    login. ``sent``: the module has sent the statement, but none of it has reached the server. ``part``: half of a
-    message has.
+    ``after``: the server has executed statement ``number``, but the module has not seen the response. 0 is the end of
+    authentication. ``sent``: the module has sent the statement, but none of it has reached the server. ``part``: half
+    of a message has reached the server.
     """
 
     number: int
@@ -49,15 +49,15 @@ class StoppedConnection:
     server: socket.socket
     #: Process ID of the backend.
     backend: int
-    #: Returns what the module has sent and the server has not received.
+    #: Returns the data that the module has sent and the server has not received.
     unsent: Callable[[], bytes]
-    #: What the server has sent and the module has not received.
+    #: The data that the server has sent and the module has not received.
     unheard: bytes
     #: Lets the server receive the next statement. Only for stops at `sent`.
     advance: Callable[[], None]
 
     def count_unread_bytes(self) -> int:
-        """Return how many bytes of the server's answer are waiting."""
+        """Return the number of pending bytes in the server's response."""
         try:
             return len(self.server.recv(1 << 20, socket.MSG_PEEK | socket.MSG_DONTWAIT))
         except BlockingIOError:
@@ -118,7 +118,7 @@ class _Stream:
 
 @dataclass
 class Wire:
-    """The socket. It watches the first connection only. Others, such as one that asks for an outcome, pass through."""
+    """The proxy. It monitors only the first connection, and passes through others, such as one for commit recovery."""
 
     target: str
     port: int
@@ -201,7 +201,7 @@ class _WatchedConnection:
         self.ready = False
         self.started = 0
         self.ended = 0
-        #: Messages of the module that wait for the stop to end.
+        #: Messages from the module that are held until the pause ends.
         self.queue: list[bytes] = []
         self.unheard = b""
         self.parsed = b""
@@ -231,7 +231,7 @@ class _WatchedConnection:
             stop = self.wire.stop
             reached = stop is not None and stop.when == "after" and self.ready and self.ended >= stop.number
             if stop is not None and not self.wire.stopped and reached:
-                # Keep the answer to this statement from the module.
+                # Hold the response to this statement.
                 self.unheard += message
             else:
                 self.client.sendall(message)
@@ -281,7 +281,7 @@ class _WatchedConnection:
             self.wire.texts.append(self.parsed.decode(errors="replace"))
 
     def _flush(self) -> None:
-        """Make the server answer, as a Sync would, without ending the pipeline."""
+        """Make the server respond, as a Sync would, without ending the pipeline."""
         self.server.sendall(b"H\0\0\0\4")
 
     def _inject_fault(self, size: int = 0) -> bool:

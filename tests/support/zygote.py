@@ -2,14 +2,14 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run the module many times without paying for Python's start each time.
+"""Run the module repeatedly without the cost of starting Python each time.
 
-This process has imported Ansible's module library, psycopg and the module. It runs a single module itself, which takes
-a fifth of the time. It forks a child for each module if several run at once, or if one is patched or killed. Either
-way, the module sees what it sees under Ansible: its arguments, no standard input, and an exit code.
+This process preloads Ansible's module library, psycopg and the module. It runs a single module in-process, which takes
+a fifth of the time, and forks a child for each module if several run at once or one is patched or killed. Either way,
+the module behaves as it does under Ansible: it gets its arguments, has no standard input, and returns an exit code.
 
-Requests and answers are lines of JSON on standard input and output: a list of modules to run at the same time, and a
-list of their results. A request with `tell` is first answered with the child's process ID.
+Requests and responses are JSON lines on standard input and output: a list of modules to run concurrently, and a list of
+their results. A request with `tell` first receives the child's process ID.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from tests.support.task_program import run_task
 #: Signals that a run handles.
 SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 
-#: Libraries that a run imports only when it needs them. ansible-core has them from 2.19 on.
+#: Libraries that a run imports lazily. ansible-core 2.19 and later include them.
 LATE = (
     "ansible.module_utils._internal._json._profiles._module_legacy_c2m",
     "ansible.module_utils._internal._json._profiles._module_legacy_m2c",
@@ -42,7 +42,7 @@ LATE = (
 
 
 def preload() -> None:
-    # Ignore import errors: they show in the child, as they would under Ansible.
+    # Ignore import errors, which will surface in the child as they would under Ansible.
     for name in ("ansible.module_utils.basic", "psycopg", "yaml", f"{COLLECTION}.plugins.modules.pg_role_reconcile"):
         with contextlib.suppress(Exception):
             importlib.import_module(name)
@@ -154,7 +154,7 @@ def launch(request: dict[str, object], selector: selectors.DefaultSelector) -> C
 
 
 def serve(requests: list[dict[str, object]]) -> list[dict[str, object]]:
-    """Run the modules at the same time and return their results when the last one has ended."""
+    """Run the modules concurrently, and return their results once all have exited."""
     if len(requests) == 1 and requests[0]["here"]:
         return [run_in_this_process(requests[0])]
     with selectors.DefaultSelector() as selector:

@@ -45,11 +45,11 @@ class Kind:
     type: str
     fields: Mapping[str, Any]
     required: tuple[str, ...] = ("name",)
-    #: Together they belong to one object only.
+    #: The fields that together identify an object.
     unique: tuple[str, ...] = ("name", "organization")
-    #: Fields that name another object, and where that is.
+    #: Foreign key fields, with the endpoint that each refers to.
     references: Mapping[str, str] = field(default_factory=dict)
-    #: Lists of other objects, by the end of their address, and where these are.
+    #: Related lists, by URL suffix, with the endpoint that each refers to.
     lists: Mapping[str, str] = field(default_factory=dict)
     surveyed: bool = False
 
@@ -195,10 +195,10 @@ class Controller:
         self._items: dict[str, dict[int, Item]] = defaultdict(dict)
         self._lists: dict[tuple[str, int, str], list[int]] = defaultdict(list)
         self._surveys: dict[tuple[str, int], Item] = {}
-        #: Teams by the number of an object's role.
+        #: Teams by object role ID.
         self.granted: dict[int, list[int]] = defaultdict(list)
         self._next = 100
-        #: What jobs are, and who has approved something, by the number of the job or the workflow's job.
+        #: Job details and approvals, by job ID or workflow job ID.
         self.jobs: dict[str, Any] = {}
         self.approvals: dict[str, str] = {}
         #: The playbooks that every project has.
@@ -206,7 +206,7 @@ class Controller:
         self.writes: list[tuple[str, str, Any]] = []
         self.reads: list[str] = []
 
-    # What tests ask
+    # Test interface
 
     def add(self, collection: str, /, **values: Any) -> int:
         """Create an object without validating it."""
@@ -333,7 +333,7 @@ class Controller:
         return all(every) and (any(either) or not either)
 
     def _write(self, kind: str, number: int | None, data: Any) -> int:
-        """Make an object, or change one, where no rule is against it."""
+        """Create or update an object if it passes validation."""
         known = KINDS[kind]
         old = self._items[kind][number] if number else {}
         item = {**known.fields, **old, **data}
@@ -454,7 +454,7 @@ class Controller:
         fields: list[Item] = self._items["credential_types"][credential["credential_type"]]["inputs"].get("fields", [])
         return fields
 
-    # Rules for one kind
+    # Type-specific validation
 
     def credential_type(self, item: Item, old: Item, number: int | None) -> list[str]:
         problems = rules.credential_type(item)

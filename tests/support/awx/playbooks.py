@@ -61,7 +61,7 @@ class Playbooks:
         self._zygote.close()
 
     def run(self, plays: Any, *words: str, address: str = "", variables: Mapping[str, str] | None = None) -> Run:
-        """Run plays, their text, or the file in which they are, with ``address`` against a controller."""
+        """Run plays, given as data, YAML or a file. ``address`` is the controller's address, if there is one."""
         path = plays if isinstance(plays, Path) else self._folder / "play.yml"
         if path is not plays:
             path.write_text(plays if isinstance(plays, str) else json.dumps(plays), encoding="utf-8")
@@ -79,7 +79,7 @@ class Playbooks:
         read = ", ".join(f"'{name}': _awx_job_template_{name}" for name in [*names.split(), "nodes", "links"])
         target = self._folder / "objects.json"
         copied = {"content": f"{{{{ {{{read}}} | to_json }}}}", "dest": str(target), "mode": "0600"}
-        # The role's variables hold for the whole play, without its tasks.
+        # The role's variables apply to the whole play, even though its tasks do not run.
         loaded = {"roles": [{"role": ROLE, "when": False}], "tasks": [{"ansible.builtin.copy": copied}]}
         run = self.run([{**each, **loaded} for each in role_play(values)])
         assert run.code == 0, run.output

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Call the module in this process, thousands of times, and check every answer."""
+"""Call the module in-process thousands of times, and check every result."""
 
 from __future__ import annotations
 
@@ -37,14 +37,14 @@ from tests.support.fuzz.generators import MARKER, Call
 from tests.support.task_program import run_task
 from tests.support.unit.arguments import as_arguments
 
-#: Limits for one input: processor time, and memory in addition to the highest use so far.
+#: Limits for one input: CPU time, and memory above the peak so far.
 SECONDS = 2.0
 MEGABYTES = 200
 
-#: Seconds after which a call is stopped.
+#: The timeout for a call, in seconds.
 HUNG = 300
 
-#: The most characters of a result. AWX drops larger ones.
+#: The maximum result size in characters. AWX drops larger results.
 LARGEST = 500_000
 
 #: Outcomes by kind of input, for the summary.
@@ -52,12 +52,12 @@ OUTCOMES: dict[str, Counter[str]] = {}
 
 
 class Hung(BaseException):
-    """A call did not end in time. It is no Exception, so the module does not catch it."""
+    """A call timed out. This does not derive from Exception, so the module cannot catch it."""
 
 
 @dataclass
 class Answer:
-    """The result of a call, its output and log, and what it used."""
+    """The result of a call, with its output, log and resource usage."""
 
     result: dict[str, Any]
     output: str
@@ -77,7 +77,7 @@ class Answer:
 
 
 class Connects:
-    """Replaces psycopg.connect: checks the parameters, then fails."""
+    """A stand-in for psycopg.connect that validates the parameters and then fails."""
 
     def __init__(self) -> None:
         self.calls = 0
@@ -92,7 +92,7 @@ class Connects:
 
 @contextlib.contextmanager
 def limit_time(seconds: float) -> Iterator[None]:
-    """Raise Hung if the block takes too long, also while it waits."""
+    """Raise Hung if the block takes too long, including time spent waiting."""
 
     def stop(_signal: int, _frame: FrameType | None) -> None:
         raise Hung
@@ -148,7 +148,7 @@ def call_module(call: Call) -> Answer:
 
 
 class WrongAnswer(AssertionError):
-    """An answer breaks a rule."""
+    """A result violates an invariant."""
 
     def __init__(self, reason: str, shown: Any) -> None:
         super().__init__(f"{reason}: {str(shown)[:3000]}")
@@ -161,7 +161,7 @@ def require(holds: Any, reason: str, shown: Any) -> None:
 
 
 def check_answer(call: Call, answer: Answer, kind: str) -> None:
-    """Check the rules for every answer."""
+    """Check the invariants that apply to every result."""
     OUTCOMES.setdefault(kind, Counter())[answer.outcome] += 1
     result = answer.result
     output = answer.output
@@ -197,7 +197,7 @@ def check_paths(arguments: dict[str, Any], answer: Answer) -> None:
     for problem in answer.result["problems"][:100]:
         path = problem["path"]
         if path is None:
-            # Only Ansible reports problems of options outside the manifest, without a path.
+            # Only Ansible's own errors for options outside the manifest lack a path.
             alone = len(answer.result["problems"]) == 1 or answer.result.get("truncated")
             require(alone, "a problem without a path", problem)
             continue
@@ -232,7 +232,7 @@ def path_exists(value: Any, path: str) -> bool:
             return False
         return path_exists(value[int(index[1])], path[index.end() :])
     if isinstance(value, str):
-        # A dict as text: JSON, or key=value pairs.
+        # A dict passed as a string: JSON or key=value pairs.
         try:
             return path_exists(json.loads(value), path)
         except ValueError:

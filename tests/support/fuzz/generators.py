@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Generate inputs: valid ones, almost valid ones, and nonsense.
+"""Generate valid, nearly valid and nonsensical inputs.
 
-Valid values are derived from the collection's own spec, so new options are fuzzed at once.
+Valid values are derived from the collection's spec, so new options are fuzzed automatically.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def examples(factor: float = 1) -> settings:
     return create_settings(EXAMPLES * factor, random=LONG, several_bugs=LONG)
 
 
-#: A password or key, which must not be in any output.
+#: A password or key that must not appear in any output.
 MARKER = "Hush-4711-geheim"
 
 SEEDS = seeds.read_manifests()
@@ -43,7 +43,7 @@ OTHERS = seeds.read_foreign_files()
 
 ROLES = ("app", "app_owner", "reader", "legacy", "g1", "g2", 'Odd "Role"')
 
-#: Texts by what the spec expects. All other fields get any name.
+#: Sample strings for fields with a specific format. Other fields get an arbitrary name.
 TEXTS: dict[str | None, tuple[str, ...]] = {
     "duration": ("30m", "8h", "7d"),
     "role": ROLES,
@@ -69,7 +69,7 @@ Keys = tuple[Any, ...]
 _NUMBER = st.integers(0, 10**4)
 
 
-# ---- what fits -----------------------------------------------------------------------------------------------------
+# Valid input
 
 
 def valid_values(option: dict[str, Any]) -> st.SearchStrategy[Any]:
@@ -128,10 +128,10 @@ def spec_manifests(draw: Any) -> dict[str, Any]:
     return whole
 
 
-#: Manifests that are valid, or nearly.
+#: Valid or nearly valid manifests.
 manifest: st.SearchStrategy[dict[str, Any]] = st.one_of(st.sampled_from(SEEDS).map(copy.deepcopy), spec_manifests())
 
-# ---- what does not -------------------------------------------------------------------------------------------------
+# Invalid input
 
 ODD_TEXTS = (
     "", " ", "x", "*", "\0", "a\0b", "\ud800", "\udfff\ud800", "\u202egrant\u202c", "\u200b", "\ufeff", "e\u0301", "\x1b[31m", "\r\n", "\t",
@@ -193,12 +193,12 @@ def list_keys(value: Any, start: Keys = ()) -> Iterator[Keys]:
         if isinstance(current, dict):
             pending.extend((inner, (*keys, key)) for key, inner in current.items())
         elif isinstance(current, list):
-            # Only the beginning, because a list can have been made very long.
+            # Only the first items, because a mutation may have made the list very long.
             pending.extend((inner, (*keys, number)) for number, inner in enumerate(current[:20]))
 
 
 def _change_type(value: Any) -> Any:
-    """Return the value with another type, as people write it by mistake."""
+    """Return the value converted to another type, as a user might write it by mistake."""
     if isinstance(value, bool):
         return "yes" if value else "no"
     if isinstance(value, (int, float)):
@@ -263,7 +263,7 @@ def apply_change(whole: Any, kind: str, number: int, new: Any, other: int) -> No
             source = source[step]
         parent[key] = copy.deepcopy(source)
     elif kind == "many" and isinstance(old, list) and old:
-        # Copies instead of the same object, as after json.loads.
+        # Use copies rather than shared objects, as json.loads would produce.
         parent[key] = [copy.deepcopy(item) for item in old for _time in range((3, 30, 200)[other % 3])][:600]
     elif kind == "long":
         parent[key] = old * (2, 50, 2000)[other % 3] if isinstance(old, str) and len(old) < 100 else [old] * 3
@@ -280,7 +280,7 @@ def broken_manifests(draw: Any, least: int = 1) -> dict[str, Any]:
     return whole  # type: ignore[no-any-return]
 
 
-# ---- the module's other options ------------------------------------------------------------------------------------
+# The module's other options
 
 _OTHERS = {name: valid_values(dict(option)) for name, option in {**RUN_OPTIONS, **CONNECTION_OPTIONS}.items()}
 
@@ -325,7 +325,7 @@ SECRET_SPOTS = (
 
 
 def hide_secret(raw: dict[str, Any], spot: str) -> None:
-    """Put the marker into a field where users could put a secret, whatever the rest looks like."""
+    """Put the marker in a field that could hold a secret, regardless of the rest of the input."""
     if not isinstance(raw.get("roles"), list):
         raw["roles"] = []
     roles = raw["roles"]
@@ -364,7 +364,7 @@ def hide_secret(raw: dict[str, Any], spot: str) -> None:
 
 @dataclass
 class Call:
-    """A call of the module. ``secret``: the field with the marker."""
+    """The arguments of a module call. ``secret`` is the field that contains the marker."""
 
     arguments: dict[str, Any]
     secret: str | None = None
@@ -385,7 +385,7 @@ def calls(draw: Any) -> Call:
     return call
 
 
-# ---- files ---------------------------------------------------------------------------------------------------------
+# Files
 
 #: Values that only YAML can express.
 SNIPPETS = (
@@ -400,7 +400,7 @@ SNIPPETS = (
     '"\\U00110000"', '"\\x"', "'", '"', "[", "{", "]", "}", "- x", "x: y", "? x", "#", "\t", "---", "...", "\u2028", "\u0085", "\x07",
 )  # fmt: skip
 
-#: How a password can be written in a file. Unquoted, it can begin with characters that have a meaning in YAML.
+#: Ways to write a password in a file. An unquoted one can start with a YAML indicator character.
 SECRET_FORMS = ("%s", "'%s'", "!%s", "!!int %s", "!!x %s", "&%s x", "*%s", "&a %s", "@%s", "`%s", "%%s", "|\n  %s", "[%s, %s]", "{%s: %s}", "%s: %s", "'%s",
                 '"%s', "{{ %s }}", "{%s", "? %s", "- %s", "#%s")  # fmt: skip
 
@@ -481,7 +481,7 @@ def files(draw: Any, secret: bool = False) -> File:
 
 @st.composite
 def foreign_files(draw: Any, secret: bool = False) -> list[File]:
-    """Generate broken files of other tools: separate files, or several documents in one file."""
+    """Generate invalid files in other tools' formats, either separately or as one multi-document file."""
     seeds = copy.deepcopy(OTHERS)
     chosen = draw(st.sampled_from(([0], [0], [0, 0], [1], [1], [1, 1], [1, 2], [1, 3], [2, 0], [1, 0])))
     wholes = [copy.deepcopy(seeds[number]) for number in chosen]

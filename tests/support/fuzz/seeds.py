@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Valid manifests to start from. Together, they use every section and every field of the spec."""
+"""Valid seed manifests, which together use every section and field in the spec."""
 
 from __future__ import annotations
 
@@ -113,7 +113,7 @@ _TEXTS = (
     """,
 )
 
-#: Files of other tools.
+#: Files in other tools' formats.
 _OTHERS = (
     """
     auth_providers: [{type: rds_iam, region: eu-west-1}]
@@ -193,7 +193,7 @@ _OTHERS = (
 
 
 def read_foreign_files() -> list[dict[str, Any]]:
-    """Return the files of other tools."""
+    """Return the seed files in other tools' formats."""
     return [yaml.safe_load(text) for text in _OTHERS]
 
 

@@ -13,14 +13,14 @@ import yaml
 
 
 class _Dumper(yaml.SafeDumper):
-    """Tags all texts at any depth, including keys, so that Ansible does not treat them as templates."""
+    """Tags every string at any depth, including keys, so that Ansible does not template it."""
 
     def ignore_aliases(self, data: Any) -> bool:
         return True
 
 
 class _Template(str):
-    """A text of the job template. Ansible can treat it as a template, and it stays a text."""
+    """A string from the job template, which Ansible may template but does not convert to another type."""
 
 
 _Dumper.add_representer(str, lambda dumper, text: dumper.represent_scalar("!unsafe", text))

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run jobs as AWX does: with ansible-runner, each in its own folder, which is deleted afterwards.
+"""Run jobs as AWX does: with ansible-runner, each in its own temporary directory.
 
-A machine simulates the container of a job: a home folder, a folder for temporary files, and the private data directory.
+A job's container is simulated by a home directory, a directory for temporary files, and the private data directory.
 Jobs share only the database.
 """
 
@@ -45,9 +45,9 @@ class Template:
     environment: Mapping[str, str] = field(default_factory=dict)
     vault_password: str = ""
     hosts: Mapping[str, Mapping[str, Any]] = field(default_factory=lambda: {"localhost": {}})
-    #: Of the template.
+    #: From the job template.
     variables: Mapping[str, Any] = field(default_factory=dict)
-    #: Of the launch: survey, workflow and artifacts.
+    #: From the launch: survey answers, workflow variables and artifacts.
     launched: Mapping[str, Any] = field(default_factory=dict)
     #: The task to start at.
     start_at: str = ""
@@ -77,8 +77,7 @@ class Job:
 
     status: str
     events: list[dict[str, Any]]
-    #: All texts that it printed or left in files, by source, without the files in which ansible-runner saves the
-    #: environment.
+    #: All output and file contents, by source, except the files in which ansible-runner saves the environment.
     seen: dict[str, str]
     #: Files that are neither input nor artifacts.
     left: list[str]
@@ -129,7 +128,7 @@ class Job:
 
 
 class Controller:
-    """Runs jobs. ``programs`` is the folder with ansible-runner and ansible-playbook."""
+    """Runs jobs. ``programs`` is the directory that contains ansible-runner and ansible-playbook."""
 
     def __init__(self, programs: Path, collections: Path, project: Path, way: str) -> None:
         self._programs = programs

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Search everything that a job leaves for secrets."""
+"""Search a job's output and files for secrets."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ AWKWARD = "'\"\\ é$1{}"
 
 
 class Secrets(NamedTuple):
-    """Texts that must not be visible anywhere."""
+    """Strings that must not appear anywhere."""
 
     login: str
     key: str
@@ -29,12 +29,12 @@ class Secrets(NamedTuple):
 
 
 def make_secret(name: str) -> str:
-    """Return a secret that cannot occur in a text by chance."""
+    """Return a secret that cannot occur by chance."""
     return f"{name}-{secrets.token_urlsafe(12)}{AWKWARD}{secrets.token_hex(4)}"
 
 
 def list_forms(secret: str) -> set[str]:
-    """Return the secret in all forms in which programs print it, and its parts that are secret, too."""
+    """Return every encoding in which programs might print the secret, and its sensitive substrings."""
     texts = {secret}
     texts.update(part for part in secret.splitlines() if len(part) > 8)
     if secret.startswith("SCRAM-SHA-256$"):

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Do what AWX itself does before and after a job. Needs a Python with ansible-runner.
+"""Perform AWX's steps before and after a job. This requires a Python with ansible-runner.
 
-``relay.py transmit`` reads the parameters of a job as JSON and writes a stream for a worker. ``relay.py process
-FOLDER`` reads the worker's answer into the artifacts of a private data directory.
+``relay.py transmit`` reads a job's parameters as JSON and writes a stream for a worker. ``relay.py process DIRECTORY``
+reads the worker's response into the artifacts of a private data directory.
 """
 
 from __future__ import annotations

@@ -20,8 +20,8 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_
 def as_arguments(given: Mapping[str, Any]) -> dict[str, Any]:
     """Return the module's arguments. Keys that are not options become sections of the manifest.
 
-    The option ``manifest`` has paths, which are read as the action plugin does it. A role's ``password`` goes into the
-    option ``passwords``, and makes the role a login unless it says otherwise.
+    Paths in the ``manifest`` option are read as the action plugin reads them. A role's ``password`` moves to the
+    ``passwords`` option, and implies LOGIN unless the role specifies otherwise.
     """
     given = _move_passwords(given)
     options = {name: given[name] for name in given if name in MODULE_OPTIONS or name.startswith("_ansible_")}

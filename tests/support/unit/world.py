@@ -61,7 +61,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 
-#: Grantee, privilege (with a star where the grant option comes with it), and grantor, by their names.
+#: Grantee name, privilege (followed by an asterisk for the grant option), and grantor name.
 Held = tuple[str, str, str]
 
 
@@ -85,10 +85,10 @@ class World:
         self._settings: dict[str, Setting] = {}
         self.clock = EPOCH
 
-    # ---- what there is -----------------------------------------------------------------------------------------------
+    # Server state
 
     def role(self, name: str, **attributes: Any) -> RoleRef:
-        """Make a role with these attributes."""
+        """Create a role with these attributes."""
         self._roles[name] = Role(next(self._numbers), name, **attributes)
         return self._roles[name].ref
 
@@ -149,7 +149,7 @@ class World:
         arguments: str | None = None,
         extension: bool = False,
     ) -> tuple[Object, ...]:
-        """Make objects that are alike; a schema that is not there yet belongs to their owner."""
+        """Create equivalent objects. If the schema does not exist yet, it is created with the same owner."""
         if schema is not None and schema not in self._schemas:
             self.schema(schema, owner)
         found = tuple(Object(next(self._numbers), name, arguments) for name in names)
@@ -161,20 +161,23 @@ class World:
         return found
 
     def table(self, schema: str, name: str, owner: str, *held: Held) -> Object:
-        """Make one table."""
+        """Create a table."""
         return self.objects("table", schema, [name], owner, *held)[0]
 
     def column(self, schema: str, table: Object, column: str, owner: str, *held: Held) -> None:
-        """Give a table's column an ACL."""
+        """Set the ACL of a table's column."""
         place, who = self._schemas[schema].oid, self.oid(owner)
         self._groups.append(ObjectGroup("table", place, who, self.bare(*held), ObjectList.of([table]), column=column))
 
     def setting(self, name: str, context: str = "user", granted: bool = False) -> None:
-        """Make a parameter that the server knows."""
+        """Define a configuration parameter on the server."""
         self._settings[name.lower()] = Setting(name, context, granted)
 
     def default(self, owner: str, schema: str | None, kind: str, *held: Held) -> None:
-        """Make a row of default privileges: a schema's holds these entries only, a global one the owner's as well."""
+        """Create a pg_default_acl row.
+
+        A per-schema row has only these entries, and a global one also has the owner's.
+        """
         place = None if schema is None else self._schemas[schema].oid
         acl = self.bare(*held) if schema is not None else self.acl(kind, owner, *held)
         self._defaults.append(DefaultAcl(self.oid(owner), place, kind, acl))
@@ -205,7 +208,7 @@ class World:
             settings=dict(self._settings),
         )
 
-    # ---- changes -----------------------------------------------------------------------------------------------------
+    # Changes
 
     def target(self, kind: str, schema: str | None, objects: Sequence[Object], owner: str, *columns: str) -> Target:
         return Target(kind, schema, tuple(objects), self.ref(owner), columns)
@@ -217,7 +220,7 @@ class World:
         grantor = target.owner if by is None else self.ref(by)
         return Revoke(target, self.ref(grantee), frozenset(privileges), grantor, **flags)
 
-    # ---- what the engine makes of it ---------------------------------------------------------------------------------
+    # Planning
 
     def policy(self, raw: dict[str, Any]) -> DesiredState:
         """Return the manifest's policy. If it omits ``schemas``, all existing schemas are managed."""
@@ -230,7 +233,7 @@ class World:
     def outcome(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Decision:
         """Plan the manifest, and return the plan together with its problems."""
         policy = self.policy(raw)
-        # Naming a role in a manifest does not make it.
+        # Naming a role in a manifest does not create it.
         return make_plan(policy, self.state, self.scope(policy), lookups or Lookups(), PolicyOptions(**options))
 
     def plan(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Plan:

@@ -138,15 +138,13 @@ def test_module_connects_with_all_fields(credential_type: dict[str, Any], tls: T
     assert first.changed
     assert first.server["database"] == "shop"
     assert first.server["executor"] == "access_admin"
-    # The key is what tells that the password has not changed.
+    # The key is needed to detect that the password is unchanged.
     assert not second.failed and not second.changed, second
     other = run({**environment, "PG_ROLE_RECONCILE_FINGERPRINT_KEY": KEY[::-1]}, **task)
     assert other.failed or other.changed
 
 
-def test_a_bundle_of_certificates_is_read_as_it_is(
-    credential_type: dict[str, Any], tls: TlsServer, tmp_path: Path
-) -> None:
+def test_certificate_bundle_is_read_unchanged(credential_type: dict[str, Any], tls: TlsServer, tmp_path: Path) -> None:
     """A pasted bundle may have comments, CRLF line endings, other CAs and no final newline."""
     another, _key = certificate(tmp_path, "/CN=another")
     bundle = f"# Authorities\n{another}\n{tls.certificate}".replace("\n", "\r\n").rstrip()
@@ -158,7 +156,7 @@ def test_a_bundle_of_certificates_is_read_as_it_is(
 
 
 def test_login_by_certificate(credential_type: dict[str, Any], newest: int, tls: TlsServer, tmp_path: Path) -> None:
-    """Certificate and private key arrive as files that only the job can read."""
+    """The certificate and private key are injected as files that only the job can read."""
     text, key = certificate(tmp_path, "/CN=access_admin")
     directory = tls.standard_port.parent
     (directory / "clients.crt").write_text(text)
@@ -177,7 +175,7 @@ def test_login_by_certificate(credential_type: dict[str, Any], newest: int, tls:
         environment = injection.inject(credential_type, inputs, tmp_path)
         refused = run({**environment, "HOME": str(tmp_path)}, manifest={"roles": [{"name": "r"}]})
         assert refused.failed and "certificate" in refused.text, refused
-        # Pasted without the last line end.
+        # Pasted without the final newline.
         files = {"certificate": text.strip(), "private_key": key.strip()}
         environment = injection.inject(credential_type, {**inputs, **files}, tmp_path)
         assert Path(environment["PGSSLKEY"]).stat().st_mode & 0o777 == 0o600
@@ -216,7 +214,7 @@ def test_empty_fields_equal_omitted_fields(credential_type: dict[str, Any], tls:
     given = {"host": str(tls.standard_port), "username": "access_admin"}
     with_empty = injection.inject(credential_type, {**inputs, **given}, tmp_path)
     assert with_empty == injection.inject(credential_type, given, tmp_path)
-    # A field of several lines where somebody pressed the return key.
+    # A multiline field that contains only a newline.
     assert with_empty == injection.inject(credential_type, {**given, "ca": " \n\n"}, tmp_path)
     assert injection.inject(credential_type, {**given, "ca": "system\n"}, tmp_path)["PGSSLROOTCERT"] == "system"
 
@@ -250,7 +248,7 @@ def test_default_mode_requires_tls(credential_type: dict[str, Any], newest: int,
         environment = injection.inject(credential_type, {**inputs, "sslmode": ""}, tmp_path)
         result = run({**environment, "HOME": str(tmp_path)}, login_db="postgres", manifest={"roles": [{"name": "r"}]})
         assert result.error_code == "connection_failed", result
-        # It is the mode that forbids it.
+        # Confirm that the TLS mode caused the failure.
         environment = injection.inject(credential_type, {**inputs, "sslmode": "disable"}, tmp_path)
         result = run(environment, login_db="postgres", manifest={"roles": [{"name": "r"}]})
         assert not result.failed and result.changed, result

@@ -132,7 +132,7 @@ def test_free_form_dicts_satisfy_the_awx_schemas(objects: dict[str, Any]) -> Non
     for name in ("plan", "apply"):
         assert rules.variables(objects[name]["extra_vars"]) == []
     for node in objects["nodes"]:
-        # No template asks for anything at launch.
+        # No template prompts on launch.
         assert rules.node(node, {}) == []
         if "approval_node" in node:
             assert rules.approval(node["approval_node"]) == []

@@ -143,7 +143,7 @@ def test_first_run_creates_the_expected_objects(steps: dict[str, Step], controll
     }  # fmt: skip
     variables: dict[str, Any] = {"pg_access_plan": {}, "database": "shop"}
     node = {"workflow_job_template": f"{HERE}: PostgreSQL access", "type": "workflow_job_template_node"}
-    # The module adds the two credentials of a template in the order of a set.
+    # The module attaches a template's two credentials in arbitrary order.
     for first in [number for number, (_method, path, _data) in enumerate(made) if path.endswith("/credentials")][::2]:
         made[first : first + 2] = sorted(made[first : first + 2])
     kind = made[1][2]

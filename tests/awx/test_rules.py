@@ -218,7 +218,7 @@ def _changed(example: Any, path: str, value: Any) -> Any:
 
 
 @pytest.mark.parametrize("name", ACCEPTED)
-def test_what_awx_accepts_passes(name: str) -> None:
+def test_input_that_awx_accepts_passes(name: str) -> None:
     rule, example = ACCEPTED[name]
     assert rule(example) == []
 
@@ -227,15 +227,15 @@ def test_what_awx_accepts_passes(name: str) -> None:
     ("name", "path", "value", "message"),
     [pytest.param(*each, id=f"{each[0]}-{each[1]}-{number}") for number, each in enumerate(VIOLATIONS)],
 )
-def test_a_violation_is_refused(name: str, path: str, value: Any, message: str) -> None:
+def test_violation_is_rejected(name: str, path: str, value: Any, message: str) -> None:
     rule, example = ACCEPTED[name]
     problems = rule(_changed(example, path, value))
     assert problems and re.search(message, "\n".join(problems)), problems
 
 
-# No rule without an example
+# Every rule has an example
 
-#: Keywords that lead to other schemas, or only describe.
+#: Keywords that only reference other schemas or provide annotations.
 APPLICATORS = {
     "$schema", "$id", "title", "$defs", "$ref", "properties", "items", "propertyNames", "allOf", "if", "then", "else",
 }  # fmt: skip
@@ -269,7 +269,7 @@ SCHEMA_OF = {
 
 
 @pytest.mark.parametrize("name", SCHEMA_OF)
-def test_every_rule_of_a_schema_refuses_something(name: str) -> None:
+def test_every_schema_rule_rejects_an_example(name: str) -> None:
     schema = rules.SCHEMAS[SCHEMA_OF[name]]
     jsonschema.Draft202012Validator.check_schema(schema)
     validator = jsonschema.Draft202012Validator(schema)

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Use the HTML report at every width, in light and dark, with the keyboard, without scripts and on paper.
+"""Test the HTML report at every width, in light and dark mode, by keyboard, without scripts and in print.
 
-If ``SCREENSHOTS`` names a folder, the tests save pictures of the pages there.
+If ``SCREENSHOTS`` names a directory, the tests save screenshots there.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from tests.support.browser import Chromium, Tab
 
 NARROW, MIDDLE, WIDE = 360, 768, 1600
 
-#: Texts with less contrast than WCAG AA requires: 4.5, or 3 for large text.
+#: Finds text with less contrast than WCAG AA requires: 4.5:1, or 3:1 for large text.
 CONTRAST = """
 (() => {
   const parse = (text) => (text.match(/[\\d.]+/g) || []).map(Number);
@@ -59,7 +59,7 @@ CONTRAST = """
 
 OPEN_ALL = "document.querySelectorAll('details').forEach((item) => { item.open = true; }); 1"
 
-#: Elements that are wider than the window and not inside a scrolling one.
+#: Finds elements that are wider than the viewport and not inside a scrolling container.
 TOO_WIDE = """
 [...document.querySelectorAll('body *')].filter((item) =>
   item.checkVisibility() && !item.closest('.scroll') && !item.matches('.skip')
@@ -102,7 +102,7 @@ def test_hostile_names_cannot_run_scripts_or_send_requests(chromium: Chromium, p
     tab = Tab(chromium, pages["hostile"])
     assert tab.evaluate("document.scripts.length") == 1
     assert tab.evaluate("document.querySelector('h1 bdi').textContent") == "<script>alert(1)</script>"
-    # Even code that gets into the page could not run or send requests.
+    # Even injected code could not run or send requests.
     assert tab.evaluate("fetch('https://example.com/').then(() => 'sent', () => 'refused')") == "refused"
     added = "const it = document.createElement('script'); it.textContent = 'window.ran = 1'; document.body.append(it)"
     assert tab.evaluate(f"(() => {{ {added}; return window.ran === undefined; }})()") is True
@@ -126,7 +126,7 @@ def test_filter_shows_matching_roles(chromium: Chromium, pages: dict[str, Path])
     assert tab.read_console() == []
 
 
-#: Type a text into the filter.
+#: Types a string into the filter.
 FILTER = """
 ((text) => {{
   const box = document.getElementById("filter");
@@ -146,7 +146,7 @@ def filter_roles(tab: Tab, text: str) -> str:
     ("text", "matches"),
     [(".*", 0), ("[a-z", 0), ("\\", 2), ("<SCRIPT>", 1), ("\"'`&amp;", 1), (" ", 9), ("\U0001f468", 1), ("\u05e7", 1)],
 )
-def test_filter_takes_any_text_literally(chromium: Chromium, pages: dict[str, Path], text: str, matches: int) -> None:
+def test_filter_matches_text_literally(chromium: Chromium, pages: dict[str, Path], text: str, matches: int) -> None:
     tab = Tab(chromium, pages["hostile"])
     roles = "[...document.querySelectorAll('.role:not([data-name=public])')].filter((item) => item.checkVisibility()).length"
     total = tab.evaluate(roles)
@@ -194,11 +194,11 @@ def test_graph_highlights_the_memberships_of_the_filtered_role(chromium: Chromiu
     all_roles = tab.evaluate(LIT)
     assert len(all_roles) == 13
     filter_roles(tab, "stock_team")
-    # Its groups and its members, but not the other memberships of these.
+    # Its groups and members are highlighted, but not their other memberships.
     assert sorted(tab.evaluate(LIT)) == ["ben", "carla", "inventory_editor", "stock_team"]
     filter_roles(tab, "")
     assert tab.evaluate(LIT) == all_roles
-    # Hover and keyboard focus do the same, for as long as they last.
+    # Hover and keyboard focus have the same effect while they last.
     box = "document.querySelector('.graph [data-names=anna]').getBoundingClientRect()"
     tab.evaluate("document.querySelector('.graph').scrollIntoView({block: 'center'}); 1")
     x, y = (tab.evaluate(f"(({box}).{side} + 20)") for side in ("left", "top"))
@@ -237,7 +237,7 @@ def test_link_target_is_not_behind_the_filter(
 
 
 @pytest.mark.parametrize("name", ["shop", "hostile", "chain"])
-def test_texts_in_the_graph_fit_their_boxes(chromium: Chromium, pages: dict[str, Path], name: str) -> None:
+def test_graph_labels_fit_their_boxes(chromium: Chromium, pages: dict[str, Path], name: str) -> None:
     tab = Tab(chromium, pages[name])
     out = """
     [...document.querySelectorAll(".graph [data-node]")].flatMap((place) => {
@@ -247,7 +247,7 @@ def test_texts_in_the_graph_fit_their_boxes(chromium: Chromium, pages: dict[str,
     """
     assert tab.evaluate("document.querySelectorAll('.graph text').length > 4") is True
     assert tab.evaluate(out) == []
-    # With any font.
+    # This must hold for any font.
     assert (
         tab.evaluate(
             "[...document.querySelectorAll('.graph > * > svg')].every((item) => getComputedStyle(item).overflow === 'hidden')"
@@ -259,7 +259,7 @@ def test_texts_in_the_graph_fit_their_boxes(chromium: Chromium, pages: dict[str,
     assert len(set(names)) == len(names)
 
 
-def test_texts_scale_with_the_browser_font_size(chromium: Chromium, pages: dict[str, Path]) -> None:
+def test_text_scales_with_the_browser_font_size(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["shop"])
     tab.evaluate(OPEN_ALL)
     sizes = (
@@ -320,7 +320,7 @@ def test_report_is_complete_without_scripts(chromium: Chromium, pages: dict[str,
     assert tab.evaluate("document.querySelectorAll('.role').length") == 19
 
 
-def test_everything_is_open_on_paper(chromium: Chromium, pages: dict[str, Path]) -> None:
+def test_all_sections_are_expanded_in_print(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["shop"], dark=True)
     assert tab.evaluate("document.querySelectorAll('details[open]').length") == 0
     tab.evaluate(
@@ -334,7 +334,7 @@ def test_everything_is_open_on_paper(chromium: Chromium, pages: dict[str, Path])
     assert tab.evaluate("getComputedStyle(document.body).color") == "rgb(0, 0, 0)"
 
 
-def test_everything_is_open_on_paper_without_scripts(chromium: Chromium, pages: dict[str, Path]) -> None:
+def test_all_sections_are_expanded_in_print_without_scripts(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["shop"], width=1040, scripts=False)
     height = "document.querySelector('.plan').closest('details').getBoundingClientRect().height"
     assert tab.evaluate(height) < 100
@@ -370,7 +370,7 @@ def test_regions_and_controls_have_accessible_names(chromium: Chromium, pages: d
 
 
 def read_busy_seconds(tab: Tab) -> float:
-    """Return how many seconds the page has used the processor."""
+    """Return the page's CPU time in seconds."""
     seconds: float = next(
         item["value"] for item in tab.call("Performance.getMetrics")["metrics"] if item["name"] == "TaskDuration"
     )
@@ -381,7 +381,7 @@ def read_busy_seconds(tab: Tab) -> float:
 def test_large_report_stays_usable(chromium: Chromium, pages: dict[str, Path], width: int) -> None:
     assert pages["large"].stat().st_size < 10_000_000
     tab = Tab(chromium, pages["shop"], width=width)
-    # The page's own processor time, so that other programs on the machine do not matter.
+    # Measure the page's own CPU time, so that other load on the machine has no effect.
     tab.call("Performance.enable", timeDomain="threadTicks")
     before = read_busy_seconds(tab)
     tab.visit(pages["large"])

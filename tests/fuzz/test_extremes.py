@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Test inputs that random choice does not find: special files, YAML bombs, and enormous values."""
+"""Test inputs that random generation would not find: special files, YAML bombs and enormous values."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def call_with_file(path: Path | str) -> Answer:
 
 @pytest.mark.parametrize("number", range(len(SEEDS)))
 def test_seeds_are_valid(number: int) -> None:
-    # Each gets as far as the connection. So a changed seed fails because of the change.
+    # Every seed reaches the connection step, so a mutated seed can fail only because of its mutation.
     call = Call({**SEEDS[number], "login_db": "app"})
     answer = call_module(call)
     assert answer.outcome == "connection_failed", answer.output
@@ -69,7 +69,7 @@ def test_seeds_use_every_field() -> None:
     assert wanted - set().union(*(used(seed, SECTIONS) for seed in SEEDS)) == set()
 
 
-# ---- special files
+# Special files
 
 
 def _create_loop(folder: Path) -> Path:
@@ -147,7 +147,7 @@ def test_unreadable_file(tmp_path: Path) -> None:
     assert call_with_file(path).outcome == "manifest_invalid"
 
 
-# ---- YAML bombs ----------------------------------------------------------------------------------------------------
+# YAML bombs
 
 
 def _build_bomb(first: str, each: str, last: str) -> str:
@@ -190,7 +190,7 @@ BOMBS = {
 
 @pytest.mark.parametrize("text", BOMBS.values(), ids=BOMBS)
 def test_bomb(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    # Inputs far beyond normal size can take longer, but not forever, and not all memory.
+    # Oversized inputs may take longer, but time and memory must stay bounded.
     monkeypatch.setattr("caller.SECONDS", 20)
     monkeypatch.setattr("caller.MEGABYTES", 600)
     assert call_with_file(_write_file(text.encode())(tmp_path)).outcome == "manifest_invalid"
@@ -203,11 +203,11 @@ def test_normal_aliases_are_accepted(tmp_path: Path) -> None:
     assert call_with_file(_write_file(text.encode())(tmp_path)).outcome == "connection_failed"
 
 
-# ---- enormous values
+# Enormous values
 
 GRANT = {"role": "app", "privileges": ["SELECT"], "object": {"type": "table", "schema": "s", "name": "t"}}
 
-#: The length of lists: enough to show that time is linear and memory is bounded. The worst cases are for the long run.
+#: A list length that shows linear time and bounded memory. The worst cases are left to the long run.
 MANY = 20_000 if LONG else 4_000
 
 #: The number of cases that are large, but valid.
@@ -244,7 +244,7 @@ MUCH: dict[str, dict[str, Any]] = {
 
 @pytest.mark.parametrize(("number", "arguments"), list(enumerate(MUCH.values())), ids=MUCH)
 def test_enormous_values(number: int, arguments: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    # Ansible's own validation is a part of it.
+    # This includes Ansible's own validation.
     monkeypatch.setattr("caller.SECONDS", 20)
     monkeypatch.setattr("caller.MEGABYTES", 600)
     answer = call_with_options(**arguments)

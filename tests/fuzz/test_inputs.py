@@ -43,7 +43,7 @@ def _folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def _run_files(contents: list[bytes], call: Call, folder: Path, kind: str, has_includes: bool = False) -> None:
-    """``has_includes``: files can name other files, so problems can be in those."""
+    """With ``has_includes``, files can reference other files, so problems may be reported in those."""
     paths = [folder / f"m{number}.yml" for number in range(len(contents))]
     for path, content in zip(paths, contents):
         path.write_bytes(content)

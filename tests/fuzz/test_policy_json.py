@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A policy reaches the module unchanged, and its passwords travel separately."""
+"""Test that a policy reaches the module unchanged, and that its passwords are sent separately."""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ from tests.support.fuzz.generators import (
 )
 from tests.support.harness import MODULE, Runner, module_environment
 
-#: Other addresses could lead to another machine.
+#: Any other address could reach another machine.
 _ADDRESS = ("login_host", "login_unix_socket", "connect_params", "ssl_mode", "ca_cert", "ssl_cert", "ssl_key")
 
 
@@ -51,7 +51,7 @@ def test_bad_input_to_processes(arguments: dict[str, Any]) -> None:
         arguments.pop(name, None)
     whole = {"ANSIBLE_MODULE_ARGS": {**arguments, "_ansible_verbosity": 4, "_ansible_inject_invocation": True}}
     hidden = MARKER in json.dumps(arguments)
-    # Two processes with different hash seeds, and so different orders of sets.
+    # Use two processes with different hash seeds, and therefore different set orders.
     programs = [Runner.start_process(whole, module_environment(PYTHONHASHSEED=seed), MODULE) for seed in ("1", "2")]
     answers: list[dict[str, Any]] = []
     for program in programs:

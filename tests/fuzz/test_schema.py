@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that the JSON Schema for editors marks common mistakes, and nothing that a run accepts."""
+"""Check that the JSON Schema for editors flags common mistakes, but nothing that a run accepts."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ VALIDATOR = Draft202012Validator(SCHEMA)
 
 Manifest = dict[str, Any]
 
-#: The keywords of draft 7, which many editors support, and one of VS Code's for messages.
+#: The draft 7 keywords, which many editors support, plus a VS Code extension for messages.
 KEYWORDS = {
     "$schema", "$id", "description", "type", "enum", "properties", "required", "additionalProperties", "items", "pattern", "allOf", "anyOf",
     "if", "then", "patternErrorMessage",
@@ -48,7 +48,7 @@ def find_schema_errors(manifest: Any) -> list[str]:
 
 
 def find_problems(manifest: Any, folder: Path) -> list[str]:
-    """Return the problems that a run finds in the manifest as a file, before it connects."""
+    """Return the problems that a run reports for the manifest file before connecting."""
     if detect_format(manifest) != Format.NATIVE:
         return ["it is a file of another tool"]
     path = folder / "m.yml"
@@ -65,7 +65,7 @@ def _folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tmp_path_factory.mktemp("manifests")
 
 
-# ---- the schema itself
+# The schema itself
 
 
 def _list_schemas(value: Any, path: str = "") -> Iterator[tuple[str, dict[str, Any]]]:
@@ -91,7 +91,7 @@ def _list_options(options: dict[str, Any], path: str = "") -> Iterator[str]:
 
 def test_schema_is_valid_for_editors() -> None:
     Draft202012Validator.check_schema(SCHEMA)
-    # It is no URL, because that would need a host of ours.
+    # The ID is not a URL, because the project has no host to serve it from.
     assert "://" not in SCHEMA["$id"]
     assert {key for _path, schema in _list_schemas(SCHEMA) for key in schema} <= KEYWORDS
 
@@ -102,7 +102,7 @@ def test_every_key_is_described_in_one_sentence() -> None:
     assert [text for text in described.values() if not text.endswith(".") or re.search(r"[^.]\. ", text)] == []
 
 
-# ---- what a run accepts
+# Valid manifests
 
 
 def _read_manifests() -> list[tuple[str, Manifest]]:
@@ -146,7 +146,7 @@ def test_generated_manifests(whole: Manifest, folder: Path) -> None:
 
 
 def _remove_nulls(value: Any) -> Any:
-    """Remove keys with null. A run accepts some of them even where the key is unknown."""
+    """Remove keys whose value is null. A run accepts some of them even if the key is unknown."""
     if isinstance(value, dict):
         return {key: _remove_nulls(item) for key, item in value.items() if item is not None}
     return [_remove_nulls(item) for item in value] if isinstance(value, list) else value
@@ -168,7 +168,7 @@ def test_damaged_manifests(data: Any, folder: Path) -> None:
     assert not find_schema_errors(manifest) or find_problems(manifest, folder)
 
 
-# ---- common mistakes
+# Common mistakes
 
 TABLE = {"type": "table", "schema": "s", "name": "t"}
 LINE = {"role": "app", "privileges": "SELECT", "object": TABLE}
@@ -194,7 +194,7 @@ LINE = {"role": "app", "privileges": "SELECT", "object": TABLE}
     ],
     ids=str,
 )
-def test_mistakes_are_marked(manifest: Manifest, folder: Path) -> None:
+def test_mistakes_are_flagged(manifest: Manifest, folder: Path) -> None:
     assert find_schema_errors(manifest)
     assert find_problems(manifest, folder)
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Build the collection's archive and install it, as users get it."""
+"""Build the collection's archive and install it, as a user would."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.support.archive import RunResult, build_archive
 
 @pytest.fixture(scope="session")
 def run(tmp_path_factory: pytest.TempPathFactory) -> RunResult:
-    """Run programs in an empty home folder, where they cannot find the checkout."""
+    """Run programs in an empty home directory, where they cannot find the checkout."""
     home = tmp_path_factory.mktemp("home")
     programs = Path(sys.executable).parent
 
@@ -51,7 +51,7 @@ def archive(run: RunResult, tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="session")
 def installed(run: RunResult, archive: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return a folder for `collections_path` that only contains this collection."""
+    """Return a directory for `collections_path` that contains only this collection."""
     folder = tmp_path_factory.mktemp("installed")
     run("ansible-galaxy", "collection", "install", "--offline", "--collections-path", folder, archive)
     return folder

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that the archive contains what users need and nothing else, and works where it is installed."""
+"""Check that the archive contains exactly the files that users need, and works once installed."""
 
 from __future__ import annotations
 
@@ -40,10 +40,10 @@ SHIPPED_TESTS = (
     "tests/unit/test_imports.py",
 )
 
-#: In bytes. Galaxy accepts twenty times as much, but images and project updates have to transfer it.
+#: In bytes. Galaxy allows twenty times as much, but every image build and project update downloads the archive.
 LARGEST = 2_000_000
 
-#: Files that can be in a checkout after some work, by the patterns in `.gitignore`.
+#: Sample files that development leaves in a checkout, matching the patterns in `.gitignore`.
 LEFTOVERS = {
     "/.build": "dist/old.tar.gz",
     "/.venv/": "bin/python",

@@ -42,7 +42,7 @@ def test_ansible_builder_finds_the_requirements(run: RunResult, installed: Path)
     report = yaml.safe_load(run("ansible-builder", "introspect", installed))
     (requirement,) = report["python"]
     package, _hash, origin = requirement.partition("#")
-    # ansible-builder leaves out PyYAML, because every image has it with ansible-core.
+    # ansible-builder omits PyYAML, because ansible-core already brings it into every image.
     assert Requirement(package.strip()) == next(wanted for wanted in read_requirements() if wanted.name == "psycopg")
     assert origin.strip() == "from collection pg_access.reconcile"
     # psycopg[binary] contains libpq.
@@ -58,9 +58,9 @@ def test_ansible_builder_accepts_the_definition(run: RunResult, archive: Path, t
 
 
 def list_installs(run: RunResult, context: Path) -> tuple[str, str]:
-    """Return the packages that the build of an image would install with pip and for the system."""
+    """Return the Python and system packages that an image build would install."""
     steps = (context / "Containerfile").read_text(encoding="utf-8")
-    # They run in a folder with these files.
+    # The scripts run in a directory that contains these files.
     assert "COPY _build /build\nWORKDIR /build\n" in steps
     build = context / "_build"
     (install,) = re.findall(r"^RUN .*ansible-galaxy (collection install) .*-r requirements.yml", steps, re.M)

@@ -131,7 +131,7 @@ def test_plan_with_only_state_changes_needs_approval(controller: Controller, db:
 @pytest.mark.slow
 def test_each_host_has_its_own_plan(controller: Controller, db: Database, planning: Template) -> None:
     other = db.cluster.create_database()
-    # AWX turns this name into a number.
+    # AWX converts this name to a number.
     hosts = {"7": {"database": db.name}, "beta": {"database": other, "own_manifest": {"schemas": [{"name": "made"}]}}}
     planning = dataclasses.replace(planning, hosts=hosts, variables={**VARIABLES, "own_passwords": {}})
     planned = controller.run(planning)
@@ -152,7 +152,7 @@ def test_database_can_have_a_number_as_its_name(controller: Controller, db: Data
     assert (applied.status, applied.result["server"]["database"]) == ("successful", "2024"), applied.output
 
 
-# ---- failures
+# Failures
 
 
 @pytest.mark.slow

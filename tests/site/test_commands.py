@@ -60,8 +60,8 @@ def _read_version() -> str:
     return match[1]
 
 
-def test_release_page_lists_all_files_with_the_version() -> None:
-    """`version_added`, measurements and released versions do not count."""
+def test_release_guide_lists_all_files_with_the_version() -> None:
+    """`version_added`, benchmark results and past releases are excluded."""
     version = re.escape(_read_version())
     files = subprocess.run(["git", "ls-files", "-z"], cwd=CHECKOUT, check=True, capture_output=True, text=True).stdout
     holding = set()
@@ -78,11 +78,11 @@ def test_release_page_lists_all_files_with_the_version() -> None:
 
 
 def test_release_commands(tmp_path: Path) -> None:
-    """Run the commands of the page in a copy, with the next version and the existing changelog fragments."""
+    """Run the guide's commands in a copy, with the next version and the existing changelog fragments."""
     page = (CHECKOUT / "docs/contributing/release.md").read_text(encoding="utf-8")
     (block,) = [text for text in re.findall(r"^ *```console\n(.*?)^ *```", page, re.M | re.S) if "antsibull" in text]
     commands = re.sub(r"^ *(?:\$ )?", "", block, flags=re.M)
-    # Skip the environment, which takes a minute to create: the checkout has one.
+    # Reuse the checkout's virtual environment, because creating one takes a minute.
     assert "make dev\n" in commands
     commands = commands.replace("make dev\n", "").replace("$PWD/.build/venvs", str(VENVS))
     copy = tmp_path / "clone"

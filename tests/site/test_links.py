@@ -51,7 +51,7 @@ def test_other_links_are_ignored(tmp_path: Path) -> None:
     assert find_markdown_problems(["page.md"], tmp_path, generated=["made/"]) == []
 
 
-def test_headings_get_the_anchors_of_forges() -> None:
+def test_headings_get_github_style_anchors() -> None:
     text = "# One `two`: [three](x.md)\n\n## Twice\n\n## Twice\n\n```sh\n# no heading\n```\n"
     assert find_anchors(text) == {"one-two-three", "twice", "twice-1"}
 

@@ -14,10 +14,10 @@ from links import Page
 
 from tests.support.browser import Chromium, Tab
 
-#: The width of a small phone, of a tablet, and of a usual desktop.
+#: The widths of a small phone, a tablet and a typical desktop.
 NARROW, MIDDLE, WIDE, HEIGHT = 360, 768, 1600, 800
 
-#: Groups of readers, and the page that each of them starts with.
+#: Each audience, with its starting page.
 FIRST_PAGES = {
     "a newcomer": "get-started.html",
     "an administrator of AWX": "awx.html",
@@ -25,7 +25,7 @@ FIRST_PAGES = {
     "a contributor": "contributing.html",
 }
 
-#: How far the page exceeds the window, and the widest element. Elements that scroll can be wider.
+#: Returns the horizontal overflow and the widest element, ignoring scrolling containers.
 OVERFLOW = """
 (() => {
   const over = document.documentElement.scrollWidth - window.innerWidth;
@@ -36,7 +36,7 @@ OVERFLOW = """
 })()
 """
 
-#: Texts with less contrast than WCAG requires for large text (3:1).
+#: Finds text with less contrast than WCAG requires for large text (3:1).
 PALE = """
 (() => {
   const parse = c => c.match(/[\\d.]+/g).map(Number);
@@ -57,7 +57,7 @@ PALE = """
 
 
 def _find_problems(tab: Tab) -> list[str]:
-    """Return messages in the console, and requests to other machines."""
+    """Return console messages and requests to remote hosts."""
     urls = [url for url in tab.list_requests() if not url.startswith(("file:", "data:", "about:", "blob:"))]
     return [*tab.read_console(), *(f"asks for {url}" for url in urls)]
 
@@ -126,7 +126,7 @@ def test_page_titles_differ(site: Path) -> None:
 )
 def test_search_works_without_a_server(site: Path, chromium: Chromium, words: str, page: str) -> None:
     tab = Tab(chromium, site / "index.html", width=WIDE, height=HEIGHT, scrollbars=False)
-    # The theme's form sends the same.
+    # The theme's search form sends the same request.
     tab.call("Page.navigate", url=f"{(site / 'search.html').as_uri()}?q={words}")
     links = "[...document.querySelectorAll('#search-results .search a')].map((item) => item.getAttribute('href').split('?')[0])"
     for _turn in range(50):

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""`make bench`: measure the collection, other tools, and the minimum that the server needs.
+"""`make bench`: measure the collection, competing tools, and the server's own lower bound.
 
-A run that was stopped continues with the next measurement. Only a complete run writes docs/contributing/benchmarks.*;
-all others write to .build/bench/.
+An interrupted run resumes at the next measurement. Only a complete run writes docs/contributing/benchmarks.*; all
+others write to .build/bench/.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ from tests.support import servers
 #: The name of a tool, and the program to measure.
 Entry = tuple[str, Program]
 
-#: Another tool that takes more seconds than this is measured once instead of three times.
+#: A competing tool that takes longer than this many seconds is measured once instead of three times.
 SLOW = 20.0
 
 
@@ -63,7 +63,7 @@ class Bench:
     # One measurement
 
     def measure_once(self, cluster: Cluster, work: str, program: Program) -> Sample:
-        """Bring the database into the initial state of this work, run the program, and check the end state."""
+        """Reset the database to the workload's initial state, run the program, and verify the final state."""
         begin, changes, end = STATES[work]
         begin(cluster)
         run = program.run(self.limit)
@@ -112,7 +112,7 @@ class Bench:
             self.store.set_fact(f"server {version}", cluster.read_version())
             self.store.set_fact(f"locks {version}/{size}", locks)
             if huge and locks:
-                # Once with the default, to check that it fails before it changes anything.
+                # Run once with the default setting, to verify that it fails before changing anything.
                 self.read_or_measure(f"too many locks {version}/{size}", lambda: apply_with_default_locks(cluster))
                 cluster.restart(locks)
             with open_lines(cluster) as addresses:
@@ -127,7 +127,7 @@ class Bench:
         apply_script = write_script(work / "apply.sql", scenario.write_shortest_sql())
         distant = {delay: address for delay, address in addresses.items() if delay}
 
-        # From an empty state. The traffic is recorded first: this also compiles the byte code.
+        # Start from an empty state. Recording the traffic first also warms the bytecode cache.
         self.read_or_measure(f"wire plan {name}", lambda: describe_wire(cluster, "plan"))
         self.measure_rounds(
             cluster,
@@ -145,13 +145,13 @@ class Bench:
             entries.append((PSQL, build_psql(near, apply_script)))
         self.measure_rounds(cluster, "apply", entries, self.settings.count_rounds(scenario, "apply"))
         if not huge and newest and not self.settings.quick:
-            # psql waits for each answer, which takes long.
+            # psql waits for each response, which is slow.
             waiting = [
                 (name_delayed(PSQL, delay), build_psql(address, apply_script)) for delay, address in distant.items()
             ]
             self.measure_rounds(cluster, "apply", waiting, 1, "apply far psql")
 
-        # From the end state.
+        # Start from the final state.
         count = self.settings.count_rounds(scenario, "idle")
         cluster.reach_end()
         queries = self.read_or_measure(f"wire idle {name}", lambda: describe_wire(cluster, "idle"))["queries"]
@@ -185,7 +185,7 @@ class Bench:
     # Other tools
 
     def measure_rivals(self, cluster: Cluster, near: Address, work: Path) -> None:
-        """Measure each other tool, with the collection just before it."""
+        """Measure each competing tool, immediately after measuring the collection."""
         scenario = cluster.scenario
         for name, rival in self.rivals.items():
             folder = work / name.replace("/", "-")
@@ -201,7 +201,7 @@ class Bench:
                         written = True
                     self.measure_beside(cluster, kind, name, getattr(rival, kind)(scenario, target), near)
                 if any("late" in measured[name] for measured in self.store.get_rounds(key)):
-                    # This size is too large for the tool. The other works would take as long again.
+                    # This size is too large for the tool, and the other workloads would take just as long.
                     break
 
     def measure_beside(self, cluster: Cluster, kind: str, name: str, command: Command | None, near: Address) -> None:
@@ -213,7 +213,7 @@ class Bench:
         entries = [(COLLECTION, own), (name, Program.from_command(command))]
         try:
             if kind == "idle" and command.scale == 1:
-                # Some tools set comments on roles that they did not create. After that, they have nothing to do.
+                # Some tools set comments on roles that they did not create, and converge only after that.
                 cluster.reach_end()
                 Program.from_command(command).run(self.limit)
                 cluster.settle()
@@ -226,7 +226,7 @@ class Bench:
             failure: Round = {name: {"failed": str(problem).splitlines()[0][:300]}}
             self.store.add_round(key, failure)
 
-    # Everything
+    # The complete run
 
     def run(self) -> None:
         self.store.set_fact("machine", describe_machine())
@@ -240,7 +240,7 @@ class Bench:
                 self.store.set_fact(f"result {GRANTS.name}", check_result(cluster, run_script=True))
 
 
-#: By work: the initial state, whether it changes anything, and the check afterwards.
+#: For each workload: the initial state, whether it changes anything, and the check to run afterward.
 STATES: dict[str, tuple[Callable[[Cluster], None], bool, Callable[[Cluster], None]]] = {
     "idle": (Cluster.reach_end, False, lambda _cluster: None),
     "plan": (Cluster.reset, False, lambda _cluster: None),
@@ -264,7 +264,7 @@ def is_complete(store: Store, settings: Settings) -> bool:
 
 @contextmanager
 def open_lines(cluster: Cluster) -> Iterator[dict[int, Address]]:
-    """Return addresses of the server by milliseconds of delay."""
+    """Return the server's addresses, keyed by added latency in milliseconds."""
     near = {0: Address(cluster.host, cluster.port)}
     with ExitStack() as stack:
         distant = {delay: stack.enter_context(DelayedLine(cluster.socket, delay / 1000)) for delay in DELAYS}

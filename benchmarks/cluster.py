@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The benchmark's server. Its database is either empty, without any grant, or in the end state of the scenario."""
+"""The benchmark server, whose database either has no grants or is in the scenario's final state."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ from tests.support import servers
 
 DATABASE = "bench"
 
-#: The defaults of initdb on a large machine; the test servers have other values. Autovacuum is off, because it would
-#: start at random moments: the benchmark vacuums before each measurement.
+#: initdb's defaults on a large machine, which the test servers override. Autovacuum is off because its timing is
+#: unpredictable; the benchmark vacuums before each measurement instead.
 SETTINGS = """
 max_connections = 100
 shared_buffers = '128MB'
@@ -44,14 +44,14 @@ _WRITTEN = (
 
 
 class WrongEnd(Exception):
-    """A tool did not reach the end state of the scenario."""
+    """A tool did not reach the scenario's final state."""
 
 
 class Cluster:
     """A server with the objects of one scenario.
 
-    ``locks``: max_locks_per_transaction, None for the default. ``thorough``: use fsync, and clean up before each
-    measurement. Without it, the run only shows that everything works.
+    ``locks`` is max_locks_per_transaction, or None for the default. ``thorough`` enables fsync and a cleanup before
+    each measurement. Without it, the run is only a smoke test.
     """
 
     def __init__(
@@ -70,7 +70,7 @@ class Cluster:
         self._thorough = thorough
         #: "empty", "done", or "" if the database has to be restored.
         self.state = ""
-        #: Whether statistics are fresh and all pages are written.
+        #: Whether statistics are current and all dirty pages have been flushed.
         self._settled = False
         self._wanted: frozenset[Row] | None = None
 
@@ -134,10 +134,10 @@ class Cluster:
         with self.connect() as connection:
             return str(connection.execute("SHOW server_version").fetchall()[0][0])
 
-    # ---- states
+    # States
 
     def compact(self) -> None:
-        """Remove dead rows and write all pages, so that no tool pays for the one before it."""
+        """Remove dead rows and flush dirty pages, so that no tool pays for its predecessor."""
         if not self._thorough:
             return
         with self.connect() as connection:
@@ -150,7 +150,7 @@ class Cluster:
         """Drop all roles and their privileges."""
         if self.state != "empty":
             with self.connect() as connection:
-                # A server process can still be busy with the statement of a tool that was killed.
+                # A backend may still be running a statement from a tool that was killed.
                 connection.execute(
                     "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity"
                     " WHERE datname = current_database() AND pid <> pg_backend_pid()"
@@ -164,7 +164,7 @@ class Cluster:
             self.compact()
 
     def reach_end(self) -> None:
-        """Bring the database into the end state, with SQL if the last tool did not leave it like that."""
+        """Bring the database to the final state, using SQL if the last tool did not."""
         if self.state != "done":
             self.reset()
             with self.connect() as connection:
@@ -175,7 +175,7 @@ class Cluster:
             self.settle()
 
     def add_drift(self) -> None:
-        """Bring the database into the end state, then change 1 % of the tables."""
+        """Bring the database to the final state, then change the privileges on 1% of the tables."""
         self.reach_end()
         with self.connect() as connection:
             for statement in self.scenario.write_drift():
@@ -191,7 +191,7 @@ class Cluster:
         self.check_end()
 
     def settle(self) -> None:
-        """Refresh statistics and write all pages."""
+        """Refresh statistics and flush dirty pages."""
         if not self._thorough:
             return
         with self.connect() as connection:

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Simulate a distant server: forward a TCP socket to a Unix socket, with a delay.
+"""Simulate a remote server by forwarding a TCP socket to a Unix socket with added latency.
 
-Data is forwarded after half of the delay in each direction, so that a round trip takes the whole delay longer.
-Bandwidth is not limited. The first data of a connection waits for one more delay, as for the handshake of TCP.
+Data is delayed by half the latency in each direction, and bandwidth is unlimited. The first data on a connection waits
+for one extra round trip, to simulate the TCP handshake.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _CHUNK = 1 << 18
 
 @dataclass
 class DelayedLine:
-    """Forwards connections to a Unix socket. ``delay``: additional seconds per round trip."""
+    """Forwards connections to a Unix socket, adding ``delay`` seconds to each round trip."""
 
     target: str
     delay: float = 0.0
@@ -93,7 +93,7 @@ class DelayedLine:
                     if not data:
                         target.shutdown(socket.SHUT_WR)
                         return
-                    # Before the data is forwarded: a client that has the answer can rely on the recorded request.
+                    # Record before forwarding, so that the request is on record by the time the client gets a response.
                     listener(data)
                     target.sendall(data)
                 except OSError:

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Describe the end state of a run as plain rows, read from the catalog or computed from a scenario.
+"""Describe the final state of a run as plain rows, read from the catalog or computed from a scenario.
 
-A row is a role with its attributes, a membership, or an object with its ACL. It leaves out grantors and owners' own
-entries: tools differ there, but the access is the same.
+A row is a role with its attributes, a membership, or an object with its ACL. Grantors and owners' own entries are
+omitted, because tools differ in them without affecting access.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from benchmarks.scenario import FUNCTIONS, PROFILES, VIEWS, Scenario
 Row = tuple[str, ...]
 EndState = frozenset[Row]
 
-#: The server's own roles have smaller OIDs.
+#: Built-in roles have lower OIDs.
 _FIRST_OID = 16384
 
 _ENTRIES = """
@@ -69,7 +69,7 @@ def read(connection: psycopg.Connection[Any]) -> EndState:
 
 
 def compute(scenario: Scenario) -> EndState:
-    """Return the end state of a scenario."""
+    """Return the final state of a scenario."""
     rows: set[Row] = {("role", role, "") for role in scenario.profile_roles}
     for number, login in enumerate(scenario.logins):
         rows.add(("role", login, "LOGIN"))

@@ -25,9 +25,9 @@ class Figure:
     rounds: int
     #: Peak memory in bytes.
     memory: int = 0
-    #: The tool was stopped after this many seconds.
+    #: The timeout in seconds, if the tool exceeded it.
     late: float = 0.0
-    #: The number of items, if a part was measured and scaled.
+    #: The number of items, if the time was extrapolated from a sample.
     items: int = 0
 
 
@@ -68,14 +68,14 @@ class Figures:
         )
 
     def get_median(self, version: int, size: str, work: str, tool: str) -> float | None:
-        """Return the median, or None if the tool failed or was stopped."""
+        """Return the median, or None if the tool failed or timed out."""
         figure = self.get(version, size, work, tool)
         return figure.middle if isinstance(figure, Figure) and not figure.late else None
 
     def compute_per_round(
         self, version: int, size: str, work: str, tools: tuple[str, ...], compute: Callable[..., float]
     ) -> float | None:
-        """Compute a value from the seconds of these tools in each round, and return the median."""
+        """Compute a value from these tools' times in each round, and return the median."""
         values = [
             compute(*(measured[tool]["seconds"] for tool in tools))
             for measured in self.get_rounds(version, size, work)
@@ -84,7 +84,7 @@ class Figures:
         return median(values) if values else None
 
     def compare(self, version: int, size: str, work: str, other: str) -> float | None:
-        """Return how many times longer than the collection another tool takes, at least if it was stopped."""
+        """Return the ratio of a tool's time to the collection's, which is a lower bound if the tool timed out."""
         for name in _get_works(work, other):
             factor = self.compute_per_round(version, size, name, (COLLECTION, other), lambda own, its: its / own)
             if factor is not None:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check what does not need a clock: traffic on the wire, size and content of results, and a full lock table."""
+"""Run the checks that do not depend on timing: network traffic, result size and content, and lock exhaustion."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _FIRST_WORDS = re.compile(r"[A-Z]+(?: (?:LOCAL|ROLE|ISOLATION))?")
 
 
 def describe_wire(cluster: Cluster, work: str) -> dict[str, object]:
-    """Run the module once, record its traffic, and return round trips, statements and other facts about this work."""
+    """Run the module once, record its traffic, and return the workload's round trips, statements and other facts."""
     scenario = cluster.scenario
     (cluster.reach_end if work == "idle" else cluster.reset)()
     with DelayedLine(cluster.socket, listening=True) as line:
@@ -58,7 +58,7 @@ def _watches_blockers(traffic: Traffic) -> bool:
 
 
 def count_inspection_trips(traffic: Traffic) -> int:
-    """Count the round trips that only read: from the start of the main transaction to the plan or the end."""
+    """Count the read-only round trips, from the start of the main transaction to the plan or the end of the run."""
     # Each of these queries sets the search_path itself.
     reading = re.compile(r"\s*(?:SELECT|WITH|SET LOCAL search_path|SAVEPOINT)\b")
     # An earlier transaction only identifies the cluster.
@@ -115,7 +115,7 @@ def check_result(cluster: Cluster, *, run_script: bool) -> dict[str, object]:
 
 
 def parse_plan_statements(script: str) -> list[str]:
-    """Return the statements of the plan in a script, without those that are in every script."""
+    """Return the plan's statements in a script, without the boilerplate."""
     body = script.partition("\nSET LOCAL lock_timeout = 3000;\n")[2].partition("\n")[2].rpartition("\nCOMMIT;\n")[0]
     return [line[:-1] for line in body.splitlines() if line and not line.startswith("--")]
 

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run a program, and report how long it took and how much memory it used.
+"""Run a program, and report its duration and memory usage.
 
-The peak that Linux reports for a process includes the memory of its parent when it started. So the parent is this small
-Python. It reads the request as JSON from standard input and answers in JSON.
+On Linux, a process's peak memory includes that of its parent at the time of the fork, so this small script acts as the
+parent. It reads a JSON request from standard input and writes a JSON response.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Describe the machine and the versions of a measurement, without the machine's name."""
+"""Describe the machine and software versions of a measurement, omitting the host name."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-#: Seconds after which a tool is stopped. The results show this.
+#: The timeout for a tool, in seconds. Timeouts are shown in the results.
 LIMIT = 600.0
 
 _LAUNCHER = Path(__file__).with_name("launch.py")
@@ -27,15 +27,15 @@ class Failed(Exception):
 
 @dataclass(frozen=True)
 class Run:
-    """What a program took and printed."""
+    """A program's resource usage and output."""
 
     seconds: float
-    #: Processor time in seconds.
+    #: CPU time in seconds.
     processor: float
     #: Peak memory in bytes.
     memory: int
     code: int
-    #: The program was stopped because it took too long.
+    #: Whether the program timed out.
     late: bool
     output: str
     errors: str
@@ -57,7 +57,7 @@ def run(
     limit: float = LIMIT,
     codes: frozenset[int] = frozenset({0}),
 ) -> Run:
-    """Run a program. Raises Failed if it ends with another exit code than these."""
+    """Run a program, and raise Failed if its exit code is not one of those expected."""
     with tempfile.TemporaryDirectory(prefix="pgar-bench-") as name:
         temporary = Path(name)
         (temporary / "input").write_text(given)

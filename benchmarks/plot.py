@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Draw seconds by number of tables as SVG, with logarithmic scales and one panel for each work.
+"""Plot time against the number of tables as a log-log SVG chart, with one panel per workload.
 
-Colours follow the reader's light or dark setting. The picture has a background of its own, so it is readable on any
-page. The panels are below each other, so that text stays large enough on narrow pages.
+Colors follow the reader's light or dark preference, and the chart has its own background so that it is readable
+anywhere. The panels are stacked vertically to keep the text legible on narrow screens.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ WIDTH, PANEL, TOP, BOTTOM = 600, 280, 48, 50
 LEFT, RIGHT = 70, 190
 GAP = 17
 
-#: Pairs for light and dark, which colour-blind readers can distinguish.
+#: Colorblind-safe pairs for light and dark mode.
 _COLOURS = (
     ("#0072b2", "#56b4e9"), ("#d55e00", "#f0883e"), ("#007a5e", "#2fd0a2"), ("#a8437a", "#e08abf"), ("#7a6a00", "#e6d44a"),
 )  # fmt: skip
@@ -28,7 +28,7 @@ _GREY = ("#6b7280", "#9aa3af")
 
 @dataclass(frozen=True)
 class Line:
-    """The seconds of a tool by number of tables. A floor is drawn as a reference."""
+    """A tool's times by number of tables. A floor is a lower bound, drawn for reference."""
 
     name: str
     points: tuple[tuple[int, float], ...]
@@ -89,7 +89,7 @@ def _write_style(count: int) -> str:
 
 
 def draw(panels: list[Panel], title: str) -> str:
-    """Draw the picture. The first line that is not a floor is thick."""
+    """Draw the chart. The first line that is not a floor is emphasized."""
     names = list(dict.fromkeys(line.name for panel in panels for line in panel.lines if not line.floor))
     height = len(panels) * (PANEL + TOP + BOTTOM)
     elements = [

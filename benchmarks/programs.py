@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The programs to measure: this collection's module, as a process and as Ansible sends it, and simple references."""
+"""The programs to measure: the module, both standalone and as Ansible packages it, and simple baselines."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ _GROUPED = {
 
 @dataclass(frozen=True)
 class Address:
-    """The server's address for a tool: the directory of its socket, or a host."""
+    """The server address for a tool: a socket directory or a host."""
 
     host: str
     port: int
@@ -66,10 +66,10 @@ class Program:
     codes: frozenset[int] = frozenset({0})
     #: The number of items, if the program handles only a part of the scenario; otherwise 0.
     items: int = 0
-    #: Converts the measured seconds to those in the tables.
+    #: Converts measured seconds to reported seconds.
     shown: Callable[[float], float] = float
     check_end: bool = True
-    #: The output is a result of the module.
+    #: Whether the output is a module result.
     ours: bool = False
 
     @classmethod
@@ -89,7 +89,7 @@ class Program:
         return run(self.arguments, self.environment, self.folder, given=self.given, limit=limit, codes=self.codes)
 
 
-# ---- the module
+# The module
 
 
 def _build_arguments(scenario: Scenario, address: Address, **more: Any) -> dict[str, Any]:
@@ -174,7 +174,7 @@ def read_result(run: Run) -> dict[str, Any]:
     return dict(result)
 
 
-# ---- references
+# Baselines
 
 
 def build_import_program() -> Program:

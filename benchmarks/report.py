@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Write the measurements as a page, a picture and a JSON file.
+"""Write the measurements as Markdown, an SVG chart and a JSON file.
 
-The page is docs/contributing/benchmarks.md. This module writes the sections between the marks; the rest is written by hand.
+The Markdown file is docs/contributing/benchmarks.md. Only the sections between markers are generated.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _MARKS = re.compile(r"(<!-- begin: ([a-z-]+) -->\n).*?(<!-- end: \2 -->)", re.DO
 
 
 def write_report(data: dict[str, Any], settings: Settings, folder: Path) -> str:
-    """Write all three files into the folder. Returns a summary for the terminal."""
+    """Write all three files to the directory, and return a summary for the terminal."""
     figures = Figures(data)
     versions, sizes = list(settings.versions), list(settings.sizes)
     tools = list(figures.facts.get("tools", {}))
@@ -49,7 +49,7 @@ def write_report(data: dict[str, Any], settings: Settings, folder: Path) -> str:
 
 
 def fill_sections(page: str, sections: dict[str, str]) -> str:
-    """Replace the sections between the marks. Raises ValueError if the marks do not match the sections."""
+    """Replace the sections between markers, or raise ValueError if the markers do not match the sections."""
     names = [match[2] for match in _MARKS.finditer(page)]
     if sorted(names) != sorted(sections):
         raise ValueError(f"the page has places for {sorted(names)}, not for {sorted(sections)}")
@@ -73,7 +73,7 @@ def format_seconds(value: float) -> str:
 
 
 def format_figure(figure: Figure | Failure | None, times: float | None = None) -> str:
-    """Return a table cell: the median, the range, and how many times longer than the collection it took."""
+    """Return a table cell with the median, the range, and the ratio to the collection's time."""
     if figure is None:
         return ""
     if isinstance(figure, Failure):

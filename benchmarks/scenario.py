@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The scenarios of the benchmark: an end state as a manifest, and as the shortest SQL for it.
+"""The benchmark scenarios, each expressed as a manifest and as minimal SQL.
 
-S schemas, each with T tables with identity columns, 10 views and 10 functions; one role for each of three profiles in
-each schema, and 5 S logins that are each members of three of these roles.
+A scenario has S schemas, each with T tables with identity columns, 10 views and 10 functions. Each schema has one role
+for each of three profiles, and there are 5 * S logins, each a member of three of those roles.
 """
 
 from __future__ import annotations
@@ -98,7 +98,7 @@ class Scenario:
         ]
 
     def build_manifest(self) -> dict[str, Any]:
-        """Return the end state as options of the module."""
+        """Return the final state as module options."""
         return {
             "role_pattern": "{schema}-{profile}",
             "profiles": {
@@ -122,7 +122,7 @@ class Scenario:
         }
 
     def write_shortest_sql(self) -> Iterator[str]:
-        """Return as few statements as possible that lead from nothing to the end state."""
+        """Return the fewest statements that lead from an empty state to the final state."""
         yield "BEGIN"
         yield from (f'CREATE ROLE "{role}"' for role in self.profile_roles)
         yield from (f'CREATE ROLE "{role}" LOGIN' for role in self.logins)
@@ -148,7 +148,7 @@ class Scenario:
         return tables[:count], tables[-count:]
 
     def write_drift(self) -> list[str]:
-        """Return statements that revoke a grant on 1 % of the tables, at least one, and add a grant on as many."""
+        """Return statements that revoke a privilege on 1% of the tables (at least one), and grant one on as many."""
         lost, gained = self._choose_drift()
         return [
             *(f'REVOKE SELECT ON {schema}.t{number} FROM "{schema}-reader"' for schema, number in lost),

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a run of the benchmark measures: versions, sizes, number of rounds, and the size of the lock table."""
+"""Benchmark settings: versions, sizes, the number of rounds, and the size of the lock table."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from benchmarks.scenario import PROFILES, Scenario
 VERSIONS = (16, 18)
 SIZES = ("10x10", "20x50", "100x100", "100x1000")
 
-#: From this number of tables on, the benchmark measures no other tool and no psql, and one apply.
+#: At this many tables or more, only the collection is measured, with a single apply.
 HUGE = 100_000
 LARGE = 10_000
 
@@ -34,7 +34,7 @@ DELAYS = (5, 20)
 class Settings:
     versions: tuple[int, ...] = VERSIONS
     sizes: tuple[str, ...] = SIZES
-    #: 0: depends on the size.
+    #: If 0, the number depends on the size.
     rounds: int = 0
     #: The names of other tools, None for all.
     tools: frozenset[str] | None = None
@@ -62,7 +62,7 @@ class Settings:
 
 
 def read_settings(variables: Mapping[str, str], quick: bool = False) -> Settings:
-    """Read BENCH_PG, BENCH_SIZES, BENCH_ROUNDS and BENCH_TOOLS: lists, separated by commas or blanks."""
+    """Read BENCH_PG, BENCH_SIZES, BENCH_ROUNDS and BENCH_TOOLS, which are comma- or space-separated lists."""
 
     def split(name: str) -> list[str]:
         return re.findall(r"[^\s,]+", variables.get(name, ""))

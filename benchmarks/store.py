@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Save the measurements after each round, so that a stopped run can continue."""
+"""Save the measurements after each round, so that an interrupted run can resume."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from typing import Any
 
 from benchmarks import paths
 
-#: A measurement: seconds, processor time, memory, and other facts about it.
+#: A measurement: elapsed time, CPU time, memory and other details.
 Sample = dict[str, Any]
 #: The measurements of all tools in one round.
 Round = dict[str, Sample]
 
-#: A change of these files invalidates the measurements.
+#: Changing any of these files invalidates the measurements.
 _MEASURED = ("plugins", "benchmarks")
 _NOT_MEASURED = frozenset({"report.py", "plot.py", "figures.py", "targets.py"})
 
@@ -39,10 +39,10 @@ def build_key(version: int, size: str, work: str) -> str:
 
 
 class Store:
-    """Rounds by version, size and work, and facts by name."""
+    """Stores rounds by version, size and workload, and facts by name."""
 
     def __init__(self, path: Path, *, as_it_is: bool = False) -> None:
-        """``as_it_is``: also read measurements of other versions of the code."""
+        """With ``as_it_is``, also load measurements taken with other versions of the code."""
         self.path = path
         self.data: dict[str, Any] = {"signature": compute_signature(), "facts": {}, "rounds": {}}
         #: Whether there are measurements of an earlier run.
@@ -59,7 +59,7 @@ class Store:
         os.replace(new, self.path)
 
     def get_rounds(self, key: str) -> list[Round]:
-        """Return the complete rounds of a work."""
+        """Return the complete rounds of a workload."""
         rounds: list[Round] = self.data["rounds"].get(key, [])
         return rounds
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The targets of the benchmark, and the results to compare with them."""
+"""The benchmark's performance targets, and the results that are compared with them."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from benchmarks.sizes import GRANTS
 
 MAIN, HUGE_SIZE = "100x100", "100x1000"
 
-#: Characters of a result. AWX drops one of 700,000.
+#: The maximum result size in characters. AWX drops results of 700,000 characters.
 LARGEST = 500_000
 
 
 @dataclass(frozen=True)
 class Target:
-    """A target, the result as text, and whether it is good enough; None if it was not measured."""
+    """A target, its formatted result, and whether it was met (None if it was not measured)."""
 
     asked: str
     reached: str
@@ -128,7 +128,7 @@ def find_peak(figures: Figures, version: int) -> float | None:
 
 def _compare_with_tool(figures: Figures, versions: list[int], sizes: list[str], tool: str) -> Target:
     least = {"pgsesame": 8.0, "community.postgresql": 300.0}.get(tool, 1.0)
-    # The fixed factors are for one size. Other tools have to be slower at all sizes.
+    # The fixed factors apply to one size, but competing tools must be slower at every size.
     compared_sizes = [MAIN] if least > 1 else [size for size in sizes if size != HUGE_SIZE]
     asked = f"at least {least:.0f} times faster" if least > 1 else "faster"
     factors = [

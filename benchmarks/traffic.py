@@ -10,7 +10,7 @@ import re
 import struct
 from dataclasses import dataclass, field
 
-#: Requests for TLS and GSSAPI encryption come before the real start. The answer is a single byte.
+#: TLS and GSSAPI encryption requests precede the startup message. The response is a single byte.
 _ENCRYPTION = frozenset({80877103, 80877104})
 
 
@@ -34,11 +34,10 @@ class Statement:
 
 @dataclass
 class Traffic:
-    """Reads both directions of a connection.
+    """Parses both directions of a connection.
 
-    A round trip is an answer that the client waits for: to a request for encryption, to each step of the login, to each
-    simple query, and to each Sync, which ends a pipeline. ``trips`` has the statements of each round trip after the
-    login.
+    A round trip is a response that the client waits for: to an encryption request, an authentication step, a simple
+    query, or a Sync, which ends a pipeline. ``trips`` lists the statements of each round trip after authentication.
     """
 
     statements: list[Statement] = field(default_factory=list)

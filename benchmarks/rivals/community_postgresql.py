@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""community.postgresql: a playbook with one loop for each kind of item, as its users write it.
+"""community.postgresql: a typical playbook with one loop for each kind of item.
 
-The module runs once for each item, which is slow. So only a part of the items is measured, with the same shares of each
-kind as in the whole playbook.
+The module runs once per item, which is slow, so only a sample is measured. The sample has the same proportion of each
+kind as the full playbook.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class Items:
         return len(self.groups) + len(self.logins) + len(self.memberships) + len(self.privileges)
 
     def take_sample(self, size: int) -> Items:
-        """Return the first items of each kind, `size` in all, without roles that are not in the sample."""
+        """Return the first items of each kind, `size` in total, excluding roles outside the sample."""
         groups, logins, memberships, privileges = _split(
             [len(self.groups), len(self.logins), len(self.memberships), len(self.privileges)], size
         )
@@ -64,7 +64,7 @@ class Items:
 
 
 def _split(counts: list[int], size: int) -> list[int]:
-    """Split `size` in the proportion of `counts`. The largest remainders get the rest."""
+    """Divide `size` in proportion to `counts`, using the largest remainder method."""
     total = sum(counts)
     shares = [size * count // total for count in counts]
     by_remainder = sorted(range(len(counts)), key=lambda index: -(size * counts[index] % total))
@@ -115,7 +115,7 @@ def build_playbook(items: Items, target: Target, python: str) -> list[dict[str, 
     }
 
     def build_task(title: str, module: str, loop: list[Any], **options: str) -> dict[str, Any]:
-        # Users set a label, too, to keep the output short.
+        # Set a label, as users do, to keep the output short.
         return {
             "name": title,
             f"{_MODULES}.{module}": options,
@@ -164,7 +164,7 @@ class CommunityPostgresql(Rival):
     note = ""
 
     def __init__(self, sample: int | None = SAMPLE) -> None:
-        """`sample`: the number of items to run, None for all."""
+        """`sample` is the number of items to run, or None for all."""
         self.sample = sample
         self.why = ""
         self._programs = Path()
@@ -235,7 +235,7 @@ class CommunityPostgresql(Rival):
         return Command([str(self._programs / "ansible-playbook"), playbook_file], variables, target.work, **options)
 
     def _measure_start(self, command: Command) -> float:
-        """Return the seconds of a run without items."""
+        """Return the duration of a run without items, in seconds."""
         start = time.monotonic()
         run(
             "A playbook without items",

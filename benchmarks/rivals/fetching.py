@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Install tools with the clients of the package registries, each into its own folder."""
+"""Install each tool into its own directory, using the package registries' clients."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-#: Seconds after which an installation is given up. The results show this.
+#: The timeout for an installation, in seconds. Timeouts are shown in the results.
 SECONDS = 1800
 
 #: The number of lines to print of a failed command's output.
@@ -18,7 +18,7 @@ _TAIL = 20
 
 
 class Unavailable(Exception):
-    """A tool cannot be installed. The text gives the reason, for a public table."""
+    """A tool cannot be installed. The message gives the reason, which is published in the results."""
 
 
 def run(purpose: str, *command: str | Path, cwd: Path | None = None, environment: dict[str, str] | None = None) -> str:
@@ -41,7 +41,7 @@ def run(purpose: str, *command: str | Path, cwd: Path | None = None, environment
     except subprocess.TimeoutExpired as error:
         raise Unavailable(f"{purpose} took more than {SECONDS // 60} minutes") from error
     if process.returncode:
-        # The output contains paths and host names, which do not belong into the table.
+        # The output contains paths and host names, which must not be published.
         for line in (process.stdout + process.stderr).splitlines()[-_TAIL:]:
             print(line, file=sys.stderr)
         raise Unavailable(f"{purpose} failed with exit code {process.returncode}")

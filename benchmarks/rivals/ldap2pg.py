@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""ldap2pg: roles and grants from YAML rules. It needs no directory if the rules name the roles.
+"""ldap2pg: roles and grants from YAML rules, which need no LDAP server if they name the roles.
 
-Its own privileges cover all objects of a kind in a schema. Privileges on tables without views need custom ones: a query
-that finds existing grants, and statements that grant and revoke.
+Its built-in privileges cover all objects of a kind in a schema. Covering tables but not views requires custom
+privileges: a query for existing grants, and statements that grant and revoke.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _FILE = "ldap2pg.yml"
 #: The last release in Python. It imports pkg_resources, which newer versions of setuptools lack.
 _PACKAGES = ["ldap2pg == 5.9", "psycopg2-binary", "setuptools < 81"]
 
-#: Its names for the scenario's privileges. All others are custom.
+#: ldap2pg's names for the scenario's privileges. All others are custom.
 _NAMES = {
     ("table", "SELECT"): "__select_on_all_tables__",
     ("sequence", "USAGE"): "__usage_on_all_sequences__",
@@ -67,7 +67,7 @@ def define_custom_privilege(privilege: str) -> dict[str, str]:
 
 
 def build_configuration(scenario: Scenario, database: str) -> dict[str, Any]:
-    """Return the end state: one alias with the privileges of each profile, and one rule for each role."""
+    """Return the configuration, with one privilege alias for each profile and one rule for each role."""
     privileges: dict[str, Any] = {}
     for profile, rights in PROFILES.items():
         names = ["__usage_on_schemas__"]

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""pgroles: a program in Rust with profiles, schemas and memberships in a YAML manifest."""
+"""pgroles: a Rust program that reads profiles, schemas and memberships from a YAML manifest."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _CHANGES = 2
 
 
 def build_manifest(scenario: Scenario) -> dict[str, Any]:
-    """Return the end state."""
+    """Return the pgroles manifest for the scenario."""
     members: dict[str, list[dict[str, str]]] = {}
     for number, login in enumerate(scenario.logins):
         for group in scenario.get_groups(number):

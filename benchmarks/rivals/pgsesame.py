@@ -15,7 +15,7 @@ from benchmarks.rivals.fetching import Unavailable, create_environment, read_ver
 from benchmarks.rivals.protocol import Command, Rival, Target
 from benchmarks.scenario import PROFILES, Scenario
 
-#: It is an alpha release: the next one can have another format.
+#: Pinned, because this is an alpha release whose format may change.
 _PACKAGE = "pgsesame == 0.4.2"
 
 _FILE = "permissions.yaml"
@@ -25,7 +25,7 @@ _CHANGES = 2
 
 
 def build_specification(scenario: Scenario) -> dict[str, Any]:
-    """Return the end state, with patterns for all objects of a kind in a schema."""
+    """Return the specification, with patterns for all objects of a kind in a schema."""
     principals: dict[str, Any] = {}
     for schema in scenario.schema_names:
         for profile, rights in PROFILES.items():

@@ -24,7 +24,7 @@ class Target:
     database: str
     #: The server's major version.
     version: int
-    #: An empty folder for the tool's files.
+    #: An empty directory for the tool's files.
     work: Path
 
     @property
@@ -40,50 +40,50 @@ class Target:
 
 @dataclass(frozen=True)
 class Command:
-    """A run of a tool to measure."""
+    """A tool invocation to measure."""
 
     arguments: list[str]
     #: Added to the environment of the benchmark.
     environment: dict[str, str]
     cwd: Path
-    #: If only a part is run: the whole divided by that part.
+    #: The extrapolation factor, if only a sample is run.
     scale: float = 1.0
-    #: Seconds of a run that do not depend on the number of items, such as the start of the tool. They are not scaled.
+    #: Fixed overhead in seconds, such as the tool's startup time, which is not extrapolated.
     fixed: float = 0.0
     #: The number of items of the measured run, if it is scaled; otherwise 0.
     items: int = 0
-    #: False if only a part is run.
+    #: False if only a sample is run.
     check_end_state: bool = True
     #: Exit codes of a successful run.
     exit_codes: frozenset[int] = frozenset({0})
 
     def scale_seconds(self, measured: float) -> float:
-        """Convert measured seconds to those in the tables."""
+        """Convert measured seconds to reported seconds."""
         return self.fixed + max(0.0, measured - self.fixed) * self.scale
 
 
 class Rival(Protocol):
-    """A tool that can bring an empty database into the end state of a scenario."""
+    """A tool that can bring an empty database to a scenario's final state."""
 
-    #: As in the tables.
+    #: The name shown in the tables.
     name: str
     #: The reason why `install` returned None, as a sentence.
     why: str
-    #: What readers have to know about the numbers, as a sentence. Can be empty.
+    #: An optional caveat about the measurements, as a sentence.
     note: str
 
     def install(self, folder: Path) -> str | None:
-        """Install the tool into the folder, unless it is there. Returns its version, or None if that fails."""
+        """Install the tool into the directory if needed, and return its version, or None on failure."""
 
     def write(self, scenario: Scenario, target: Target) -> None:
         """Write the tool's files for this scenario. Called after `install` and before the commands."""
 
     def idle(self, scenario: Scenario, target: Target) -> Command:
-        """Return a run that has nothing to do."""
+        """Return the command for a run with no changes."""
         return self.apply(scenario, target)
 
     def plan(self, scenario: Scenario, target: Target) -> Command | None:
-        """Return a run that plans from an empty state, or None if the tool has no such run."""
+        """Return the command that plans from an empty state, or None if the tool cannot plan."""
 
     def apply(self, scenario: Scenario, target: Target) -> Command:
-        """Return a run from an empty state to the end state."""
+        """Return the command that applies the scenario to an empty state."""

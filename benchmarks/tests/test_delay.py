@@ -17,7 +17,7 @@ import pytest
 
 from benchmarks.delay import DelayedLine
 
-#: Seconds that a busy machine can add.
+#: The tolerance for a busy machine, in seconds.
 SLACK = 0.25
 
 
@@ -68,13 +68,13 @@ def test_first_round_trip_takes_twice_the_delay(echo_socket: str, delay: float) 
             assert receive(connection, 1) == b"x"
             seconds.append(time.monotonic() - began)
     assert min(seconds[1:]) >= delay
-    # The median, because a busy machine can delay single ones.
+    # Use the median, because a busy machine can delay individual round trips.
     assert sorted(seconds[1:])[10] < delay + 0.02
     # The other end can accept the connection before the clock starts.
     assert 1.5 * delay < seconds[0] < 2 * delay + SLACK
 
 
-def test_data_on_the_way_is_delayed_together(echo_socket: str) -> None:
+def test_data_in_flight_is_delayed_concurrently(echo_socket: str) -> None:
     delay, text = 0.2, b"0123456789" * 400_000
     with DelayedLine(echo_socket, delay) as line, socket.create_connection(("127.0.0.1", line.port)) as connection:
         began = time.monotonic()
@@ -97,7 +97,7 @@ def test_no_delay(echo_socket: str) -> None:
         assert time.monotonic() - began < 1
 
 
-def test_end_of_connection_is_forwarded(echo_socket: str) -> None:
+def test_connection_close_is_forwarded(echo_socket: str) -> None:
     with DelayedLine(echo_socket, 0.01) as line, socket.create_connection(("127.0.0.1", line.port)) as connection:
         connection.sendall(b"last words")
         connection.shutdown(socket.SHUT_WR)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that the end state of a scenario equals the result of its SQL, and that all differences are noticed."""
+"""Check that a scenario's computed final state matches the result of its SQL, and that differences are detected."""
 
 from __future__ import annotations
 

@@ -38,7 +38,7 @@ def test_tools_are_compared_with_the_run_just_before() -> None:
     )
     assert figures.compare(18, "10x10", "idle", "pgsesame") == 10
     assert figures.get_median(18, "10x10", "idle", COLLECTION) == 1
-    # It was stopped, so there are no seconds to show.
+    # The tool timed out, so there is no time to show.
     assert figures.get_median(18, "10x10", "idle", "pgsesame") is None
     assert figures.get(18, "10x10", "plan", "pgsesame") == Failure("it broke")
     assert figures.get(18, "10x10", "apply", "pgsesame") is None
@@ -54,7 +54,7 @@ def find_target(targets: dict[str, Target], beginning: str) -> Target:
     return target
 
 
-def test_missing_measurements_are_no_verdict() -> None:
+def test_missing_measurements_yield_no_verdict() -> None:
     assert {target.met for target in check(build_figures({}), ["pgsesame"]).values()} == {None}
 
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run the benchmark at its smallest size, without judging the speed."""
+"""Run the benchmark at its smallest size, without asserting anything about speed."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def test_quick_run(tmp_path: Path) -> None:
     assert wire["idle 18/10x10"]["inspection"] <= 12 and wire["idle 18/10x10"]["planned"] == 0
     assert wire["apply 18/10x10"]["planned"] == wire["plan 18/10x10"]["planned"] > 100
     text = "".join(path.read_text() for path in tmp_path.glob("benchmarks.*"))
-    # The file is published, so only the size of this machine is in it.
+    # The file is published, so it describes only the machine's capacity.
     assert str(paths.ROOT) not in text and str(Path.home()) + "/" not in text
 
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check the page, the picture, and the files with the measurements."""
+"""Check the generated Markdown, the chart and the measurement files."""
 
 from __future__ import annotations
 

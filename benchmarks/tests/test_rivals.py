@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Read the files of the other tools as these tools do, and compare them with the end state of the scenario.
+"""Interpret each competing tool's files as that tool would, and compare them with the scenario's final state.
 
-The benchmark itself checks what the tools do: it compares the catalogs after each run.
+The benchmark itself verifies the tools' behavior by comparing the catalogs after each run.
 """
 
 from __future__ import annotations
@@ -289,7 +289,7 @@ def test_installed_packages_are_not_fetched_again(tmp_path: Path, monkeypatch: p
 
 
 def test_profiles_suit_the_other_tools() -> None:
-    """The files of two tools rely on this: roles that can read tables can read views, and views have no other grant."""
+    """Two tools' files assume that SELECT on tables implies SELECT on views, and that views have no other grants."""
     for rights in PROFILES.values():
         assert set(rights["view"]) <= set(rights["table"])
         assert rights["view"] == ["SELECT"]

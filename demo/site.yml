@@ -1,18 +1,18 @@
 ---
-# Who can do what in the shop's database.
 - name: Manage access to the shop database
   hosts: localhost
-  connection: local
   gather_facts: false
   vars:
-    ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    legacy: 2-override
+    # Selects the legacy login's manifest: unreviewed, reviewed or enforced.
+    stage: unreviewed
+    # Not the playbook's directory, because the demo also runs from an installed collection.
+    output_dir: "{{ lookup('ansible.builtin.env', 'DEMO_OUTPUT_DIR', default=undef()) }}"
   tasks:
-    - name: Manage access
+    - name: Reconcile roles and privileges
       pg_access.reconcile.pg_role_reconcile:
         login_db: shop
         manifest:
           - access/shop.yml
-          - access/pgloader_pg/{{ legacy }}.yml
-        # Not beside the playbook, because the demo also runs from an installed collection.
-        plan: "{{ lookup('ansible.builtin.env', 'ANSIBLE_HOME') }}/shop.plan"
+          - access/pgloader_pg/{{ stage }}.yml
+        plan: "{{ output_dir }}/shop.plan"
+        output_dir: "{{ output_dir }}"

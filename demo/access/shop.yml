@@ -1,5 +1,5 @@
 ---
-# What the shop's roles may do: the part that is agreed.
+# Access to the shop database for all roles except the legacy login.
 profiles:
   reader:
     grants:
@@ -7,23 +7,19 @@ profiles:
   editor:
     grants:
       - {privileges: [SELECT, INSERT, UPDATE, DELETE], object: {type: table, name: "*"}}
-      - {privileges: [USAGE, SELECT], object: {type: sequence, name: "*"}}
+      - {privileges: USAGE, object: {type: sequence, name: "*"}}
 
+# Each profile defines one group per schema, such as inventory_reader.
 schemas:
-  - {name: [inventory, orders], owner: app_owner, profiles: [reader, editor]}
-  - {name: reporting, owner: report_owner, profiles: reader}
+  - {name: inventory, owner: app_owner, profiles: [reader, editor]}
+  - {name: orders, owner: app_owner, profiles: editor}
   - {name: staging, owner: app_owner}
 
 roles:
-  - {name: app_owner, comment: Owns what the shop keeps}
-  - {name: report_owner, comment: Owns the reports}
+  - {name: app_owner}
   - {name: app, login: true}
-  - {name: dashboard, login: true, connection_limit: 5}
+  - {name: dashboard, login: true}
 
 memberships:
   - {role: [inventory_editor, orders_editor], members: app}
-  - {role: [inventory_reader, reporting_reader], members: dashboard}
-
-grants:
-  - {role: [app, dashboard], privileges: CONNECT, object: {type: database}}
-  - {role: report_owner, privileges: SELECT, object: {type: table, schema: [inventory, orders], name: "*"}}
+  - {role: inventory_reader, members: dashboard}

@@ -138,7 +138,7 @@ def test_supported_postgresql_versions() -> None:
 def test_examples_exist() -> None:
     names = " ".join(name for name, _manifest in _list_manifests())
     assert "README.md" in names and "docs/manifest.md" in names and names.count("EXAMPLES") > 3
-    assert len(_list_demo_steps()) == 6
+    assert len(_list_demo_steps()) == 3
 
 
 def test_examples_use_existing_variables() -> None:

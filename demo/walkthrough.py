@@ -1,0 +1,103 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The steps of the demo. Each runs the playbook, and then verifies the result against the system catalogs."""
+
+from __future__ import annotations
+
+from console import HEADING, SUCCESS, echo
+from shop import DemoError, Shop
+
+LEGACY_LOGIN = "pgloader_pg"
+
+
+def run_walkthrough(shop: Shop) -> None:
+    """Bring the database under management, and reduce the legacy login's backlog to zero.
+
+    Raises:
+        DemoError: A playbook run failed, or did not have the effect that the narration describes.
+    """
+    legacy_privileges = shop.fetch_privileges(LEGACY_LOGIN)
+    auditor_privileges = shop.fetch_privileges("auditor")
+
+    echo("The shop database runs on a temporary PostgreSQL server. Its privileges have been granted by hand for years")
+    echo("(demo/database.sql). The manifest in demo/access declares what they should be.")
+
+    review_plan(shop)
+    apply_plan(shop, legacy_privileges)
+    run_again(shop, len(legacy_privileges))
+    backlog = declare_needed_privileges(shop, legacy_privileges)
+    remove_override(shop, legacy_privileges, backlog)
+
+    verify("Grants in the unmanaged archive schema are intact.", shop.fetch_privileges("auditor") == auditor_privileges)
+
+
+def review_plan(shop: Shop) -> None:
+    print_step(
+        "1. Review the plan",
+        f"Check mode saves a plan. Nobody knows yet which privileges the legacy login {LEGACY_LOGIN} needs, so the",
+        'manifest sets "privilege_reconciliation: additive" on that role. With this override, it keeps its',
+        "undeclared privileges, which are counted as its backlog.",
+    )
+    privileges_before = shop.fetch_privileges("intern_2019")
+    result = shop.run_playbook("--check")
+    is_untouched = shop.fetch_privileges("intern_2019") == privileges_before
+    verify("Check mode revoked nothing from intern_2019.", result.changed and is_untouched)
+
+
+def apply_plan(shop: Shop, legacy_privileges: set[str]) -> None:
+    print_step("2. Apply it", "The saved plan runs in one transaction. A stale plan would be rejected.")
+    shop.run_playbook()
+    verify("intern_2019 has no privileges left.", not shop.fetch_privileges("intern_2019"))
+    is_untouched = shop.fetch_privileges(LEGACY_LOGIN) == legacy_privileges
+    verify(f"{LEGACY_LOGIN} still has all {len(legacy_privileges)} of its privileges.", is_untouched)
+
+
+def run_again(shop: Shop, backlog: int) -> None:
+    print_step("3. Run it again", "The database now matches the manifest.")
+    result = shop.run_playbook()
+    verify(f"Nothing changed, and the backlog is still {backlog}.", not result.changed and result.backlog == backlog)
+
+
+def declare_needed_privileges(shop: Shop, legacy_privileges: set[str]) -> int:
+    """Declare part of the backlog, and return the number of privileges that remain in it."""
+    print_step(
+        "4. Declare the privileges that the legacy login needs",
+        "A review finds that the login only loads tables in staging and inventory. Three grants in",
+        f"demo/access/{LEGACY_LOGIN}/reviewed.yml declare that access.",
+    )
+    backlog = shop.run_playbook("-e", "stage=reviewed").backlog
+    has_shrunk = 0 < backlog < len(legacy_privileges)
+    is_untouched = shop.fetch_privileges(LEGACY_LOGIN) == legacy_privileges
+    claim = f"The backlog fell from {len(legacy_privileges)} to {backlog} without a REVOKE."
+    verify(claim, has_shrunk and is_untouched)
+    return backlog
+
+
+def remove_override(shop: Shop, legacy_privileges: set[str], backlog: int) -> None:
+    print_step(
+        "5. Revoke the rest",
+        f"demo/access/{LEGACY_LOGIN}/enforced.yml removes the override, so the remaining backlog becomes a plan.",
+    )
+    shop.run_playbook("-e", "stage=enforced", "--check")
+    echo()
+    result = shop.run_playbook("-e", "stage=enforced")
+    revoked = legacy_privileges - shop.fetch_privileges(LEGACY_LOGIN)
+    is_cleared = len(revoked) == backlog and result.backlog == 0
+    verify(f"Exactly {backlog} privileges were revoked. The backlog is 0.", is_cleared)
+
+
+def print_step(title: str, *narration: str) -> None:
+    echo()
+    echo(f"== {title} ==", HEADING)
+    for line in narration:
+        echo(line)
+    echo()
+
+
+def verify(claim: str, is_true: bool) -> None:
+    """Print a claim, or raise DemoError if it is false."""
+    if not is_true:
+        raise DemoError(f"verification failed: {claim}")
+    echo(f"Verified: {claim}", SUCCESS)

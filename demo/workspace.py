@@ -1,0 +1,80 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The demo's directories and environment variables, in a checkout or in an installed collection."""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+
+DEMO_DIR = Path(__file__).resolve().parent
+COLLECTION_DIR = DEMO_DIR.parent
+
+#: The demo must not write into an installed collection, so it uses the user's cache directory instead of .build.
+IS_INSTALLED = COLLECTION_DIR.parent.parent.name == "ansible_collections" and not (COLLECTION_DIR / "Makefile").exists()
+CACHE_DIR = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "pg_access.reconcile"
+
+if IS_INSTALLED:
+    WORK_DIR = CACHE_DIR / "demo"
+    COLLECTIONS_PATH = COLLECTION_DIR.parents[2]
+else:
+    WORK_DIR = COLLECTION_DIR / ".build" / "demo"
+    COLLECTIONS_PATH = WORK_DIR / "collections"
+
+ANSIBLE_HOME = WORK_DIR / "ansible"
+OUTPUT_DIR = WORK_DIR / "output"
+
+#: ansible-core imports DSA for its SSH agent on startup, and cryptography 51 warns about that import. The demo uses
+#: neither SSH nor DSA. The filter matches only this message.
+DSA_WARNING_FILTER = "ignore:DSA is deprecated"
+
+
+def prepare_workspace() -> None:
+    """Create the working directories, and make the collection and the PostgreSQL binaries available."""
+    OUTPUT_DIR.mkdir(parents=True, exist_ok=True)
+    if IS_INSTALLED:
+        os.environ.setdefault("PG_SERVERS_DIR", str(CACHE_DIR / "postgresql"))
+    else:
+        _link_checkout()
+
+
+def _link_checkout() -> None:
+    """Link the checkout into the directory layout in which Ansible looks for collections."""
+    link = COLLECTIONS_PATH / "ansible_collections" / "pg_access" / "reconcile"
+    if link.resolve() == COLLECTION_DIR:
+        return
+    link.parent.mkdir(parents=True, exist_ok=True)
+    link.unlink(missing_ok=True)
+    link.symlink_to(COLLECTION_DIR, target_is_directory=True)
+
+
+def build_playbook_variables() -> dict[str, str]:
+    """Return the environment variables for running site.yml, apart from the connection parameters."""
+    return {
+        "ANSIBLE_CONFIG": str(DEMO_DIR / "ansible.cfg"),
+        "ANSIBLE_HOME": str(ANSIBLE_HOME),
+        "ANSIBLE_COLLECTIONS_PATH": str(COLLECTIONS_PATH),
+        "DEMO_OUTPUT_DIR": str(OUTPUT_DIR),
+        "PYTHONWARNINGS": DSA_WARNING_FILTER,
+    }
+
+
+def build_environment() -> dict[str, str]:
+    """Return an environment for subprocesses that excludes the user's own Ansible and libpq settings."""
+    environment = {}
+    for name, value in os.environ.items():
+        if not name.startswith(("PG", "ANSIBLE_", "DEFAULT_")):
+            environment[name] = value
+
+    environment.update(build_playbook_variables())
+    environment["ANSIBLE_LOCAL_TEMP"] = str(ANSIBLE_HOME / "tmp")
+    environment["ANSIBLE_REMOTE_TEMP"] = str(ANSIBLE_HOME / "remote")
+    environment["ANSIBLE_FORCE_COLOR"] = str(sys.stdout.isatty())
+    environment["PYTHONDONTWRITEBYTECODE"] = "1"
+    if sys.platform == "linux":
+        # Ansible refuses to start without a UTF-8 locale.
+        environment["LC_ALL"] = "C.UTF-8"
+    return environment

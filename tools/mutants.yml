@@ -17,7 +17,7 @@
 # yamllint disable rule:line-length
 
 model/policy.py:
-  - fault: Roles that say nothing of inherit become NOINHERIT and lose what their groups may
+  - fault: Roles that omit inherit become NOINHERIT and lose their groups' privileges
     in: ATTRIBUTE_DEFAULTS
     replace: '"inherit": True'
     with: '"inherit": False'
@@ -31,76 +31,76 @@ manifest/passwords.py:
     tests: tests/unit/plugins/module_utils/_engine/manifest/test_password_policy.py::test_a_password_does_not_enable_a_disabled_login
 
 common/text_checks.py:
-  - fault: A schema that is called like a placeholder gets a role with the wrong name
+  - fault: A schema named like a placeholder gets a role with the wrong name
     in: fill_pattern
     replace: 'return re.sub(r"\{(?:schema|profile)\}", lambda match: values[match.group()], pattern)'
     with: 'return pattern.replace("{schema}", schema).replace("{profile}", profile)'
     tests: tests/unit/plugins/module_utils/_engine/manifest/test_policy.py::test_placeholders_are_substituted_once
-  - fault: PostgreSQL cuts a name with umlauts, and the next run makes the role again
+  - fault: PostgreSQL truncates a multibyte role name, and the next run tries to create the role again
     in: check_name
     replace: size = len(text.encode("utf-8"))
     with: size = len(text)
     tests: tests/unit/plugins/module_utils/_engine/manifest/test_manifest_options.py::test_each_error_is_reported_once_with_its_path
-  - fault: Any login runs commands on the controller through an exported manifest
+  - fault: Any login can run commands on the controller through an exported manifest
     in: _EVALUATED
     replace: '|\A#jinja2:'
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/export/test_export_names.py
 
 common/secrets.py:
-  - fault: The output shows a password with a quote in it as the server repeats it
+  - fault: The output reveals a password containing a quote when the server echoes it
     in: _list_spellings
     replace: doubled = secret.replace("'", "''")
     with: doubled = secret
     tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_messages_of_the_server_are_masked
 
 tasks/argument_secrets.py:
-  - fault: The output shows a password that stands under a misspelt key of a role
+  - fault: The output reveals a password under a misspelled role key
     in: _find_entry_secrets
     replace: if key in ROLE_KEYS
     with: if key not in ROLE_KEYS
     tests: tests/unit/plugins/module_utils/_engine/tasks/test_argument_secrets.py::test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at
 
 model/settings.py:
-  - fault: Each run sets the same search_path again
+  - fault: Every run sets the same search_path again
     in: _split_list
     replace: element = fold_name(element)
     with: pass
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_what_the_catalog_holds_is_compared
 
 plugin_utils/_loading/foreign/pgroles.py:
-  - fault: A pgroles file that keeps undeclared grants loses them
+  - fault: Undeclared grants are revoked although a pgroles file preserves them
     in: PgrolesBuilder.add_role
     replace: fields.values.setdefault("privilege_reconciliation", "additive")
     with: fields.values.get("privilege_reconciliation", "additive")
     tests: tests/unit/plugins/plugin_utils/_loading/test_pgroles_files.py::test_undeclared_grants_are_preserved_by_the_override
 
 model/memberships.py:
-  - fault: On PostgreSQL 16 a run takes a role for one that it can act as, and fails halfway
+  - fault: On PostgreSQL 16, a run wrongly assumes that it can SET ROLE, and fails partway
     in: Memberships.find_direct_groups
     replace: if follows is None
     with: if follows is not None
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_from_16_on_each_membership_decides_for_itself
 
 catalog/objects.py:
-  - fault: One range type in a schema stops function rules with * for logins without superuser
+  - fault: A range type in a schema breaks wildcard function grants for non-superuser logins
     in: _ROUTINES
     replace: "deptype = 'i'"
     with: "deptype = '-'"
     tests: tests/server/privileges/test_functions.py::test_wildcards_skip_constructors_of_ranges
-  - fault: Undeclared privileges on foreign tables stay
+  - fault: Undeclared privileges on foreign tables are not revoked
     in: _RELATIONS
     replace: "('r', 'p', 'f', 'v', 'm', 'S')"
     with: "('r', 'p', 'v', 'm', 'S')"
     tests: tests/server/privileges/test_tables_and_sequences.py::test_foreign_tables_are_granted_as_tables
-  - fault: Undeclared privileges on domains stay
+  - fault: Undeclared privileges on domains are not revoked
     in: _TYPES
     replace: "('b', 'c', 'd', 'e', 'r')"
     with: "('b', 'c', 'e', 'r')"
     tests: tests/server/privileges/test_object_types.py::test_declared_privilege_is_granted_and_others_are_revoked
 
 access/role_sets.py:
-  - fault: A member that needs SET ROLE counts as one that has the access
+  - fault: A member that needs SET ROLE is treated as inheriting the access
     in: RoleGraph._add_memberships
     replace: IMMEDIATE if group in inherited else AFTER_SET_ROLE
     with: IMMEDIATE
@@ -121,38 +121,38 @@ access/compare_access.py:
     tests: tests/server/access/test_indirect_access.py::test_missing_prerequisite_does_not_hide_a_gain
 
 access/view_access.py:
-  - fault: A view counts as readable although its owner has lost the table
+  - fault: A view counts as readable although its owner has lost SELECT on the table
     in: ViewAccess._check_source
     replace: self._lookup.find_failing(permitted, owner)
     with: self._lookup.find_failing(-1, owner)
     tests: tests/server/checks/test_guards.py::test_view_stops_working_with_its_owner
 
 model/acl.py:
-  - fault: A grant option is lost when a schema changes its owner
+  - fault: A grant option is lost when a schema changes owner
     in: grant
     replace: option or entries.get(entry, False)
     with: option and entries.get(entry, True)
     tests: tests/unit/plugins/module_utils/_engine/model/test_acl.py::test_entries_that_become_equal_merge_and_keep_the_grant_option
-  - fault: A run expects CASCADE to take what its grantor can still grant, and fails halfway
+  - fault: A run expects CASCADE to revoke a privilege that its grantor can still grant, and fails partway
     in: can_grant
     replace: has_privs(role, holder)
     with: role == holder
     tests: tests/unit/plugins/module_utils/_engine/model/test_acl.py::test_cascade_keeps_grants_supported_by_an_inherited_grant_option
 
 catalog/dependencies.py:
-  - fault: A policy that other roles need as well is said to be deleted with a role
+  - fault: A policy shared with other roles is reported as dropped with the retired role
     in: _POLICIES
     replace: p.polroles <@ %s::oid[]
     with: p.polroles && %s::oid[]
     tests: tests/server/retirement/test_retirements_in_all_databases.py::test_run_empties_other_databases_first
 
 common/privileges.py:
-  - fault: ALL leaves out MAINTAIN on PostgreSQL 17
+  - fault: ALL omits MAINTAIN on PostgreSQL 17
     in: _RELATION
     replace: MAINTAIN=17
     with: MAINTAIN=18
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_privilege_changes.py::test_all_means_what_the_server_has
-  - fault: Views lose what default privileges on tables gave
+  - fault: Views lose the privileges that they received from default privileges on tables
     in: DEFAULT_COVERS
     replace: ("table", "view", "materialized_view")
     with: ("table",)
@@ -166,28 +166,28 @@ common/signatures.py:
     tests: tests/unit/plugins/module_utils/_engine/common/test_signatures.py::test_only_input_types_are_kept
 
 common/verifiers.py:
-  - fault: A role that is dropped and made again gets no password
+  - fault: A role that is dropped and recreated gets no password
     in: fingerprint
     replace: (system_identifier, str(oid), role, encryption, password)
     with: (system_identifier, role, encryption, password)
     tests: tests/unit/plugins/module_utils/_engine/common/test_verifiers.py::test_every_input_affects_the_fingerprint
 
 common/problems.py:
-  - fault: A line break in a name runs as a command of psql
+  - fault: A line break in a name injects a psql command
     in: _is_harmless
     replace: return is_visible(char)
     with: return char == "\n" or is_visible(char)
     tests: tests/unit/plugins/module_utils/_engine/rendering/test_psql_script.py::test_a_comment_stays_on_its_line
 
 common/read_file.py:
-  - fault: A symbolic link among the manifests reads any file on the controller
+  - fault: A symbolic link among the manifests can read any file on the controller
     in: is_inside
     replace: '!= os.pardir'
     with: '!= ""'
     tests: tests/unit/plugins/plugin_utils/_loading/test_manifest_files.py::test_symlink_must_stay_within_its_directory
 
 common/failure.py:
-  - fault: A failure shows the password that the server repeats in its hint
+  - fault: A failure reveals a password that the server echoes in its hint
     in: Failure.masked
     replace: hint=mask_optional(self.hint),
     with: hint=self.hint,
@@ -209,7 +209,7 @@ planner/diff/filters.py:
     replace: target.objects[0].name != database
     with: target.objects[0].name == database
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_on_an_object_that_databases_share_undeclared_grantees_stay
-  - fault: The override keeps what a rule takes away by name
+  - fault: The override keeps a privilege that an entry explicitly revokes
     in: suppress_revokes
     replace: and not change.explicit and
     with: and
@@ -223,92 +223,92 @@ model/change_kinds/memberships.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_each_mode_holds_back_what_the_table_says
 
 planner/diff/privileges/bound_entries.py:
-  - fault: A line with state absent no longer wins over those that give
+  - fault: An entry with state absent no longer takes precedence over grants
     in: combine
     replace: part -= wanted.absent
     with: part -= set()
     tests: tests/server/manifest/test_semantics.py::test_absent_wins_over_all_lines
 
 planner/diff/privileges/future_objects.py:
-  - fault: Tables that members of the owner create are closed to readers
+  - fault: Readers get no privileges on tables created by members of the owner
     in: CreatorFinder
     replace: found = find_inheriting(self._state, owners)
     with: found = owners
     tests: tests/server/manifest/test_semantics.py::test_a_star_also_means_later_objects_of_everybody_who_creates_there
 
 planner/diff/privileges/differences.py:
-  - fault: Of a privilege that two roles have granted, one grant stays
+  - fault: Only one grant is revoked when a privilege has two grantors
     in: _find_surplus
     replace: in grantors.items()
     with: in [*grantors.items()][:1]
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_privilege_changes.py::test_a_surplus_privilege_is_revoked_whoever_granted_it
 
 planner/diff/roles/memberships.py:
-  - fault: member_of leaves other memberships of the role as they are
+  - fault: member_of does not revoke the role's other memberships
     in: _remove_undeclared
     replace: claimed = by_group or member.name in policy.member_of
     with: claimed = by_group
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_member_of_lists_all_groups_of_a_role
-  - fault: Options of memberships do nothing on PostgreSQL 16
+  - fault: Membership options have no effect on PostgreSQL 16
     in: _compare
     replace: before_16 = state.server.version < 16
     with: before_16 = state.server.version <= 16
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_a_new_membership_names_every_option_of_the_server
 
 planner/diff/roles/membership_grantors.py:
-  - fault: A member loses SET or INHERIT with the admin who granted it
+  - fault: A member loses SET or INHERIT when the admin who granted it is removed
     in: choose_grantors
     replace: if replaced and (missing or edge not in kept)
     with: if replaced and edge not in kept
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_the_creators_row_does_not_change_when_another_admin_leaves
 
 planner/diff/roles/membership_cycles.py:
-  - fault: A membership cannot be turned round in one run
+  - fault: A membership cannot be reversed in one run
     in: prevent_cycles
     replace: if isinstance(change, RemoveMember) and change.group.oid in early
     with: if isinstance(change, RemoveMember) and change.member.oid in early
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_a_membership_that_would_close_a_cycle_is_revoked_first
 
 planner/diff/privileges/columns.py:
-  - fault: Who loses a privilege on a table loses the declared one on its columns as well
+  - fault: Revoking a table privilege also removes the declared column privileges
     in: preserve_column_privileges
     replace: ', *_compose_regrants(changes, revokes, state)'
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_columns_that_stay_are_granted_again_after_a_revoke_on_the_table
 
 planner/diff/privileges/defaults.py:
-  - fault: The undo file gives functions to nobody where PUBLIC could execute them
+  - fault: The undo script does not restore PUBLIC's EXECUTE on functions
     in: find_layer_acl
     replace: default_acl(kind, owner, version) if schema is None else Acl()
     with: Acl()
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_global_default_privileges_are_restored_including_built_in_ones
 
 planner/diff/roles/passwords.py:
-  - fault: A password that no run has sent yet is never sent
+  - fault: A password without a recorded fingerprint is never sent
     in: _must_be_sent
     replace: "if record is None or options.key is None:\n        return True"
     with: "if record is None or options.key is None:\n        return False"
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_on_change_what_the_record_does_not_know_is_sent
-  - fault: A login without a password in the manifest loses the one it has
+  - fault: A login loses its password if the manifest omits it
     in: _remove
     replace: desired.attributes.get("login") is True or
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_with_login_true_the_stored_password_is_left_alone
-  - fault: Another password_encryption is not applied
+  - fault: A change of password_encryption is not applied
     in: compute_fingerprint
     replace: encryption="verifier" if password.verifier else password.encryption
     with: encryption="verifier"
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_a_fingerprint_belongs_to_one_life_of_one_role_in_one_cluster
 
 planner/diff/roles/attributes.py:
-  - fault: A setting that the manifest no longer has stays
+  - fault: A setting that was removed from the manifest is not reset
     in: _set_config
     replace: if name not in desired.config
     with: if name in desired.config and not desired.config[name]
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_only_what_differs_is_set_and_the_rest_is_reset
 
 planner/diff/schemas.py:
-  - fault: default_owner takes schemas that belong to somebody else
+  - fault: default_owner reassigns schemas that belong to another role
     in: find_schema_changes
     replace: find(desired.owner)
     with: find(desired.create_owner)
@@ -322,31 +322,31 @@ planner/diff/databases.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_scope.py::test_a_file_for_one_database_is_refused_in_another
 
 planner/diff/warnings.py:
-  - fault: Nobody is warned of the one table that goes with a retired role
+  - fault: There is no warning when retiring a role drops a single table
     in: warn_about_drop_owned
     replace: if change.destroyed_count
     with: if change.destroyed_count > 1
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_warning_names_a_single_destroyed_table
 
 planner/checks/guards/access_loss.py:
-  - fault: An undeclared login loses its privileges without a question
+  - fault: An undeclared login loses its privileges without approval
     in: AccessLossGuard._select_undeclared
     replace: "& self._undeclared &"
     with: "& ~self._undeclared &"
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_an_undeclared_login_is_guarded_whether_connected_or_not
-  - fault: A connected login loses what a group gives it without a question
+  - fault: A connected login loses inherited privileges without approval
     in: AccessLossGuard._select_in_use
     replace: "(self._connected_here & ~self._transferred_users) | "
     with: ""
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_a_declared_login_is_guarded_while_it_is_connected
 
 planner/checks/new_owners.py:
-  - fault: A superuser lends its rights to everybody who may call a function of a retired role
+  - fault: A retired role's function runs as a superuser for anyone with EXECUTE
     in: check_new_owners
     replace: if group.elevates
     with: if not group.elevates
     tests: tests/server/checks/test_owner_code.py::test_code_that_others_can_run_is_not_transferred_to_a_superuser
-  - fault: A superuser inherits tables for which PostgreSQL calls functions by itself
+  - fault: A superuser becomes the owner of tables whose functions PostgreSQL calls implicitly
     in: _list_transferred_code
     replace: "elif change.escalation"
     with: "elif not change.escalation"
@@ -370,109 +370,109 @@ planner/checks/guards/self_protection.py:
     replace: "_find_usable_superusers(after) - dropped"
     with: "_find_usable_superusers(after)"
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_self_protection.py::test_the_last_superuser_who_can_log_in_is_not_dropped
-  - fault: The login takes the membership from itself that session_role needs
+  - fault: The admin login revokes its own membership that session_role needs
     in: find_lockout
     replace: after.roles.find_becoming
     with: before.roles.find_becoming
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_self_protection.py::test_admin_login_keeps_its_path_to_the_session_role
 
 planner/checks/permissions/grantors.py:
-  - fault: A privilege that another grantor gave stays although it is revoked
+  - fault: A privilege from another grantor survives its revocation
     in: _ChainResolver._revoke_as_grantors
     replace: ', run_as=change.grantor'
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_a_chain_of_grants_is_revoked_from_its_end
-  - fault: A declared privilege goes with the role that granted it
+  - fault: A declared privilege is lost along with its grantor
     in: _ChainResolver.resolve
     replace: "changes += make_grants(self._target, regranted, self._state, compensating=True)"
     with: "pass"
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_the_owner_grants_what_stays_before_its_grantor_loses_it
 
 planner/checks/permissions/privileges.py:
-  - fault: A run without superuser gives a privilege in the wrong role's name
+  - fault: A non-superuser run grants a privilege as the wrong grantor
     in: _RoleSelector.select_role
     replace: "not self._is_grantor_ambiguous(change)"
     with: "True"
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_a_member_of_the_owner_with_a_grant_option_sets_the_owners_role
 
 planner/checks/permissions/roles.py:
-  - fault: A run without CREATEDB fails halfway where it is to give CREATEDB
+  - fault: A run without CREATEDB fails partway when it has to grant CREATEDB
     in: _HOLDER_ONLY
     replace: '"createdb", '
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_permissions.py::test_admin_login_can_grant_only_its_own_attributes_in_16_and_later
 
 planner/checks/drop_blockers.py:
-  - fault: A retired role is dropped under its open session
+  - fault: A retired role is dropped while it has an open session
     in: _BlockerFinder._check_sessions
     replace: "if count and not"
     with: "if count > 1 and not"
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_open_session_blocks_a_drop_unless_it_is_terminated
 
 planner/checks/permissions/retirements.py:
-  - fault: On PostgreSQL 16 a drop without ADMIN OPTION fails halfway
+  - fault: On PostgreSQL 16, a drop without ADMIN OPTION fails partway
     in: _RetirementChecker.check_drop_role
     replace: version >= 16
     with: version > 16
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_drop_needs_admin_option_in_16_and_later
 
 planner/checks/other_databases.py:
-  - fault: A role cannot be retired where a database allows no connections
+  - fault: A role cannot be retired if any database disallows connections
     in: find_databases_to_clean
     replace: " | state.role_dependencies.closed_databases"
     with: ""
     tests: tests/unit/plugins/module_utils/_engine/reconcile/test_other_databases.py::test_database_that_disallows_connections_is_skipped
 
 planner/checks/passwords.py:
-  - fault: A password goes over the network in clear text
+  - fault: A password is sent over the network in cleartext
     in: _check_cleartext
     replace: if not options.cleartext
     with: if options.cleartext
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_clear_text_goes_over_no_open_network
 
 planner/sql/order.py:
-  - fault: Statements run in the name of the role before them
+  - fault: Statements run as the role that the previous section set
     in: switch_roles
     replace: yield Statement(compose_set_role(session_role))
     with: pass
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_a_role_is_set_for_its_own_schemas_only
-  - fault: What a retired role owns is destroyed before its heir gets it
+  - fault: A retired role's objects are dropped before they are reassigned
     in: ORDER
     replace: "    model.ReassignOwned,\n    model.DropOwned,"
     with: "    model.DropOwned,\n    model.ReassignOwned,"
     tests: tests/unit/plugins/module_utils/_engine/reconcile/test_other_databases.py::test_the_changes_of_other_databases_come_first
 
 planner/sql/privileges.py:
-  - fault: A grantor loses the schema before it can revoke what it gave there
+  - fault: A grantor loses USAGE on a schema before it can revoke its grants there
     in: compose_revokes
     replace: "for on_containers in (False, True)"
     with: "for on_containers in (True, False)"
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_statements_follow_the_documented_order
-  - fault: Functions that share their name with one that has result columns cannot be granted
+  - fault: A function cannot be granted if it has an overload with result columns
     in: _quote_object
     replace: if item.arguments and item.overloaded
     with: if False
     tests: tests/server/privileges/test_functions.py::test_overloads_with_result_columns_are_granted_and_revoked
-  - fault: A grant on all tables of a schema reaches an extension's tables on PostgreSQL 18
+  - fault: On PostgreSQL 18, a grant on all tables in a schema includes an extension's tables
     in: count_inventory
     replace: "group.schema is not None"
     with: "group.schema is not None and not group.extension"
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_the_inventory_counts_relations_once_and_no_columns
-  - fault: One table in 500 is forgotten
+  - fault: One table in every 500 is skipped
     in: _compose_named
     replace: "start + BATCH]"
     with: "start + BATCH - 1]"
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_a_statement_names_no_more_than_500_objects
 
 model/quoting.py:
-  - fault: A policy's name ends the comment in DROP OWNED and runs as SQL
+  - fault: A policy name terminates the comment in DROP OWNED and runs as SQL
     in: make_comment
     replace: .replace("*/", "* /")
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_name_cannot_terminate_a_comment
 
 planner/sql/defaults.py:
-  - fault: Default privileges for one schema count in every schema
+  - fault: Default privileges for one schema apply to every schema
     in: _get_form
     replace: change.schema is None,
     with: 'False,'
@@ -486,7 +486,7 @@ planner/sql/memberships.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_memberships_that_depend_on_an_early_removal_are_revoked_before_it
 
 planner/sql/digest.py:
-  - fault: An approved plan is applied with other options than those it was made with
+  - fault: An approved plan is applied with different options than it was created with
     in: compute_digest
     replace: ', options.adopt_schema_owners]'
     with: ']'
@@ -498,87 +498,87 @@ planner/sql/digest.py:
     tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
 model/session_settings.py:
-  - fault: A function in the login's search_path runs with the rights of the admin
+  - fault: A function in the login's search_path runs with the admin login's privileges
     in: PIN_SEARCH_PATH
     replace: search_path = pg_catalog, pg_temp
     with: application_name = 'pinned'
     tests: tests/server/resilience/test_hostile_database.py::test_plan_and_apply_avoid_the_traps
-  - fault: The owner of a database decides how well the passwords of superusers are protected
+  - fault: A database owner can weaken the protection of superusers' passwords
     in: _RESET_USER_SETTINGS
     replace: "source IN ('database', "
     with: "source IN ("
     tests: tests/server/resilience/test_hostile_database.py::test_settings_of_the_database_are_ignored
 
 db/sealed.py:
-  - fault: A role's name ends the block that hides its password
+  - fault: A role name terminates the block that hides its password
     in: seal
     replace: while quote in first
     with: while quote == first
     tests: tests/unit/plugins/module_utils/_engine/db/test_sealed.py::test_no_name_of_a_role_ends_the_block
 
 planner/sql/locks.py:
-  - fault: A plan that the server's lock table has no room for fails halfway
+  - fault: A plan that exceeds the server's lock table fails partway
     in: find_lock_problems
     replace: 'if locks.total > '
     with: 'if locks.total > 10 * '
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_locks.py::test_over_half_the_capacity_warns_and_over_twice_fails
 
 planner/undo/compose.py:
-  - fault: The undo file forgets a role's settings
+  - fault: The undo script omits a role's settings
     in: _invert_changes
     replace: "if change.created"
     with: "if not change.created"
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_attributes_settings_and_comments_are_restored
-  - fault: The undo file forgets default privileges
+  - fault: The undo script omits default privileges
     in: compose_undo
     replace: "(\"restore default privileges\", to_statements(defaults.changes)),"
     with: ""
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_created_objects_are_dropped_dependents_first
 
 planner/undo/privileges.py:
-  - fault: The undo file takes a schema away before what lies in it
+  - fault: The undo script drops a schema before reverting the changes within it
     in: _get_position
     replace: "phase = 2"
     with: "phase = 0"
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_schema_is_dropped_after_its_contents_are_reverted
 
 planner/undo/memberships.py:
-  - fault: The undo file gives a membership back without its ADMIN option
+  - fault: The undo script restores a membership without its ADMIN option
     in: _list_all_options
     replace: "in MEMBERSHIP_OPTIONS"
     with: "in MEMBERSHIP_OPTIONS[1:]"
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_membership_is_restored_by_its_grantor
 
 planner/undo/defaults.py:
-  - fault: The undo file leaves default privileges that the plan gave
+  - fault: The undo script does not revoke default privileges that the plan granted
     in: restore_defaults
     replace: "find_missing(current, original)"
     with: "()"
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_global_default_privileges_are_restored_including_built_in_ones
 
 rendering/psql_script.py:
-  - fault: The plan file holds a secret from the catalog
+  - fault: The plan file contains a secret from the catalog
     in: _write
     replace: if frame.leaks(text)
     with: if frame.leaks(end)
     tests: tests/unit/plugins/module_utils/_engine/rendering/test_psql_script.py::test_a_statement_with_a_secret_is_left_out_and_so_is_a_comment
 
 plugin_utils/_rendering/files.py:
-  - fault: Everybody on the host can read the plan file
+  - fault: The plan file is world-readable
     in: Draft.__init__
     replace: '0o600'
     with: '0o644'
     tests: tests/server/output/test_plan_script.py::test_file_is_private_and_written_completely_or_not_at_all
 
 rendering/files.py:
-  - fault: A check run overwrites the undo file of the last apply
+  - fault: Check mode overwrites the undo script of the last apply
     in: Scripts.undo
     replace: self.digest.partition(":")[2][:12]
     with: '""'
     tests: tests/server/output/test_undo_script.py::test_each_plan_has_its_own_undo_file
 
 result/result.py:
-  - fault: The result counts what is only taken for a moment as revoked
+  - fault: The result counts a transient revoke as a real one
     in: summary
     replace: for change in changes[kind] if not change.compensating
     with: for change in changes[kind]
@@ -590,7 +590,7 @@ result/result.py:
     tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
 
 explain/chains.py:
-  - fault: An explanation forgets what PUBLIC can do
+  - fault: An explanation omits the privileges of PUBLIC
     in: ChainFinder.find_holders
     replace: "return {**chains, PUBLIC_OID: MembershipChain((PUBLIC_OID,))}"
     with: "return chains"
@@ -604,69 +604,69 @@ result/report/build.py:
     tests: tests/server/output/test_report_data.py::test_report_contains_no_password
 
 usage/traces.py:
-  - fault: A privilege that code uses as its owner is called unused
+  - fault: A privilege that code uses as its owner is reported as unused
     in: _Tracer._find_reached
     replace: user if context.owner is None else context.owner
     with: user
     tests: tests/server/usage/test_usage.py
 
 usage/report.py:
-  - fault: A privilege that a dropped login used is called unused
+  - fault: A privilege that a dropped login used is reported as unused
     in: UsageReport._combine_traces
     replace: oid == ANY_ROLE or
     with: ""
     tests: tests/server/usage/test_usage.py
 
 usage/statement_text.py:
-  - fault: A privilege that a merged statement used is called unused
+  - fault: A privilege that a merged statement used is reported as unused
     in: find_merged_privileges
     replace: 'return dict.fromkeys(privileges, level)'
     with: 'return {}'
     tests: tests/unit/plugins/module_utils/_engine/usage/test_statement_texts.py
 
 db/transaction.py:
-  - fault: A login that may do nothing holds up every run
+  - fault: An unprivileged login can block every run
     in: take_turn
     replace: if not holders or any(holder.able for holder in holders)
     with: if True
     tests: tests/server/resilience/test_unattended.py::test_login_without_rights_cannot_block_runs
-  - fault: A check run can write
+  - fault: Check mode can write
     in: begin
     replace: REPEATABLE READ READ ONLY
     with: REPEATABLE READ READ WRITE
     tests: tests/server/execution/test_sessions.py::test_settings_are_set_before_the_first_query
 
 db/commit.py:
-  - fault: A run that is told to stop leaves nobody knowing whether its COMMIT came through
+  - fault: An interrupted run does not report whether its COMMIT succeeded
     in: commit
     replace: options.committing()
     with: ''
     tests: tests/server/resilience/test_faults.py::test_fault_during_commit_applies_all_or_nothing
 
 reconcile/pipeline.py:
-  - fault: Two runs at once work on the same database
+  - fault: Two runs modify the same database concurrently
     in: _begin
     replace: take_turn(connection, options)
     with: pass
     tests: tests/server/resilience/test_unattended.py::test_run_waits_for_its_turn
-  - fault: A run fails where another session was quicker, and does not try again
+  - fault: A run is not retried after a concurrent update
     in: reconcile
     replace: '("concurrent_update", "not_converged")'
     with: ("not_converged",)
     tests: tests/server/resilience/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
 
 reconcile/execute.py:
-  - fault: A password that is chosen to be a statement hides it from the person who approves the plan
+  - fault: A password that matches a statement hides that statement from the approver
     in: execute
     replace: _check_secrets(plan, sql, run, options)
     with: pass
     tests: tests/server/passwords/test_secrets.py::test_secret_in_the_plan_is_an_error
-  - fault: A trigger undoes a part of the plan and the run succeeds
+  - fault: A run succeeds although a trigger reverted part of the plan
     in: _apply
     replace: verify(connection, policy, options, state, plan, statements)
     with: ''
     tests: tests/server/resilience/test_load.py::test_only_changes_of_others_are_a_collision
-  - fault: An approved plan that empties other databases is refused as another one
+  - fault: An approved plan that runs DROP OWNED in other databases is rejected as stale
     in: execute
     replace: digest(state.server, policy_options, sql, statements, run.impact.digest, plan.state_changes)
     with: digest(state.server, policy_options, own, statements, run.impact.digest, plan.state_changes)
@@ -678,7 +678,7 @@ summary/impact.py:
     replace: '[*effective, *unreported]'
     with: effective
     tests: tests/server/output/test_summary.py::test_statements_without_effect_are_listed
-  - fault: A pattern that is added to ignore_roles after the approval hides a login from the digest
+  - fault: A pattern added to ignore_roles after approval hides a login from the digest
     in: _compute_digest
     replace: '[marks.patterns, keys]'
     with: keys
@@ -692,38 +692,38 @@ summary/grouping.py:
     tests: tests/server/output/test_summary.py::test_objects_are_abbreviated_only_without_loss
 
 reconcile/verify.py:
-  - fault: A view that appears while the plan runs is opened to whoever may read all tables
+  - fault: A view created during the apply is exposed to roles with SELECT on all tables
     in: _check_reach
     replace: "        if new:"
     with: "        if not new:"
     tests: tests/server/checks/test_lock_table.py::test_view_created_during_a_run_gets_no_grants
-  - fault: A run fails because somebody made a table meanwhile
+  - fault: A run fails because a table was created concurrently
     in: _limit
     replace: tuple(item for item in change.target.objects if item.oid in objects)
     with: change.target.objects
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_recheck_ignores_objects_created_since_planning
 
 db/send.py:
-  - fault: A run succeeds although the server warned that a GRANT did nothing
+  - fault: A run succeeds although the server warned that a GRANT had no effect
     in: run_plan
     replace: if warnings
     with: if len(warnings) > 1
     tests: tests/server/output/test_error_codes.py::test_server_warning_rolls_back_and_names_its_statement
-  - fault: A run fails where another session grants on the same table
+  - fault: A run fails when another session grants on the same table
     in: _COLLISIONS
     replace: '"XX000", '
     with: ''
     tests: tests/server/resilience/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
 
 db/connection.py:
-  - fault: A password goes over the company's network in clear text
+  - fault: A password is sent over a private network in cleartext
     in: is_private
     replace: .is_loopback
     with: .is_private
     tests: tests/unit/plugins/module_utils/_engine/db/test_connection.py::test_a_connection_is_private_where_no_network_sees_it
 
 reconcile/other_databases.py:
-  - fault: Behind a pooler a role is emptied on another server
+  - fault: Behind a pooler, DROP OWNED runs on a different server
     in: _connect
     replace: if identity != (database, expected[1])
     with: if False
@@ -828,21 +828,21 @@ expiry/due.py:
     tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_an_expiry_is_due_once_and_only_after_its_grant_has_committed
 
 tasks/fingerprint_key.py:
-  - fault: Passwords are protected by a key that can be guessed
+  - fault: Passwords are protected by a guessable key
     in: read_key
     replace: len(key) < SHORTEST_KEY
     with: not key
     tests: tests/server/passwords/test_fingerprints.py::test_short_key_is_refused_and_not_shown
 
 tasks/options.py:
-  - fault: A run with the option plan applies what nobody approved
+  - fault: A run with the plan option applies unapproved changes
     in: find_approved
     replace: return tuple(approved)
     with: return tuple(approved) or None
     tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_options_reach_the_run
 
 reconcile/approval.py:
-  - fault: Another plan is applied than the approved one
+  - fault: A plan other than the approved one is applied
     in: check_approval
     replace: plan.get("digest") == actual
     with: plan.get("digest")
@@ -854,28 +854,28 @@ reconcile/approval.py:
     tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_only_the_approved_expiry_is_accepted
 
 reconcile/inspect.py:
-  - fault: A run changes another cluster than the expected one
+  - fault: A run changes a cluster other than the expected one
     in: check_cluster
     replace: expected == identifier
     with: identifier
     tests: tests/server/resilience/test_unattended.py::test_run_on_an_unexpected_cluster_is_refused
 
 planner/plan.py:
-  - fault: A role that goes is said to keep privileges that go with it
+  - fault: A dropped role is reported as keeping its privileges
     in: _ends_with_role
     replace: and change.grantee.oid in leaving.swept
     with: and False
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_privileges_that_drop_owned_revokes_are_not_reported_as_kept
 
 export/memberships.py:
-  - fault: An export leaves out that a member may not SET ROLE
+  - fault: An export omits that a member cannot SET ROLE
     in: _build_member
     replace: if all(row.set is False for row in rows)
     with: if not rows
     tests: tests/unit/plugins/module_utils/_engine/export/test_export_manifest.py::test_membership_without_set_option_is_preserved
 
 export/roles.py:
-  - fault: An export writes a verifier from a role's comment into a file
+  - fault: An export writes a verifier from a role's comment to a file
     in: _SECRET_TEXT
     replace: 'SCRAM-SHA-256\$|'
     with: ''
@@ -889,14 +889,14 @@ plugin_utils/plans.py:
     tests: tests/unit/plugins/plugin_utils/test_plans.py::test_names_that_awx_made_numbers_of_are_found
 
 plugin_utils/_rendering/templating.py:
-  - fault: A role's name runs as script in the HTML report
+  - fault: A role name runs as a script in the HTML report
     in: _create_environment
     replace: default=True
     with: default=False
     tests: tests/unit/plugins/plugin_utils/_rendering/test_html_report.py::test_names_are_never_interpreted_as_markup
 
 planner/checks/permissions/hints.py:
-  - fault: A hint grants what the next run revokes
+  - fault: A hint suggests a grant that the next run revokes
     in: add_declarations
     replace: "if entries"
     with: "if not entries"

@@ -1,5 +1,5 @@
 # Run `ansible-galaxy collection build --force`, then `ansible-builder build --context .build/context`.
-# Name your base image, with Python 3.11 or later.
+# Replace the base image with your own, which must provide Python 3.11 or later.
 version: 3
 images:
   base_image:

@@ -6,8 +6,8 @@ readme: README.md
 authors:
   - The pg_access.reconcile authors
 description: >-
-  Declares who may do what in a PostgreSQL database: roles, memberships, schemas, privileges and default
-  privileges in one manifest, compared with the catalog and applied in one transaction.
+  Declarative PostgreSQL access management. Describe roles, memberships and privileges in YAML, review the plan
+  in check mode, and apply it in one transaction per database.
 license:
   - GPL-3.0-or-later
 tags:
@@ -23,7 +23,7 @@ documentation: https://example.org/reconcile/tree/main/docs
 homepage: https://example.org/reconcile
 issues: https://example.org/reconcile/issues
 build_ignore:
-  # What only a checkout needs: the tools that check and build, and what they leave behind.
+  # Development tools, their configuration and their caches.
   - .build
   - .ci
   - .git
@@ -51,7 +51,7 @@ build_ignore:
   - tests/server
   - tests/site
   - tests/unit/test_documentation.py
-  # These patterns leave the support code that they need. tests/packaging/test_archive.py lists it.
+  # Exclude the support code that neither those tests nor the demo need. tests/packaging/test_archive.py lists the rest.
   - tests/support/[!_psu]*
   - tests/support/p[!al]*
   - tests/support/s[!e]*

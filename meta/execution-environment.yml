@@ -1,5 +1,5 @@
 ---
-# What ansible-builder adds to an image that gets this collection; paths are relative to the collection.
+# Dependencies that ansible-builder installs with this collection. Paths are relative to the collection's root.
 version: 1
 dependencies:
   python: requirements.txt

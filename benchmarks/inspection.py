@@ -19,6 +19,7 @@ from benchmarks.measure import LIMIT, Failed
 from benchmarks.programs import Address, build_module, build_psql, read_result, select_catalog_queries
 from benchmarks.sizes import HUGE, compute_summary
 from benchmarks.traffic import Traffic
+from tests.support.output_files import OutputFiles
 
 _FIRST_WORDS = re.compile(r"[A-Z]+(?: (?:LOCAL|ROLE|ISOLATION))?")
 
@@ -78,10 +79,10 @@ def check_result(cluster: Cluster, *, run_script: bool) -> dict[str, object]:
     scenario = cluster.scenario
     cluster.reset()
     address = Address(cluster.host, cluster.port)
-    script = paths.BENCH / "work" / f"{cluster.version}-{scenario.name}" / f"{DATABASE}.sql"
-    script.parent.mkdir(parents=True, exist_ok=True)
+    output = OutputFiles(paths.BENCH / "work" / f"{cluster.version}-{scenario.name}", DATABASE)
+    script = output.plan
     began = time.monotonic()
-    run = build_module(scenario, address, check=True, output_dir=str(script.parent)).run(LIMIT)
+    run = build_module(scenario, address, check=True, output_dir=output.output_dir).run(LIMIT)
     seconds = time.monotonic() - began
     result = read_result(run)
     summary = result["counts"]

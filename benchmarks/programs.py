@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -24,7 +25,8 @@ from benchmarks.measure import Failed, Run, build_environment, run
 from benchmarks.rivals import Command
 from benchmarks.scenario import Scenario
 from benchmarks.traffic import Statement, Traffic
-from tests.support import servers
+from tests.support import module_program, servers
+from tests.support.paths import CHECKOUT
 
 MODULE = "pg_access.reconcile.pg_role_reconcile"
 
@@ -97,15 +99,14 @@ def _build_arguments(scenario: Scenario, address: Address, **more: Any) -> dict[
 
 
 def _build_python_path() -> dict[str, str]:
-    return {"PYTHONPATH": str(tree.link_checkout())}
+    return {"PYTHONPATH": os.pathsep.join([str(tree.link_checkout()), str(CHECKOUT)])}
 
 
 def build_module(scenario: Scenario, address: Address, *, check: bool = False, **more: Any) -> Program:
-    """Return a program that runs the module as a process, with its arguments on standard input."""
+    """Return a program that runs all three steps of the task in one process, with its arguments on standard input."""
     arguments = _build_arguments(scenario, address, _ansible_check_mode=check, **more)
-    name = f"ansible_collections.{MODULE.replace('.pg_role', '.plugins.modules.pg_role')}"
     return Program(
-        [sys.executable, "-m", name],
+        [sys.executable, module_program.__file__, "pg_role_reconcile", module_program.encode_patch(None)],
         paths.BENCH,
         _build_python_path(),
         given=json.dumps({"ANSIBLE_MODULE_ARGS": arguments}),

@@ -8,15 +8,16 @@ from __future__ import annotations
 
 import json
 import re
+import subprocess
+import sys
 from collections import Counter
-from functools import partial
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.support import preludes
+from tests.support import host_program
 from tests.support.fuzz.caller import OUTCOMES
 from tests.support.fuzz.generators import (
     MARKER,
@@ -75,15 +76,13 @@ def test_invalid_arguments() -> None:
         "{}",
         "nonsense",
         '{"ANSIBLE_MODULE_ARGS": 1}',
+        '{"ANSIBLE_MODULE_ARGS": {"manifest": {}}}',
         '{"ANSIBLE_MODULE_ARGS": {"roles": ' + "[" * 100_000,
     ):
-        program = Runner.start_process(
-            {},
-            module_environment(),
-            MODULE,
-            prelude=partial(preludes.replace_stdin, text),
+        command = [sys.executable, host_program.__file__, MODULE]
+        program = subprocess.run(
+            command, input=text, env=module_environment(), capture_output=True, text=True, timeout=300, check=False
         )
-        stdout, stderr = program.communicate(timeout=300)
         assert program.returncode == 1
-        assert "Traceback" not in stdout + stderr, (text[:80], stderr[-2000:])
-        assert json.loads(stdout)["failed"] is True
+        assert "Traceback" not in program.stdout + program.stderr, (text[:80], program.stderr[-2000:])
+        assert json.loads(program.stdout)["failed"] is True

@@ -19,6 +19,7 @@ import os
 import re
 import signal
 from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -27,6 +28,7 @@ from psycopg import sql
 from tests.support import faults, servers
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.other_databases import Others, Session
+from tests.support.output_files import OutputFiles
 from tests.support.selection import derive_number
 
 _AVAILABLE_VERSIONS = servers.list_available()
@@ -187,3 +189,9 @@ def others(db: Database) -> Iterator[Others]:
     yield make
     for name in names:
         db.connection.execute(sql.SQL("DROP DATABASE IF EXISTS {} WITH (FORCE)").format(sql.Identifier(name)))
+
+
+@pytest.fixture
+def output(db: Database, tmp_path: Path) -> OutputFiles:
+    """Return the files that a run writes if it is given ``output.output_dir``."""
+    return OutputFiles(tmp_path / "output", db.name)

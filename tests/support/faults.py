@@ -27,7 +27,7 @@ from tests.support.wire import Stop, StoppedConnection, Wire
 SESSION_TIMEOUT = 4.0
 
 #: The warning issued when the response to COMMIT is lost.
-LOST_ANSWER = "the connection broke during COMMIT; asked again, the server says that the transaction was committed"
+LOST_ANSWER = "the connection was lost during COMMIT, but the server confirmed that the transaction was committed"
 
 
 @dataclass
@@ -122,7 +122,7 @@ class Fault:
         else:
             assert result.failed, result
             assert result.error_code == "connection_failed", result
-            assert stop.number == 0 or "not applied" in result.msg, result
+            assert stop.number == 0 or "was rolled back" in result.msg, result
 
 
 class TerminateBackend(Fault):

@@ -12,7 +12,6 @@ from __future__ import annotations
 import _hashlib
 import errno
 import hashlib
-import io
 import itertools
 import json
 import os
@@ -26,11 +25,6 @@ import psycopg
 _WRITE_EVENTS = frozenset(
     {"tempfile.mkstemp", "tempfile.mkdtemp", "os.mkdir", "subprocess.Popen", "os.system", "os.exec", "os.rename"}
 )
-
-
-def replace_stdin(text: str) -> None:
-    """Give the module this text instead of its arguments."""
-    sys.stdin = io.TextIOWrapper(io.BytesIO(text.encode()))
 
 
 def set_psycopg_version(version: str) -> None:

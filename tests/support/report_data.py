@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering import reports
 
+from tests.support.output_files import OutputFiles
+
 if TYPE_CHECKING:
     # The module's process imports this file to apply the patch, and cannot import the harness.
     from tests.support.harness import Database, Result
@@ -27,4 +29,4 @@ def reconcile_with_report(
     """Run the module with ``output_dir``, and return its result and the data for the HTML report."""
     result = db.reconcile(manifest, output_dir=str(directory), patch=_write_data_instead_of_html, **options)
     assert not result.failed, result
-    return result, json.loads((directory / "localhost" / f"{db.name}.html").read_text(encoding="utf-8"))
+    return result, json.loads(OutputFiles(directory, db.name).get(".html").read_text(encoding="utf-8"))

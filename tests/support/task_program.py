@@ -56,7 +56,7 @@ CONTROLLERS: dict[str, type[ControllerTask]] = {
 #: The inventory host of these tasks, and therefore the subdirectory of ``output_dir``.
 HOST = "localhost"
 
-#: The argument that selects ``LocalExecutor``. It is not an option of the modules.
+#: The argument that selects ``LocalExecutor``. The harness sets it for ``local=True``.
 LOCAL = "_test_local"
 
 _SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)

@@ -19,6 +19,7 @@ import yaml
 
 from tests.support import patches
 from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
+from tests.support.output_files import OutputFiles
 
 #: max_locks_per_transaction, max_connections, and the number of locks that they guarantee.
 EACH, CONNECTIONS = 10, 20
@@ -152,12 +153,12 @@ def test_too_many_named_objects_fail_before_the_first_statement(
     with start_small_server(server.version, runner) as db:
         create_tables(db, number)
         with db.statements() as sent:
-            result = db.fails(READER, "too_many_locks", plan_file=str(tmp_path / "plan.sql"))
+            result = db.fails(READER, "too_many_locks", output_dir=str(tmp_path))
         assert not [statement for statement in sent if statement.startswith(("CREATE ROLE", "GRANT"))]
         assert get_lock_count(result) == number + 1
         assert "a few schemas at a time" in result.text
         assert result.planned_sql and not get_lock_warnings(result)
-        script = (tmp_path / "plan.sql").read_text()
+        script = OutputFiles(tmp_path, db.name).plan.read_text()
         assert "-- An apply would fail (too_many_locks): " in script
         assert '\nCREATE ROLE "r";' in script
         each = get_proposed_setting(result)

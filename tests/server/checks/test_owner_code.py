@@ -6,12 +6,12 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 import pytest
 
 from tests.support.harness import Database
+from tests.support.output_files import OutputFiles
 
 #: A role to retire, and everything of it that can run with its owner's rights.
 ROLES = """
@@ -147,15 +147,14 @@ def test_approval_covers_inherited_code_and_its_users(db: Database) -> None:
     assert result.sql[-1] == 'DROP ROLE "old" /* ends the sessions of old */'
 
 
-def test_script_transfers_nothing_to_a_powerful_heir(db: Database, tmp_path: Path) -> None:
+def test_script_transfers_nothing_to_a_powerful_heir(db: Database, output: OutputFiles) -> None:
     """It could not check what old creates after the plan."""
     db.sql(ROLES)
     run_as_old(db, HARMLESS)
-    plan = tmp_path / "plan.sql"
-    db.reconcile(retire("postgres"), check=True, plan_file=str(plan))
+    db.reconcile(retire("postgres"), check=True, output_dir=output.output_dir)
     run_as_old(db, DEFINER)
-    db.runs(plan)
-    assert "-- A script cannot check the code that postgres would get from old" in plan.read_text()
+    db.runs(output.plan)
+    assert "-- A script cannot check the code that postgres would get from old" in output.plan.read_text()
     assert db.value("SELECT proowner::regrole::text FROM pg_proc WHERE proname = 'run'") == "old"
 
 

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from tests.support.harness import Database
+from tests.support.output_files import OutputFiles
 from tests.support.state_store import (
     EXPIRED_ONLY,
     LATER,
@@ -194,7 +195,7 @@ def test_expiries_in_several_databases(db: Database, admin: dict[str, Any]) -> N
 
 def test_plan_script_grants_nothing_without_its_expiry(db: Database, admin: dict[str, Any], tmp_path: Path) -> None:
     db.reconcile(declare("privilege", SOON), check=True, output_dir=str(tmp_path), **admin)
-    script = tmp_path / f"{db.name}.sql"
+    script = OutputFiles(tmp_path, db.name).plan
     assert "expire SELECT on table s.t for ann" in script.read_text()
     db.runs(script)
     assert not has(db, "privilege")
@@ -249,7 +250,7 @@ def test_expiry_that_the_admin_could_not_enforce_is_refused(db: Database, kind: 
 def test_undo_script_does_not_restore_temporary_access(db: Database, admin: dict[str, Any], tmp_path: Path) -> None:
     assert db.reconcile(temporary_access(1), **admin).changed
     db.converge({"roles": [{"name": "editors"}]}, approve=True, output_dir=str(tmp_path), **admin)
-    (script,) = tmp_path.glob("*-undo-*.sql")
+    script = OutputFiles(tmp_path, db.name).undo
     db.runs(script)
     assert not has(db, "membership")
 

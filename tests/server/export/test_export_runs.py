@@ -312,7 +312,7 @@ def test_manifest_that_is_too_large_for_the_result_is_in_the_file(db: Database, 
     assert not db.run_export(dest=str(file)).changed
     whole = db.run_export()
     assert whole["manifest"]["grants"] == [line]
-    assert "use dest" in whole.warnings[0]
+    assert "Use the dest option" in whole.warnings[0]
 
 
 def test_ten_thousand_tables_are_exported_quickly(db: Database, tmp_path: Path) -> None:

@@ -320,13 +320,11 @@ def test_server_warning_rolls_back_and_names_its_statement(db: Database, numbers
     result = db.fails(sections, "server_error", check_too=False, **KEY)
     check_failure(result, "server_error")
     warned = [f"s{number:03}" for number in numbers]
-    assert result.msg.endswith(
-        f"with a warning, so the plan was rolled back: frost on {warned[0]}, ********\nHint: Wait."
-    )
+    assert result.msg.endswith(f"because a statement raised a warning: frost on {warned[0]}, ********\nHint: Wait.")
     assert result.statement == f'CREATE SCHEMA "{warned[0]}"'
     assert (result.sqlstate, result.detail, result.hint) == ("P0042", "it is cold", "Wait.")
     assert [problem["message"] for problem in result.problems] == [
-        f'P0042: frost on {name}, ******** (answer to: CREATE SCHEMA "{name}")' for name in warned
+        f'P0042: frost on {name}, ******** (in: CREATE SCHEMA "{name}")' for name in warned
     ]
     assert len(result.planned_sql) > 300
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import re
-import runpy
 import socket
 from pathlib import Path
 
@@ -17,7 +16,7 @@ import yaml
 
 from tests.support.harness import COLLECTIONS, UNCONNECTED, Database
 from tests.support.old_server import OldServer
-from tests.support.paths import CHECKOUT
+from tests.support.output_files import OutputFiles
 from tests.support.servers import PASSWORD
 
 R = "roles: [{name: r}]"
@@ -51,36 +50,36 @@ CAUSES: dict[str, tuple[dict[str, object], str]] = {
     "refused": (
         {"login_port": 1},
         "Connection refused. Is the server running on that host and accepting TCP/IP connections? Check login_host, "
-        "login_port and that the server is running (AWX's credential: Host and Port).",
+        "login_port and that the server is running.",
     ),
     "host": (
         {"login_host": "no-such-host.invalid"},
-        ". Check login_host: the machine that runs the module cannot resolve it (AWX's credential: Host).",
+        ". Check login_host: the host where the module runs cannot resolve it.",
     ),
     "socket": (
         {"login_host": None, "login_unix_socket": "/nonexistent"},
-        "No such file or directory. Is the server running locally and accepting connections on that socket? Set login_host. "
-        "Without it the module looks for a server on its own machine: then check login_unix_socket, login_port and that the "
-        "server is running (AWX's credential: Host and Port).",
+        "No such file or directory. Is the server running locally and accepting connections on that socket? "
+        "Set login_host for a remote server. For a local one, check login_unix_socket, login_port and that the "
+        "server is running.",
     ),
     "no password": (
         {"login_password": None},
-        "no password supplied. Set login_password (AWX's credential: Password).",
+        "no password supplied. Set login_password.",
     ),
     "wrong password": (
         {"login_password": "wrong-s3cret"},
         'password authentication failed for user "postgres". Check login_user, login_password and whether the password has '
-        "expired (VALID UNTIL) (AWX's credential: User and Password).",
+        "expired (VALID UNTIL).",
     ),
     "no TLS": (
         {"ssl_mode": "require"},
-        "server does not support SSL, but SSL was required. Switch TLS on at the server (ssl = on). Use ssl_mode: disable "
-        "only in a network that you trust (AWX's credential: TLS mode).",
+        "server does not support SSL, but SSL was required. Enable TLS on the server (ssl = on). Use ssl_mode: disable "
+        "only on a network that you trust.",
     ),
-    "TLS mode": ({"connect_params": {"sslmode": "none"}}, ". Check ssl_mode (AWX's credential: TLS mode)."),
+    "TLS mode": ({"connect_params": {"sslmode": "none"}}, ". Check ssl_mode."),
     "port": (
         {"connect_params": {"port": "abc"}},
-        ". Check login_port, which is a number from 1 to 65535 (AWX's credential: Port).",
+        ". Check login_port, which is a number from 1 to 65535.",
     ),
     "service": (
         {"connect_params": {"service": "nowhere"}},
@@ -88,7 +87,7 @@ CAUSES: dict[str, tuple[dict[str, object], str]] = {
     ),
     "database": (
         {"login_db": "nowhere"},
-        '"nowhere" does not exist. Check login_db (AWX\'s credential: Database).',
+        '"nowhere" does not exist. Check login_db.',
     ),
 }
 
@@ -99,16 +98,11 @@ def test_advice_fits_the_cause(db: Database, cause: str) -> None:
     password = cause in ("no password", "wrong password")
     result = db.reconcile(R, **connect_over_tcp(db, **options))
     assert result.error_code == ("authentication_failed" if password else "connection_failed"), result
-    assert result.msg.startswith("Cannot connect: ") and result.msg.endswith(end), result.msg
+    assert result.msg.startswith("could not connect: "), result.msg
+    assert result.msg.endswith(f"Hint: {result.hint}"), result.msg
+    assert result.msg.count(result.hint) == 1
+    assert re.sub(r"\s+Hint: ", " ", result.msg).endswith(end), result.msg
     assert "  " not in result.msg and "?." not in result.msg and ".." not in result.msg
-
-
-def test_messages_use_the_field_names_of_the_awx_credential() -> None:
-    root = CHECKOUT
-    role = (root / "roles/awx_job_template/vars/main.yml").read_text(encoding="utf-8")
-    fields = runpy.run_path(str(root / "plugins/module_utils/_engine/db/connection_hints.py"))["FIELDS"]
-    labels = re.findall(r"^ +label: (.+)$", role, re.M)
-    assert set(fields.values()) <= set(labels)
 
 
 def test_login_over_tcp_works(db: Database) -> None:
@@ -216,19 +210,18 @@ def test_missing_psycopg_is_reported(db: Database, check: bool) -> None:
     assert db.roles() == set()
 
 
-def test_yaml_is_only_needed_for_files(db: Database, tmp_path: Path) -> None:
+def test_host_needs_neither_pyyaml_nor_jinja2(db: Database, tmp_path: Path, output: OutputFiles) -> None:
     (tmp_path / "access.yml").write_text(R)
-    tmp_path.chmod(0o755)
-    result = db.reconcile([str(tmp_path / "access.yml")], blocked=("yaml",))
-    assert result.error_code == "missing_library"
-    assert "yaml" in result.msg.lower()
-    # Without files, the run does not need it.
-    assert not db.reconcile(R, blocked=("yaml",)).failed
+    blocked = ("yaml", "jinja2", "markupsafe")
+    result = db.reconcile([str(tmp_path / "access.yml")], output_dir=output.output_dir, blocked=blocked)
+    assert result.changed and not result.failed, result
+    assert output.undo.exists()
+    assert output.get(".html").exists()
 
 
 def test_manifest_errors_are_reported_without_psycopg(db: Database) -> None:
     result = db.reconcile("roles: [{name: none}]", blocked=("psycopg",))
-    assert result.error_code in ("manifest_invalid", "missing_library")
+    assert result.error_code == "manifest_invalid"
 
 
 def test_contradictions_between_files_name_both(db: Database, tmp_path: Path) -> None:

@@ -16,6 +16,7 @@ import pytest
 
 from tests.support.harness import Database
 from tests.support.inventory_manifest import WITH_LEGACY
+from tests.support.output_files import OutputFiles
 from tests.support.playbooks import play
 from tests.support.report_data import reconcile_with_report
 
@@ -98,7 +99,7 @@ def test_report_has_every_membership_of_the_catalog(db: Database, tmp_path: Path
     """This uses the role, in check mode and two runs. `explain` combines groups with equal access."""
     db.sql(ALIKE)
     manifest = {"schemas": [{"name": "public"}], "roles": [{"name": "guest", "external": True, "member_of": []}]}
-    page = tmp_path / f"{db.name}.html"
+    page = OutputFiles(tmp_path, db.name).get(".html")
     variables = {
         "reconcile_login_db": db.name,
         "reconcile_output_dir": str(tmp_path),
@@ -159,7 +160,7 @@ def test_report_contains_access_and_its_changes(inventory: Database, tmp_path: P
 
 def test_report_is_private_and_reproducible(inventory: Database, tmp_path: Path) -> None:
     inventory.converge(WITH_LEGACY)
-    path = tmp_path / f"{inventory.name}.html"
+    path = OutputFiles(tmp_path, inventory.name).get(".html")
     first = inventory.reconcile(WITH_LEGACY, output_dir=str(tmp_path))
     before = path.read_bytes()
     second = inventory.reconcile(WITH_LEGACY, output_dir=str(tmp_path))
@@ -177,5 +178,5 @@ def test_report_contains_no_password(inventory: Database, tmp_path: Path) -> Non
     # The run does not expect the password in a comment from the catalog.
     inventory.sql(f"COMMENT ON ROLE legacy IS 'its password is {secret}'")
     inventory.reconcile(manifest, update_password="always", output_dir=str(tmp_path))
-    for path in tmp_path.iterdir():
+    for path in OutputFiles(tmp_path, inventory.name).directory.iterdir():
         assert secret not in path.read_text(encoding="utf-8"), path.name

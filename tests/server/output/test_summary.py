@@ -19,6 +19,7 @@ import yaml
 
 from tests.support import patches
 from tests.support.harness import Database
+from tests.support.output_files import OutputFiles
 from tests.support.playbooks import play
 from tests.support.summaries import grant, list_lines, write_playbook
 
@@ -232,7 +233,7 @@ def test_cut_summary_says_so_and_keeps_what_matters_most(db: Database, tmp_path:
     assert re.fullmatch(r"INCOMPLETE: showing \d of 44 lines.*\. Set output_dir for the full plan\.", lines[0])
     assert lines[1:4] == ["- zoe will lose CREATEDB", "+ PUBLIC will gain DELETE on s.pay", "+ zed will gain BYPASSRLS"]
     assert result.truncated and any("INCOMPLETE" in warning for warning in result.warnings)
-    report = (tmp_path / f"{db.name}.html").read_text()
+    report = OutputFiles(tmp_path, db.name).get(".html").read_text()
     assert "INCOMPLETE" not in report
     for number in range(40):
         assert f"a{number} will gain SELECT on s.t{number}<" in report
@@ -257,7 +258,7 @@ def test_secret_in_a_manifest_masks_no_line(db: Database, tmp_path: Path, secret
     output = tmp_path / "output"
     result = db.reconcile([str(tmp_path / "a.yml"), str(tmp_path / "b.yml")], check=True, output_dir=str(output))
     assert "  + mallory will gain SELECT on public.pay" in result.summary
-    assert "********" not in json.dumps(result) + (output / f"{db.name}.html").read_text()
+    assert "********" not in json.dumps(result) + OutputFiles(output, db.name).get(".html").read_text()
 
 
 def test_all_outputs_have_the_lines_and_the_guard_findings(db: Database, tmp_path: Path) -> None:
@@ -274,7 +275,7 @@ def test_all_outputs_have_the_lines_and_the_guard_findings(db: Database, tmp_pat
     texts = [item["text"] for item in saved["access_changes"]]
     assert "old will lose USAGE, CREATE on schema s" in texts
     assert texts[-1].startswith("Approval overrides a guard:") and "foreign key checks" in texts[-1]
-    report = html.unescape((tmp_path / "out" / f"{db.name}.html").read_text())
+    report = html.unescape((tmp_path / "out" / "db1" / f"{db.name}.html").read_text())
     for text in texts:
         assert text in played.output and text in report and any(line.endswith(text) for line in saved["access"])
 

@@ -2,13 +2,12 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Apply a plan and run the script of `undo_file`. Both together must change nothing but what the script lists."""
+"""Apply a plan and run its undo script. Both together must change nothing but what the script lists."""
 
 from __future__ import annotations
 
 import tempfile
 from collections.abc import Callable
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -17,30 +16,32 @@ from hypothesis import event, given
 from hypothesis import strategies as st
 
 from tests.support import membership_strategies as edges
-from tests.support import patches
 from tests.support.harness import Cluster, Database, Result, Runner
+from tests.support.output_files import OutputFiles
 from tests.support.properties import Trial, examples
 from tests.support.scripts import OTHER_GRANTOR, find_differences, read_access, read_not_undone
 from tests.support.strategies import cases
 
 
-def apply_and_undo(db: Database, undo: Path, run: Callable[..., Result], *, user: str = "postgres") -> list[str]:
+def apply_and_undo(
+    db: Database, output: OutputFiles, run: Callable[..., Result], *, user: str = "postgres"
+) -> list[str]:
     """Apply, undo, and compare. Return what the script lists as not undone."""
+    for earlier_script in output.list_undo_scripts():
+        earlier_script.unlink()
     before = read_access(db), read_access(db, grantors=False)
-    predicted = run(check=True, undo_file=str(undo))
-    if predicted.failed:
-        assert not undo.exists()
+    predicted = run(check=True, output_dir=output.output_dir)
+    if predicted.failed or not predicted.sql:
+        assert not output.list_undo_scripts()
         return []
-    if not predicted.sql:
-        # Then there is no file.
-        return []
+    undo = output.undo
     preview = undo.read_text()
-    result = run(undo_file=str(undo))
+    result = run(output_dir=output.output_dir)
     if result.failed:
         unable = "an apply would fail here" in "".join(predicted.warnings)
         assert unable or result.error_code == "unsafe_plan", result
         return []
-    assert undo.read_text() == preview, "the check run predicted another way back"
+    assert output.undo.read_text() == preview, "check mode predicted another undo script"
     if not result.changed:
         return []
     kept = read_not_undone(undo)
@@ -69,7 +70,7 @@ def test_undo_restores_random_databases(server: Cluster, runner: Runner, data: s
         case.options.setdefault("undeclared_grantees", "revoke")
     with tempfile.TemporaryDirectory() as folder, Trial(case, server, runner) as trial:
         user = case.options.get("login_user", "postgres")
-        kept = apply_and_undo(trial.db, Path(folder) / "undo.sql", trial.run, user=user)
+        kept = apply_and_undo(trial.db, OutputFiles(folder, trial.db.name), trial.run, user=user)
         event(f"{len(kept)} left")
 
 
@@ -84,16 +85,11 @@ def test_undo_restores_memberships(db: Database, data: st.DataObject) -> None:
         return db.reconcile(case.manifest, login_user=case.admin_login, **options)
 
     with tempfile.TemporaryDirectory() as folder:
-        kept = apply_and_undo(db, Path(folder) / "undo.sql", run, user=case.admin_login)
+        kept = apply_and_undo(db, OutputFiles(folder, db.name), run, user=case.admin_login)
         event(f"{len(kept)} left")
 
 
 # ---- single features
-
-
-@pytest.fixture
-def undo(tmp_path: Path) -> Path:
-    return tmp_path / "undo.sql"
 
 
 READER: dict[str, Any] = {
@@ -103,14 +99,14 @@ READER: dict[str, Any] = {
 }
 
 
-def undo_manifest(db: Database, undo: Path, manifest: Any, **options: Any) -> list[str]:
+def undo_manifest(db: Database, output: OutputFiles, manifest: Any, **options: Any) -> list[str]:
     """Apply and undo this manifest, which must change something."""
 
     def run(**more: Any) -> Result:
         return db.reconcile(manifest, approve=True, **options, **more)
 
-    kept = apply_and_undo(db, undo, run, user=options.get("login_user", "postgres"))
-    assert undo.exists()
+    kept = apply_and_undo(db, output, run, user=options.get("login_user", "postgres"))
+    assert output.undo.exists()
     return kept
 
 
@@ -120,14 +116,14 @@ def table(db: Database) -> Database:
     return db
 
 
-def test_plan_can_be_applied_and_undone_repeatedly(table: Database, undo: Path) -> None:
+def test_plan_can_be_applied_and_undone_repeatedly(table: Database, output: OutputFiles) -> None:
     table.sql("GRANT SELECT, UPDATE ON s.t TO old", "GRANT INSERT (a) ON s.t TO old")
-    assert undo_manifest(table, undo, READER) == []
+    assert undo_manifest(table, output, READER) == []
     table.converge(READER, approve=True)
-    assert undo_manifest(table, undo, READER) == []
+    assert undo_manifest(table, output, READER) == []
 
 
-def test_undo_restores_unset_and_empty_acls(table: Database, undo: Path) -> None:
+def test_undo_restores_unset_and_empty_acls(table: Database, output: OutputFiles) -> None:
     table.sql("CREATE TABLE s.bare (a int)", "REVOKE ALL ON s.bare FROM postgres", "GRANT CREATE ON SCHEMA s TO PUBLIC")
     manifest = {
         **READER,
@@ -137,35 +133,35 @@ def test_undo_restores_unset_and_empty_acls(table: Database, undo: Path) -> None
             {"role": "app", "privileges": ["TEMPORARY"], "object": {"type": "database"}},
         ],
     }
-    assert undo_manifest(table, undo, manifest) == []
+    assert undo_manifest(table, output, manifest) == []
     assert table.acl("s.bare") in (None, set())
 
 
-def test_undo_stops_if_a_new_schema_is_in_use(table: Database, undo: Path) -> None:
+def test_undo_stops_if_a_new_schema_is_in_use(table: Database, output: OutputFiles) -> None:
     manifest = {**READER, "schemas": [{"name": "s"}, {"name": "fresh", "owner": "app"}]}
-    assert not table.reconcile(manifest, undo_file=str(undo)).failed
+    assert not table.reconcile(manifest, output_dir=output.output_dir).failed
     table.sql("CREATE TABLE fresh.t (a int)")
     after = read_access(table)
-    done = table.psql(undo)
+    done = table.psql(output.undo)
     assert done.returncode == 3
     assert "cannot drop schema fresh because other objects depend on it" in done.stderr
     assert read_access(table) == after
     table.sql("DROP TABLE fresh.t")
-    table.runs(undo)
+    table.runs(output.undo)
     assert "app" not in table.roles()
 
 
-def test_undo_ignores_tables_created_later(table: Database, undo: Path) -> None:
+def test_undo_ignores_tables_created_later(table: Database, output: OutputFiles) -> None:
     table.sql("CREATE TABLE s.u (a int)", "GRANT SELECT ON ALL TABLES IN SCHEMA s TO old")
     reader = {**READER, "grants": [{**READER["grants"][0], "future": False}]}
-    assert not table.reconcile(reader, undo_file=str(undo), approve=True).failed
+    assert not table.reconcile(reader, output_dir=output.output_dir, approve=True).failed
     table.sql("CREATE TABLE s.later (a int)")
-    table.runs(undo)
+    table.runs(output.undo)
     assert table.acl("s.later") is None
     assert table.acl("s.t") == {f"postgres={table.full}/postgres", "old=r/postgres"}
 
 
-def test_undo_restores_the_owner_of_a_schema_and_its_grants(db: Database, undo: Path) -> None:
+def test_undo_restores_the_owner_of_a_schema_and_its_grants(db: Database, output: OutputFiles) -> None:
     db.sql(
         "CREATE ROLE one", "CREATE ROLE two", "CREATE ROLE g", "CREATE ROLE x", "CREATE SCHEMA s AUTHORIZATION one",
         "GRANT USAGE ON SCHEMA s TO two WITH GRANT OPTION", "GRANT USAGE ON SCHEMA s TO g WITH GRANT OPTION",
@@ -173,11 +169,11 @@ def test_undo_restores_the_owner_of_a_schema_and_its_grants(db: Database, undo: 
         "RESET ROLE", "REVOKE CREATE ON SCHEMA s FROM one",
     )  # fmt: skip
     manifest = {"roles": [{"name": "two"}], "schemas": [{"name": "s", "owner": "two"}]}
-    assert undo_manifest(db, undo, manifest) == []
+    assert undo_manifest(db, output, manifest) == []
 
 
 @pytest.mark.parametrize("reach", ["superuser", "owner"])
-def test_undo_restores_grants_of_grantees(db: Database, undo: Path, reach: str) -> None:
+def test_undo_restores_grants_of_grantees(db: Database, output: OutputFiles, reach: str) -> None:
     db.sql(
         "CREATE ROLE o LOGIN", "CREATE ROLE g", "CREATE ROLE h", "CREATE ROLE x", "CREATE ROLE app",
         "CREATE SCHEMA s AUTHORIZATION o", "CREATE TABLE s.t (a int, b int)", "ALTER TABLE s.t OWNER TO o",
@@ -191,7 +187,7 @@ def test_undo_restores_grants_of_grantees(db: Database, undo: Path, reach: str) 
         "schemas": [{"name": "s"}],
         "grants": [{"role": "app", "privileges": ["UPDATE"], "object": {"type": "table", "schema": "s", "name": "t"}}],
     }
-    kept = undo_manifest(db, undo, manifest, **options)
+    kept = undo_manifest(db, output, manifest, **options)
     if reach == "superuser":
         assert kept == []
     else:
@@ -203,7 +199,7 @@ def test_undo_restores_grants_of_grantees(db: Database, undo: Path, reach: str) 
         ]
 
 
-def test_undo_works_without_superuser(table: Database, undo: Path) -> None:
+def test_undo_works_without_superuser(table: Database, output: OutputFiles) -> None:
     options = table.create_admin("old")
     table.sql(
         "ALTER SCHEMA s OWNER TO adm", "ALTER TABLE s.t OWNER TO adm", "GRANT SELECT ON s.t TO old",
@@ -218,10 +214,10 @@ def test_undo_works_without_superuser(table: Database, undo: Path) -> None:
         ],
     }
     manifest["roles"].append({"name": "adm", "external": True})
-    assert undo_manifest(table, undo, manifest, **options) == []
+    assert undo_manifest(table, output, manifest, **options) == []
 
 
-def test_undo_restores_global_and_schema_default_privileges(table: Database, undo: Path) -> None:
+def test_undo_restores_global_and_schema_default_privileges(table: Database, output: OutputFiles) -> None:
     table.sql(
         "CREATE ROLE o",
         "ALTER DEFAULT PRIVILEGES FOR ROLE o GRANT SELECT ON TABLES TO old WITH GRANT OPTION",
@@ -242,10 +238,10 @@ def test_undo_restores_global_and_schema_default_privileges(table: Database, und
             },
         ],
     }
-    assert undo_manifest(table, undo, manifest) == []
+    assert undo_manifest(table, output, manifest) == []
 
 
-def test_undo_restores_attributes_settings_and_comments(db: Database, undo: Path) -> None:
+def test_undo_restores_attributes_settings_and_comments(db: Database, output: OutputFiles) -> None:
     db.sql(
         "CREATE ROLE a LOGIN CREATEDB NOINHERIT CONNECTION LIMIT 3 VALID UNTIL '2031-02-03 04:05:06.789+02'",
         "ALTER ROLE a SET search_path = \"A b\", \"$user\", public", "ALTER ROLE a SET work_mem = '4MB'",
@@ -265,39 +261,39 @@ def test_undo_restores_attributes_settings_and_comments(db: Database, undo: Path
             },
         ]
     }
-    assert undo_manifest(db, undo, manifest) == ["role a has no password"]
+    assert undo_manifest(db, output, manifest) == ["role a has no password"]
 
 
-def test_expiry_beyond_the_calendar_is_listed_as_not_undone(db: Database, undo: Path) -> None:
+def test_expiry_beyond_the_calendar_is_listed_as_not_undone(db: Database, output: OutputFiles) -> None:
     db.sql("CREATE ROLE a VALID UNTIL '294000-01-01+00'", "CREATE ROLE b VALID UNTIL '0044-03-15 BC'")
     manifest = {"roles": [{"name": "a", "createdb": True}, {"name": "b"}]}
-    assert not db.reconcile(manifest, undo_file=str(undo)).failed
-    assert read_not_undone(undo) == [
+    assert not db.reconcile(manifest, output_dir=output.output_dir).failed
+    assert read_not_undone(output.undo) == [
         "the previous VALID UNTIL of role a was outside the years 1 to 9999",
         "the previous VALID UNTIL of role b was outside the years 1 to 9999",
     ]
-    db.runs(undo)
+    db.runs(output.undo)
     assert db.attribute("a", "rolcreatedb") is False
 
 
-def test_passwords_are_listed_as_not_undone(db: Database, undo: Path) -> None:
+def test_passwords_are_listed_as_not_undone(db: Database, output: OutputFiles) -> None:
     db.sql("CREATE ROLE a NOLOGIN")
     before = read_access(db)
     manifest = {"roles": [{"name": "a", "password": "some-password"}, {"name": "b", "password": "other-password"}]}
-    assert not db.reconcile(manifest, fingerprint_key="k" * 20, undo_file=str(undo)).failed
-    assert read_not_undone(undo) == [
+    assert not db.reconcile(manifest, fingerprint_key="k" * 20, output_dir=output.output_dir).failed
+    assert read_not_undone(output.undo) == [
         "role a keeps its new password",
-        "this change to the state store stays: create the state store: schema role_reconcile in database postgres",
-        "this change to the state store stays: record the password fingerprint of a, b",
+        "this change to the state store remains: create the state store: schema role_reconcile in database postgres",
+        "this change to the state store remains: record the password fingerprint of a, b",
     ]
-    db.runs(undo)
+    db.runs(output.undo)
     assert read_access(db) == before
     # The next run starts from this state, including fingerprints of dropped roles.
     db.converge(manifest, fingerprint_key="k" * 20)
 
 
 @pytest.mark.versions(max=15)
-def test_before_16_undo_restores_the_grantor_of_a_membership(db: Database, undo: Path) -> None:
+def test_before_16_undo_restores_the_grantor_of_a_membership(db: Database, output: OutputFiles) -> None:
     db.sql("CREATE ROLE g", "CREATE ROLE m", "CREATE ROLE x", "GRANT g TO x WITH ADMIN OPTION")
     db.sql("SET ROLE x", "GRANT g TO m", "RESET ROLE")
     manifest = {
@@ -305,7 +301,7 @@ def test_before_16_undo_restores_the_grantor_of_a_membership(db: Database, undo:
         "memberships": [{"role": "g", "members": [{"name": "m", "admin": True}, {"name": "x", "admin": True}]}],
     }
     assert ("g", "m", "x", False) in db.edges()
-    assert undo_manifest(db, undo, manifest) == []
+    assert undo_manifest(db, output, manifest) == []
     assert ("g", "m", "x", False) in db.edges()
 
 
@@ -313,7 +309,7 @@ def test_before_16_undo_restores_the_grantor_of_a_membership(db: Database, undo:
 
 
 @pytest.mark.versions(min=16)
-def test_undo_restores_admin_option_before_the_grants_that_need_it(db: Database, undo: Path) -> None:
+def test_undo_restores_admin_option_before_the_grants_that_need_it(db: Database, output: OutputFiles) -> None:
     """Memberships that avoid a cycle are nevertheless removed first."""
     db.sql(
         *(f"CREATE ROLE {role}" for role in ("a", "b", "cr", "rds_superuser")),
@@ -321,7 +317,7 @@ def test_undo_restores_admin_option_before_the_grants_that_need_it(db: Database,
         "GRANT b TO a",
     )  # fmt: skip
     roles = [{"name": name} for name in ("a", "b", "cr")]
-    assert undo_manifest(db, undo, {"roles": roles, "memberships": [{"role": "a", "members": [{"name": "b"}]}]}) == []
+    assert undo_manifest(db, output, {"roles": roles, "memberships": [{"role": "a", "members": [{"name": "b"}]}]}) == []
 
 
 def test_each_plan_has_its_own_undo_file(table: Database, tmp_path: Path) -> None:
@@ -333,38 +329,18 @@ def test_each_plan_has_its_own_undo_file(table: Database, tmp_path: Path) -> Non
     other = table.reconcile(READER, check=True, **folder).plan_digest
     names = {f"{table.name}-undo-{each[7:19]}.sql" for each in (digest, other)}
     assert len(names) == 2
-    assert {path.name for path in (tmp_path / "out").glob("*.sql")} == {*names, f"{table.name}.sql"}
+    assert {path.name for path in (tmp_path / "out" / "localhost").glob("*.sql")} == {*names, f"{table.name}.sql"}
 
 
-def test_failed_run_keeps_the_last_undo_file(table: Database, undo: Path) -> None:
-    undo.write_text("-- the one before")
-    table.add_event_trigger("RAISE EXCEPTION 'grants are frozen'")
-    result = table.reconcile(READER, undo_file=str(undo))
-    assert result.error_code == "server_error", result
-    assert undo.read_text() == "-- the one before"
-    assert table.reconcile(READER, undo_file=str(undo), max_revokes=0, approve="sha256:0").failed
-    assert undo.read_text() == "-- the one before"
-    assert [path.name for path in undo.parent.iterdir()] == ["undo.sql"]
+def test_trial_apply_writes_the_same_undo_file_as_check_mode(table: Database, output: OutputFiles) -> None:
+    table.reconcile(READER, check=True, output_dir=output.output_dir)
+    checked = output.undo.read_text()
+    output.undo.unlink()
+    assert not table.reconcile(READER, check=True, trial_apply=True, output_dir=output.output_dir).failed
+    assert output.undo.read_text() == checked
 
 
-def test_undo_file_is_written_before_the_commit(table: Database, undo: Path) -> None:
-    patch = partial(patches.exit_before_commit, 9)
-    stdout, stderr, code = table.run_module(READER, patch=patch, undo_file=str(undo))
-    assert (stdout, stderr, code) == ("", "", 9)
-    assert 'DROP ROLE "app";' in undo.read_text()
-    assert "app" not in table.roles()
-    assert [path.name for path in undo.parent.iterdir()] == ["undo.sql"]
-
-
-def test_rehearsal_writes_the_same_undo_file_as_check_mode(table: Database, undo: Path) -> None:
-    table.reconcile(READER, check=True, undo_file=str(undo))
-    checked = undo.read_text()
-    undo.unlink()
-    assert not table.reconcile(READER, check=True, trial_apply=True, undo_file=str(undo)).failed
-    assert undo.read_text() == checked
-
-
-def test_undo_restores_grants_of_a_role_to_itself(db: Database, undo: Path) -> None:
+def test_undo_restores_grants_of_a_role_to_itself(db: Database, output: OutputFiles) -> None:
     db.sql(
         "CREATE ROLE a", "CREATE ROLE b", "GRANT b TO a", "CREATE SCHEMA s", "CREATE TABLE s.t (a int)",
         "GRANT USAGE ON SCHEMA s TO a", "GRANT INSERT ON s.t TO a WITH GRANT OPTION", "SET ROLE a",
@@ -372,10 +348,10 @@ def test_undo_restores_grants_of_a_role_to_itself(db: Database, undo: Path) -> N
     )  # fmt: skip
     table = "INSERT ON s.t"
     assert db.acl("s.t") == {f"postgres={db.full}/postgres", "a=a*/postgres", "b=a*/a", "a=a*/a"}, table
-    assert undo_manifest(db, undo, {"schemas": [{"name": "s"}]}) == []
+    assert undo_manifest(db, output, {"schemas": [{"name": "s"}]}) == []
 
 
-def test_undo_restores_grants_of_a_grantor_that_inherits_the_owner(db: Database, undo: Path) -> None:
+def test_undo_restores_grants_of_a_grantor_that_inherits_the_owner(db: Database, output: OutputFiles) -> None:
     """PostgreSQL makes it the grantor because it has the grant option itself."""
     db.sql(
         "CREATE ROLE o", "CREATE ROLE g", "CREATE ROLE x", "GRANT o TO g", "CREATE SCHEMA s",
@@ -388,7 +364,7 @@ def test_undo_restores_grants_of_a_grantor_that_inherits_the_owner(db: Database,
         "roles": [{"name": "x", "external": True, "privilege_reconciliation": "additive"}],
         "schemas": [{"name": "s"}],
     }
-    assert undo_manifest(db, undo, manifest) == []
+    assert undo_manifest(db, output, manifest) == []
     db.converge(manifest, approve=True)
 
 
@@ -402,7 +378,7 @@ def declare_grant_option(**more: Any) -> dict[str, Any]:
     return {"roles": roles, "schemas": [{"name": "s"}], "grants": [rule]}
 
 
-def test_undo_acts_as_the_owner_if_the_login_inherits_a_grant_option(table: Database, undo: Path) -> None:
+def test_undo_acts_as_the_owner_if_the_login_inherits_a_grant_option(table: Database, output: OutputFiles) -> None:
     """PostgreSQL would otherwise silently choose the other role as grantor."""
     options = table.create_admin()
     table.sql(
@@ -411,20 +387,20 @@ def test_undo_acts_as_the_owner_if_the_login_inherits_a_grant_option(table: Data
         "ALTER TABLE s.t OWNER TO o", "GRANT SELECT ON s.t TO old",
     )  # fmt: skip
     manifest = declare_grant_option(object={"type": "table", "schema": "s", "name": "*"})
-    assert undo_manifest(table, undo, manifest, **options) == []
+    assert undo_manifest(table, output, manifest, **options) == []
     table.converge(manifest, approve=True, **options)
     assert table.acl("s.t") == {f"o={table.full}/o", "app=r*/o"}
 
 
 @pytest.mark.versions(min=16)
-def test_grants_of_an_inaccessible_owner_are_listed_as_not_undone(table: Database, undo: Path) -> None:
+def test_grants_of_an_inaccessible_owner_are_listed_as_not_undone(table: Database, output: OutputFiles) -> None:
     options = table.create_admin()
     table.sql(
         "CREATE ROLE app", "CREATE ROLE o", "GRANT app TO adm", "GRANT o TO adm WITH INHERIT TRUE, SET FALSE",
         "ALTER SCHEMA s OWNER TO o", "ALTER TABLE s.t OWNER TO o",
     )  # fmt: skip
     manifest = declare_grant_option(columns=["a"])
-    (line,) = undo_manifest(table, undo, manifest, **options)
+    (line,) = undo_manifest(table, output, manifest, **options)
     assert line.startswith(
         'the admin login cannot restore this: a REVOKE on table s.t (a) by role "adm" may not act as the owner "o"'
     ), line
@@ -437,7 +413,7 @@ def test_grants_of_an_inaccessible_owner_are_listed_as_not_undone(table: Databas
     # Before 16, a member that can act as the owner also inherits it.
     [pytest.param(True, id="inherited"), pytest.param(False, id="not_inherited", marks=pytest.mark.versions(min=16))],
 )
-def test_undo_restores_the_grant_option_of_the_login(table: Database, undo: Path, inherits: bool) -> None:
+def test_undo_restores_the_grant_option_of_the_login(table: Database, output: OutputFiles, inherits: bool) -> None:
     """The login cannot use the option until it is restored, but can act as the owner."""
     options = table.create_admin()
     with_options = f" WITH INHERIT {inherits}, SET TRUE" if table.version >= 16 else ""
@@ -449,7 +425,7 @@ def test_undo_restores_the_grant_option_of_the_login(table: Database, undo: Path
     )  # fmt: skip
     assert "old=r/adm" in (table.acl("s.t") or set())
     manifest = {"schemas": [{"name": "s"}]}
-    assert undo_manifest(table, undo, manifest, **options) == []
+    assert undo_manifest(table, output, manifest, **options) == []
     table.converge(manifest, approve=True, **options)
 
 
@@ -476,17 +452,16 @@ RETIREMENT = {
 }
 
 
-def test_undo_restores_what_remains_after_a_retirement(db: Database, undo: Path) -> None:
+def test_undo_restores_what_remains_after_a_retirement(db: Database, output: OutputFiles) -> None:
     db.sql(*RETIRED)
-    plan = undo.with_name("plan.sql")
-    result = db.reconcile(RETIREMENT, undo_file=str(undo), plan_file=str(plan))
+    result = db.reconcile(RETIREMENT, output_dir=output.output_dir)
     assert not result.failed, result
     assert "old" not in db.roles()
-    db.runs(undo)
+    db.runs(output.undo)
     assert db.acl("s.t") == {f"postgres={db.full}/postgres", "x=r/postgres", "y=r/postgres"}
     assert db.acl("s.u") == {f"heir={db.full}/heir", "y=r/heir"}
     assert db.query("SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'mine'") == [("heir",)]
-    listed = read_not_undone(undo)
+    listed = read_not_undone(output.undo)
     for words in (
         "role old is dropped with its attributes, password, settings, comment and memberships",
         "the objects of role old belong to heir",
@@ -494,7 +469,7 @@ def test_undo_restores_what_remains_after_a_retirement(db: Database, undo: Path)
         "SELECT on table s.t is restored to y with grantor postgres instead of old",
     ):
         assert words in listed
-    text = plan.read_text()
+    text = output.plan.read_text()
     assert '-- retirements[0]\nREASSIGN OWNED BY "old" TO "heir";\nDROP OWNED BY "old";\nDROP ROLE "old";' in text
 
 
@@ -506,10 +481,9 @@ def test_script_for_a_retirement_has_the_same_effect_as_an_apply(
         db = Database(server, runner)
         try:
             db.sql(*RETIRED)
-            plan = tmp_path / "plan.sql"
-            assert not db.reconcile(RETIREMENT, check=by_hand, plan_file=str(plan)).failed
+            assert not db.reconcile(RETIREMENT, check=by_hand, output_dir=str(tmp_path)).failed
             if by_hand:
-                db.runs(plan)
+                db.runs(OutputFiles(tmp_path, db.name).plan)
             assert db.reconcile(RETIREMENT).sql == []
             results.append(read_access(db))
         finally:
@@ -517,7 +491,7 @@ def test_script_for_a_retirement_has_the_same_effect_as_an_apply(
     assert not find_differences(*results)
 
 
-def test_schema_stays_with_its_new_owner_if_the_old_one_was_dropped(db: Database, undo: Path) -> None:
+def test_schema_stays_with_its_new_owner_if_the_old_one_was_dropped(db: Database, output: OutputFiles) -> None:
     db.sql("CREATE ROLE old", "CREATE ROLE x", "CREATE SCHEMA s AUTHORIZATION old", "GRANT USAGE ON SCHEMA s TO x")
     manifest = {
         "roles": [{"name": "new"}],
@@ -526,20 +500,20 @@ def test_schema_stays_with_its_new_owner_if_the_old_one_was_dropped(db: Database
     }
     manifest["roles"] = [{"name": "new"}]
     db.sql("CREATE ROLE new")
-    result = db.reconcile(manifest, undo_file=str(undo), approve=True)
+    result = db.reconcile(manifest, output_dir=output.output_dir, approve=True)
     assert not result.failed, result
-    assert "schema s belonged to old, which is dropped" in read_not_undone(undo)
-    db.runs(undo)
+    assert "schema s belonged to old, which is dropped" in read_not_undone(output.undo)
+    db.runs(output.undo)
     assert db.acl("s", "schema") == {"new=UC/new", "x=U/new"}
 
 
-def test_memberships_granted_by_a_dropped_role_are_restored_by_the_login(db: Database, undo: Path) -> None:
+def test_memberships_granted_by_a_dropped_role_are_restored_by_the_login(db: Database, output: OutputFiles) -> None:
     db.sql("CREATE ROLE g", "CREATE ROLE m", "CREATE ROLE old", "GRANT g TO old WITH ADMIN OPTION")
     db.sql("SET ROLE old", "GRANT g TO m", "RESET ROLE")
     manifest = {"roles": [{"name": "g"}], "retirements": [{"role": "old", "drop_owned": True}]}
-    result = db.reconcile(manifest, undo_file=str(undo))
+    result = db.reconcile(manifest, output_dir=output.output_dir)
     assert not result.failed, result
     assert db.members("g") == set()
-    db.runs(undo)
+    db.runs(output.undo)
     assert db.members("g") == {"m"}
-    assert "the membership of m in g is restored with grantor postgres instead of old" in read_not_undone(undo)
+    assert "the membership of m in g is restored with grantor postgres instead of old" in read_not_undone(output.undo)

@@ -7,12 +7,12 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 from typing import Any
 
 import pytest
 
 from tests.support.harness import Database, Result, is_documented_warning
+from tests.support.output_files import OutputFiles
 
 #: These tests do not depend on the version of the server.
 ONE = pytest.mark.versions(min=18)
@@ -80,13 +80,12 @@ def test_warnings_name_their_database(db: Database) -> None:
 
 
 @ONE
-def test_hostile_names_are_escaped_in_every_text(db: Database, tmp_path: Path) -> None:
+def test_hostile_names_are_escaped_in_every_text(db: Database, output: OutputFiles) -> None:
     """The name of a role must not clear the screen, start a new line or reverse the text direction."""
     evil = "\x1b[2J\u202egnp\x9b" + ("\nok: [db]" if db.version < 19 else "")
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t ()", f'CREATE ROLE "{evil}" LOGIN; GRANT SELECT ON s.t TO "{evil}"')
     db.sql(f'GRANT USAGE ON SCHEMA s TO "{evil}"')
-    file = tmp_path / "plan.sql"
-    options: dict[str, Any] = {"approve": True, "diff": True, "plan_file": str(file)}
+    options: dict[str, Any] = {"approve": True, "diff": True, "output_dir": output.output_dir}
     planned = db.reconcile("schemas: [{name: s}]", check=True, **options)
     failed = db.reconcile("schemas: [{name: s}]", max_revokes=0, **options)
     assert planned.sql and planned.warnings and failed.failed
@@ -97,7 +96,7 @@ def test_hostile_names_are_escaped_in_every_text(db: Database, tmp_path: Path) -
         *(problem["message"] for problem in failed.problems),
         *failed.planned_sql,
     ]
-    lines += [*planned.diff[0]["before"].splitlines(), *file.read_text().split("\n")]
+    lines += [*planned.diff[0]["before"].splitlines(), *output.plan.read_text().split("\n")]
     assert [line for line in lines if not line.isprintable()] == []
     assert sum("202e" in line.lower() for line in lines) >= 5
 

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from tests.support.harness import Database
+from tests.support.output_files import OutputFiles
 from tests.support.passwords import AdminLogin, K
 
 SECRET = "Alder-kiosk-3318"
@@ -85,10 +86,9 @@ def test_additive_mode_keeps_login_and_password(db: Database) -> None:
     assert db.logs_in("r", SECRET)
 
 
-def test_undo_restores_login_and_says_that_the_password_is_gone(db: Database, tmp_path: Path) -> None:
+def test_undo_restores_login_and_says_that_the_password_is_gone(db: Database, output: OutputFiles) -> None:
     db.sql(f"CREATE ROLE r LOGIN PASSWORD '{SECRET}'")
-    undo = tmp_path / "undo.sql"
-    db.reconcile(DISABLED, undo_file=str(undo))
-    assert "role r has no password" in undo.read_text()
-    db.runs(undo)
+    db.reconcile(DISABLED, output_dir=output.output_dir)
+    assert "role r has no password" in output.undo.read_text()
+    db.runs(output.undo)
     assert db.attribute("r", "rolcanlogin") is True

@@ -31,6 +31,7 @@ from psycopg import sql
 
 from tests.support import patches, preludes
 from tests.support.harness import Cluster, Database, Runner, parse, start_another_server
+from tests.support.output_files import OutputFiles
 from tests.support.passwords import AdminLogin, declare_password, make_scram_verifier
 from tests.support.playbooks import play
 
@@ -569,7 +570,9 @@ def test_pg_stat_statements_contains_no_password(
             clear = declare_password(SECRET, password_encryption="server")
             db.fails(clear, "manifest_invalid", "pg_stat_statements.track", fingerprint_key=KEY, **options)
             result = db.reconcile(declare_password(SECRET), fingerprint_key=KEY, **options)
-            assert any("pg_stat_statements.track can keep the verifiers" in text for text in result.warnings), result
+            assert any(
+                "pg_stat_statements.track may record the password verifiers" in text for text in result.warnings
+            ), result
             return
         for number, encryption in enumerate(("scram-sha-256", "server")):
             check_success(
@@ -719,7 +722,7 @@ def test_password_that_is_an_ordinary_word_does_not_reveal_others(watch: Watch) 
 
 
 @pytest.mark.parametrize("words", ['ALTER ROLE "eve" SUPERUSER', "superuser: true", "in a comment", "in a setting"])
-def test_secret_in_the_plan_is_an_error(db: Database, tmp_path: Path, words: str) -> None:
+def test_secret_in_the_plan_is_an_error(db: Database, output: OutputFiles, words: str) -> None:
     """If it was masked, the person who approves the plan could not see the statement."""
     db.sql("CREATE ROLE eve LOGIN")
     eve = {
@@ -729,8 +732,7 @@ def test_secret_in_the_plan_is_an_error(db: Database, tmp_path: Path, words: str
         "comment": "in a comment",
         "config": {"a.b": "in a setting"},
     }
-    file = tmp_path / "plan.sql"
-    options: dict[str, Any] = {"diff": True, "plan_file": str(file), "fingerprint_key": KEY}
+    options: dict[str, Any] = {"diff": True, "output_dir": output.output_dir, "fingerprint_key": KEY}
     messages = set()
     for secret in (
         {"roles": [eve, {"name": "r", "password": words}]},
@@ -742,7 +744,7 @@ def test_secret_in_the_plan_is_an_error(db: Database, tmp_path: Path, words: str
             messages.add(json.dumps([result.msg, result.problems, result.get("planned_sql")]))
     assert len(messages) == 1
     assert words not in messages.pop()
-    assert not file.exists()
+    assert not output.plan.exists()
     assert not db.attribute("eve", "rolsuper")
 
 

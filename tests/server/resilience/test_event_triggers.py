@@ -56,4 +56,4 @@ def test_event_trigger_without_rights_is_reported(db: Database) -> None:
     failed = db.fails(
         {"roles": [{"name": "r"}], "grants": [rule]}, "insufficient_privilege", check_too=False, **options
     )
-    assert "The event trigger audit runs with this statement" in failed.hint
+    assert "event trigger audit, which fires for this statement" in failed.hint

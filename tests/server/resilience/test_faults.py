@@ -280,7 +280,7 @@ def test_waiting_run_can_be_interrupted(db: Database, number: signal.Signals) ->
     run.program.send_signal(number)
     result = run.result(10)
     assert result.error_code == "connection_failed"
-    assert result.msg == f"The run was ended by {number.name}; its transaction is not applied."
+    assert result.msg == f"the run was interrupted by {number.name}, and its transaction was rolled back"
     # The run cancels the wait itself. The server would take longer to notice.
     deadline = time.monotonic() + 1
     while db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):

@@ -22,6 +22,7 @@ from tests.support.harness import Database
 from tests.support.hostile_database import set_traps
 from tests.support.interference import APP, TURN, holder, through_proxy
 from tests.support.other_databases import MANIFEST, Others, create_objects
+from tests.support.output_files import OutputFiles
 
 
 @pytest.fixture
@@ -41,14 +42,13 @@ def test_traps_work(db: Database) -> None:
 def test_plan_and_apply_avoid_the_traps(hostile: Database, tmp_path: Path) -> None:
     plan = FaultPlan(hostile)
     plan.reset()
-    files = {name: str(tmp_path / name) for name in ("plan_file", "undo_file")}
-    options = {**files, "explain": ["app"], "state_db": hostile.name}
+    options = {"output_dir": str(tmp_path), "explain": ["app"], "state_db": hostile.name}
     planned = hostile.reconcile(plan.options, check=True, **options)
     assert planned.changed, planned
     applied = hostile.reconcile(plan.options, **options)
     assert applied.sql == planned.sql, applied
     assert hostile.reconcile(plan.options, **options).sql == []
-    undone = hostile.psql(tmp_path / "undo_file")
+    undone = hostile.psql(OutputFiles(tmp_path, hostile.name).undo)
     assert undone.returncode == 0, undone.stderr
 
 
@@ -63,14 +63,13 @@ def test_waiting_run_avoids_the_traps(hostile: Database) -> None:
     assert hostile.reconcile(APP, lock_timeout=1).error_code == "lock_timeout"
 
 
-def test_script_does_not_wait_for_a_login_without_rights(db: Database, tmp_path: Path) -> None:
+def test_script_does_not_wait_for_a_login_without_rights(db: Database, output: OutputFiles) -> None:
     db.sql("CREATE ROLE bob LOGIN")
-    script = tmp_path / "plan.sql"
-    db.reconcile(APP, check=True, plan_file=str(script))
+    db.reconcile(APP, check=True, output_dir=output.output_dir)
     holder(db, TURN, user="bob")
-    done = db.psql(script)
+    done = db.psql(output.plan)
     assert done.returncode == 0, done.stderr
-    assert "Another session holds the lock" in done.stderr
+    assert "Another session holds the reconciliation advisory lock" in done.stderr
     assert "app" in db.roles()
 
 
@@ -105,15 +104,14 @@ def test_invalid_argument_types_avoid_the_traps(hostile: Database) -> None:
     assert result.error_code == "object_missing", result
 
 
-def test_script_for_several_databases_avoids_the_traps(db: Database, others: Others, tmp_path: Path) -> None:
+def test_script_for_several_databases_avoids_the_traps(db: Database, others: Others, output: OutputFiles) -> None:
     """psql connects to the other database and back, and also sends queries before its transactions."""
     create_objects(others("_b"))
     session = db.connect(dbname=f"{db.name}_b")
     with set_traps(db, session):
-        script = tmp_path / "plan.sql"
-        planned = db.reconcile(MANIFEST, check=True, plan_file=str(script))
+        planned = db.reconcile(MANIFEST, check=True, output_dir=output.output_dir)
         assert len(planned.sql) > 1, planned
-        db.runs(script)
+        db.runs(output.plan)
         assert "old" not in db.roles()
 
 

@@ -21,8 +21,8 @@ from tests.support.interference import Proxy
 from tests.support.servers import PASSWORD
 from tests.support.standbys import open_session, wait_for_replay
 
-STANDBY = "this server is a standby and there is something to do"
-ALONE = "synchronous_standby_names is set and no synchronous standby is attached: COMMIT waits until one is"
+STANDBY = "the plan has changes, but the server is a standby"
+ALONE = "synchronous_standby_names is set but no synchronous standby is connected, so COMMIT will wait"
 KEY = {"fingerprint_key": "the key of the standby's tests"}
 MANIFEST = """
 roles:
@@ -304,7 +304,7 @@ def has_warning(result: Result, text: str) -> bool:
     return any(text in warning for warning in result.warnings)
 
 
-NOT_CONFIRMED = "the transaction is committed, but the server says: canceling wait for synchronous replication"
+NOT_CONFIRMED = "the transaction was committed with a warning: canceling wait for synchronous replication"
 
 
 def test_check_mode_warns_if_commit_would_wait_for_a_standby(db: Database, standby: servers.Server) -> None:
@@ -378,7 +378,7 @@ def test_waiting_commit_succeeds_if_the_wait_is_cancelled(db: Database) -> None:
         db.sql(f"SELECT pg_terminate_backend({wait_for_commit(db, run)})")
         result = run.result()
         assert result.changed, result
-        assert has_warning(result, "the connection broke during COMMIT; asked again")
+        assert has_warning(result, "the connection was lost during COMMIT, but the server confirmed")
     db.changes_nothing(MANIFEST, **KEY)
 
 

@@ -254,7 +254,7 @@ def test_different_plan_is_refused(db: Database) -> None:
     planned = db.reconcile(APP, check=True)
     plan = {db.name: {"digest": planned.plan_digest, "access_changes": planned.access_changes, "sql": planned.sql}}
     changed = {"roles": [*APP["roles"], {"name": "other"}]}
-    result = db.fails(changed, "not_approved", "has changed since it was approved", plan=plan)
+    result = db.fails(changed, "not_approved", "is stale", plan=plan)
     assert "approved: new: role other will be created (Run" in result.msg, result.msg
     assert result.planned_sql == ['CREATE ROLE "app" LOGIN', 'CREATE ROLE "other"']
 
@@ -276,7 +276,7 @@ def test_member_who_joined_after_the_approval_is_not_in_it(db: Database) -> None
     manifest = "grants: [{role: team, privileges: SELECT, object: {type: table, schema: s, name: t}}]"
     digest = db.reconcile(manifest, check=True).plan_digest
     db.sql("GRANT team TO b")
-    db.fails(manifest, "not_approved", "has changed since it was approved", approve=digest)
+    db.fails(manifest, "not_approved", "is stale", approve=digest)
 
 
 def test_approval_does_not_depend_on_the_value_of_a_password(db: Database) -> None:

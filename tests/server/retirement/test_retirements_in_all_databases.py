@@ -20,6 +20,7 @@ from tests.support import patches
 from tests.support.harness import Database, Result
 from tests.support.interference import TURN, run_while_locked, through_proxy
 from tests.support.other_databases import MANIFEST, RETIRE, Others, Session, create_objects
+from tests.support.output_files import OutputFiles
 
 #: The statements for MANIFEST in the connected database.
 HERE = ['REASSIGN OWNED BY "old" TO "heir"', 'DROP OWNED BY "old"', 'DROP ROLE "old"']
@@ -416,7 +417,7 @@ def test_failure_in_a_later_database_reports_completed_ones(db: Database, others
     assert result.sqlstate == "P0001"
     assert result.detail == "it is Friday"
     assert result.statement == expect_statements(second)[1]
-    assert f"Database {db.name}_c: not today" in result.msg
+    assert f'database "{db.name}_c": not today' in result.msg
     assert [get_owner(session) for session in (first, second, db.connection)] == ["heir", "old", "old"]
     allow_statements(second)
     assert db.reconcile(MANIFEST).sql == before.sql[2:]
@@ -605,7 +606,7 @@ def test_lost_answer_to_a_commit_in_another_database_is_checked(db: Database, ot
         result = db.reconcile(MANIFEST, **address)
     if deliver:
         assert not result.failed, result
-        assert any(f"database {db.name}_b: the connection broke during COMMIT" in text for text in result.warnings)
+        assert any(f"database {db.name}_b: the connection was lost during COMMIT" in text for text in result.warnings)
         assert result.sql == [*expect_statements(other), *HERE]
     else:
         assert result.error_code == "connection_failed", result
@@ -737,29 +738,29 @@ def test_sessions_end_after_a_commit_without_an_answer(db: Database, others: Oth
 # ---- scripts
 
 
-def test_script_retires_roles_in_all_databases(db: Database, others: Others, tmp_path: Any) -> None:
+def test_script_retires_roles_in_all_databases(db: Database, others: Others, output: OutputFiles) -> None:
     sessions = [others(db.role_name(name)) for name in (*ODD, "\\'q'")]
     for session in sessions:
         create_objects(session)
     db.sql("CREATE TABLE own (); ALTER TABLE own OWNER TO old")
-    plan, undo = tmp_path / "plan.sql", tmp_path / "undo.sql"
-    result = db.reconcile(MANIFEST, check=True, plan_file=str(plan), undo_file=str(undo))
+    result = db.reconcile(MANIFEST, check=True, output_dir=output.output_dir)
     assert not result.failed, result
-    done = db.psql(plan)
-    assert (done.returncode, done.stderr) == (0, ""), f"{done.stderr}\n{plan.read_text(encoding='utf-8')}"
+    done = db.psql(output.plan)
+    assert (done.returncode, done.stderr) == (0, ""), f"{done.stderr}\n{output.plan.read_text(encoding='utf-8')}"
     assert "old" not in db.roles()
     assert db.changes_nothing(MANIFEST).sql == []
-    left = undo.read_text(encoding="utf-8")
+    left = output.undo.read_text(encoding="utf-8")
     assert left.count("belongs to heir") == len(sessions) + 1
 
 
-def test_script_for_another_cluster_stops_in_the_first_database(db: Database, others: Others, tmp_path: Any) -> None:
+def test_script_for_another_cluster_stops_in_the_first_database(
+    db: Database, others: Others, output: OutputFiles
+) -> None:
     create_objects(others("_b"))
-    plan = tmp_path / "plan.sql"
-    db.reconcile(MANIFEST, check=True, plan_file=str(plan))
+    db.reconcile(MANIFEST, check=True, output_dir=output.output_dir)
     cluster = db.value("SELECT system_identifier::text FROM pg_control_system()")
-    plan.write_text(plan.read_text(encoding="utf-8").replace(cluster, "1"), encoding="utf-8")
-    refused = db.psql(plan)
+    output.plan.write_text(output.plan.read_text(encoding="utf-8").replace(cluster, "1"), encoding="utf-8")
+    refused = db.psql(output.plan)
     assert refused.returncode == 3
     assert "this script is for cluster 1" in refused.stderr
     assert "old" in db.roles()
@@ -793,7 +794,7 @@ def test_blocking_session_in_another_database_is_reported(db: Database, others: 
     result = db.fails(MANIFEST, "lock_timeout", check_too=False)
     assert f"session {holder.info.backend_pid} of postgres" in result.msg
     assert "holder" in result.msg
-    assert result.msg.startswith(f"Database {db.name}_b: ")
+    assert result.msg.startswith(f'database "{db.name}_b": ')
 
 
 def test_retirement_that_revokes_the_logins_connect_is_refused(db: Database, others: Others) -> None:

@@ -21,6 +21,7 @@ import yaml
 
 from tests.support import servers
 from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
+from tests.support.output_files import OutputFiles
 from tests.support.paths import CHECKOUT, DATA
 from tests.support.standbys import wait_for_replay
 
@@ -365,7 +366,7 @@ def test_a_review_ends_in_the_applied_plan(observed: Database, tmp_path: Path) -
         "grants": [{"role": "mid", "privileges": "SELECT", "object": {"type": "table", "schema": "shop", "name": "u"}}],
     }
     observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
-    table, answer = (tmp_path / f"{observed.name}-{end}" for end in ("review.csv", "decisions.yml"))
+    table, answer = (OutputFiles(tmp_path, observed.name).get(f"-{end}") for end in ("review.csv", "decisions.yml"))
     assert not answer.exists()
     fill_in(
         table,
@@ -415,7 +416,7 @@ def test_decisions_cannot_do_more_than_they_say(observed: Database, tmp_path: Pa
         "roles": [{"name": "app", "external": True, "privilege_reconciliation": "additive"}],
     }
     observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
-    table, answer = (tmp_path / f"{observed.name}-{end}" for end in ("review.csv", "decisions.yml"))
+    table, answer = (OutputFiles(tmp_path, observed.name).get(f"-{end}") for end in ("review.csv", "decisions.yml"))
     rows = list(csv.reader(io.StringIO(table.read_text(encoding="utf-8-sig"))))
     for row in rows[1:]:
         row[-3:-1] = ["revoke" if row[1] == "maria" else "keep", "anna"]
@@ -430,7 +431,7 @@ def test_decisions_cannot_do_more_than_they_say(observed: Database, tmp_path: Pa
     assert written == {names[0], "a, b", "=1+1", "shop"}, written
     assert {role for line in decided["grants"] for role in listed(line["role"])} == {"app", "mid"}, decided
     for end in ("decisions.yml", "backlog.yml"):
-        lines = yaml.safe_load((tmp_path / f"{observed.name}-{end}").read_text(encoding="utf-8"))
+        lines = yaml.safe_load(OutputFiles(tmp_path, observed.name).get(f"-{end}").read_text(encoding="utf-8"))
         plan = observed.reconcile({**manifest, **lines}, check=True)
         assert not plan.failed, plan
         assert not [line for line in plan.summary if line.startswith("  +")], plan.summary
@@ -442,7 +443,7 @@ def listed(value: Any) -> list[Any]:
 
 def test_a_changed_table_is_never_replaced(observed: Database, tmp_path: Path) -> None:
     """A spreadsheet of another country can put everything into the first column."""
-    table = tmp_path / f"{observed.name}-review.csv"
+    table = OutputFiles(tmp_path, observed.name).get("-review.csv")
     observed.reconcile({}, check=True, output_dir=str(tmp_path))
     text = table.read_text(encoding="utf-8").replace("reviewer", "reviewer;;").replace(",,", ",,;revoke;anna")
     table.write_text(text, encoding="utf-8")
@@ -455,7 +456,7 @@ def test_the_data_of_a_review_fit_their_schema(observed: Database, tmp_path: Pat
     observed.sql("ALTER DEFAULT PRIVILEGES FOR ROLE own GRANT SELECT ON TABLES TO mid", "ALTER ROLE mid CREATEROLE")
     observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT (id) ON shop.t TO app WITH GRANT OPTION; GRANT mid TO app")
     observed.reconcile({}, check=True, output_dir=str(tmp_path))
-    data = json.loads((tmp_path / f"{observed.name}-review.json").read_text(encoding="utf-8"))
+    data = json.loads(OutputFiles(tmp_path, observed.name).get("-review.json").read_text(encoding="utf-8"))
     schema = json.loads((CHECKOUT / "docs/review.schema.json").read_text(encoding="utf-8"))
     jsonschema.Draft202012Validator(schema).validate(data)
     assert {row["source"] for row in data["rows"]} >= {"granted", "owner", "member", "attribute", "default privilege"}
@@ -464,7 +465,9 @@ def test_the_data_of_a_review_fit_their_schema(observed: Database, tmp_path: Pat
 def test_names_do_not_become_formulas(observed: Database, tmp_path: Path) -> None:
     observed.sql("CREATE ROLE \"=cmd|' /C calc'!A0\" LOGIN; GRANT USAGE ON SCHEMA shop TO \"=cmd|' /C calc'!A0\"")
     observed.reconcile({}, check=True, output_dir=str(tmp_path))
-    rows = csv.reader(io.StringIO((tmp_path / f"{observed.name}-review.csv").read_text(encoding="utf-8-sig")))
+    rows = csv.reader(
+        io.StringIO(OutputFiles(tmp_path, observed.name).get("-review.csv").read_text(encoding="utf-8-sig"))
+    )
     cells = [cell for row in rows for cell in row]
     assert "'=cmd|' /C calc'!A0" in cells
     assert not [cell for cell in cells if cell.startswith(("=", "+", "-", "@"))]

@@ -6,13 +6,9 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
-import tempfile
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from pathlib import Path
+from collections.abc import Callable
 from typing import Any, TypeAlias
 
 import yaml
@@ -26,6 +22,7 @@ from tests.support.harness.invariants import check_common_shape, check_shape
 from tests.support.harness.results import Result, parse
 from tests.support.harness.runners import MODULE, Runner, module_environment
 from tests.support.module_program import Patch
+from tests.support.task_program import LOCAL
 from tests.support.unit.arguments import as_arguments
 
 #: Sections, as a dict or as YAML, or the paths of files.
@@ -61,12 +58,13 @@ class TaskDatabase(Catalog):
         verbosity: int = 0,
         remote_tmp: str = "~/.ansible/tmp",
         approve: bool | str = False,
+        local: bool = False,
         **options: Any,
     ) -> dict[str, Any]:
         """Return the arguments that Ansible would pass to the module. Options set to None are left out.
 
         ``approve``: the digest of the approved plan. True makes a plan first and approves it. It can stand in the
-        manifest, too, and so can other options.
+        manifest, too, and so can other options. ``local``: run as the controller's worker does, instead of as a module.
         """
         given = yaml.safe_load(manifest) if isinstance(manifest, str) else manifest
         if isinstance(given, list):
@@ -88,6 +86,8 @@ class TaskDatabase(Catalog):
             **({} if given is None else as_arguments(given)),
             **options,
         }
+        if local:
+            values[LOCAL] = True
         return {
             "ANSIBLE_MODULE_ARGS": {
                 **{key: value for key, value in values.items() if value is not None},
@@ -124,39 +124,8 @@ class TaskDatabase(Catalog):
 
         ``process`` runs it as a program of its own. Libraries in ``blocked`` are missing. ``prelude``: see
         `Runner.start_process`. ``patch`` runs after the module is imported, for this run only.
-        ``started`` is called with the process ID. ``plan_file`` and ``undo_file`` are copies of what the run writes into
-        `output_dir`.
+        ``started`` is called with the process ID.
         """
-        with self._copy_output(options):
-            return self._run_module(manifest, process, environment, blocked, prelude, patch, timeout, started, options)
-
-    @contextmanager
-    def _copy_output(self, options: dict[str, Any]) -> Iterator[None]:
-        names = {"plan_file": "{}.sql", "undo_file": "{}-undo-*.sql"}
-        database = options.get("login_db") or self.name
-        copies = {names[name].format(database): Path(options.pop(name)) for name in names if options.get(name)}
-        if not copies:
-            yield
-            return
-        with tempfile.TemporaryDirectory() as folder:
-            options["output_dir"] = folder
-            yield
-            for pattern, path in copies.items():
-                for file in Path(folder, "localhost").glob(pattern):
-                    shutil.copy2(file, path)
-
-    def _run_module(
-        self,
-        manifest: Manifest | None,
-        process: bool,
-        environment: dict[str, str] | None,
-        blocked: tuple[str, ...],
-        prelude: Patch | None,
-        patch: Patch | None,
-        timeout: float,
-        started: Callable[[int], object] | None,
-        options: dict[str, Any],
-    ) -> tuple[str, str, int]:
         arguments = self.build_arguments(manifest, **options)
         variables = module_environment(**(environment or {}))
         if process or blocked or prelude:

@@ -9,6 +9,7 @@ Pass these functions as ``patch``, with ``functools.partial`` for arguments.
 
 from __future__ import annotations
 
+import itertools
 import os
 import signal
 from typing import Any, NoReturn
@@ -31,6 +32,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import grant_entries, return_values
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, trust
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import results
+
+from tests.support import task_program
 
 #: The steps of a run that a test can interrupt, as the calling module and the function's name in it.
 STEPS = {
@@ -190,6 +193,25 @@ def run_sql_before_apply(conninfo: str, statement: str) -> None:
         return apply(*args, **kwargs)
 
     _replace(module, name, run_sql_and_apply)
+
+
+def run_sql_between_module_calls(conninfo: str, statements: list[str]) -> None:
+    """Commit the next statement before each module call that applies, and report their number as ``apply_calls``."""
+    execute = task_program.ModuleExecutor.execute
+    remaining = list(statements)
+    calls = itertools.count(1)
+
+    def run_sql_and_execute(executor: Any, request: Any) -> Any:
+        if request.check_mode:
+            return execute(executor, request)
+        if remaining:
+            with psycopg.connect(conninfo) as connection:
+                connection.execute(remaining.pop(0))
+        response = execute(executor, request)
+        response.result["apply_calls"] = next(calls)
+        return response
+
+    _replace(task_program.ModuleExecutor, "execute", run_sql_and_execute)
 
 
 def hide_store_from_owner_query(conninfo: str) -> None:

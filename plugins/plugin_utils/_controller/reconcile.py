@@ -55,7 +55,13 @@ class ReconcileController(ControllerTask):
     def complete_request(self, request: Request) -> Request:
         if not self.params["output_dir"]:
             return request
-        self._directory = OutputDirectory.create(self.params["output_dir"], self.invocation.host)
+        try:
+            self._directory = OutputDirectory.create(self.params["output_dir"], self.invocation.host)
+        except Failure as failure:
+            if request.check_mode:
+                raise
+            # A full or read-only disk on the controller must not prolong expired access.
+            return replace(request, output_error=failure.problems[0].message)
         return replace(request, report=True)
 
     def execute(self, request: Request, executor: Executor) -> Response:
@@ -63,7 +69,7 @@ class ReconcileController(ControllerTask):
             return executor.execute(request)
         if executor.is_local:
             return executor.execute(request, self._directory.path)
-        return apply_with_undo_scripts(request, executor, self._directory, self._warn_in)
+        return apply_with_undo_scripts(request, executor, self._directory)
 
     def render(self, response: Response) -> dict[str, Any]:
         result = response.result
@@ -81,10 +87,10 @@ class ReconcileController(ControllerTask):
         return result
 
     def _write_output(self, result: dict[str, Any], output: Output, directory: OutputDirectory) -> None:
+        # The module returns the undo script of every plan that it may have committed, so any other one is obsolete.
+        directory.discard_provisional(output.scripts)
         for script in output.scripts:
             directory.write_script(script)
-        # A module that failed after its commit has returned the undo script, so any other one is obsolete.
-        directory.discard_provisional(output.scripts)
         for report in output.reports:
             self._write_report(result, report, directory)
 

@@ -12,7 +12,7 @@ then runs it again with their checksums. The module refuses any plan whose undo 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
@@ -26,9 +26,7 @@ from .task import Executor
 MAX_ATTEMPTS = 3
 
 
-def apply_with_undo_scripts(
-    request: Request, executor: Executor, directory: OutputDirectory, warn_in: Callable[[dict[str, Any], str], None]
-) -> Response:
+def apply_with_undo_scripts(request: Request, executor: Executor, directory: OutputDirectory) -> Response:
     """Execute a request that applies a plan, after saving the plan's undo scripts.
 
     The apply is attempted even if check mode fails or a script cannot be saved, because it must revoke expired access
@@ -38,7 +36,6 @@ def apply_with_undo_scripts(
         request: The request, which must not be in check mode.
         executor: Runs the module.
         directory: Where to save the scripts. The caller discards those that turn out to be unnecessary.
-        warn_in: Adds a warning to a result.
 
     Returns:
         The response of the last attempt.
@@ -47,12 +44,11 @@ def apply_with_undo_scripts(
     scripts = check.output.scripts if check.output is not None else []
 
     for _attempt in range(MAX_ATTEMPTS):
-        checksums, failure = _save_undo_scripts(scripts, directory)
-        request = replace(request, saved_undo=(*request.saved_undo, *checksums))
-        response = executor.execute(request)
-        if failure is not None:
-            warn_in(response.result, failure.message)
-            break
+        try:
+            _save_undo_scripts(scripts, directory)
+        except Failure as failure:
+            return executor.execute(replace(request, output_error=failure.message))
+        response = executor.execute(replace(request, saved_undo=directory.list_provisional_checksums()))
         # Another attempt would not report what this one has committed, such as an expiry or an earlier database.
         if response.output is None or not response.output.unsaved_undo or response.result["changed"]:
             break
@@ -64,15 +60,7 @@ def _without_trial_apply(request: Request) -> dict[str, Any]:
     return {name: value for name, value in request.arguments.items() if name != "trial_apply"}
 
 
-def _save_undo_scripts(scripts: Iterable[Script], directory: OutputDirectory) -> tuple[list[str], Failure | None]:
-    """Return the checksums of the saved undo scripts. If one cannot be saved, return none, and the reason."""
-    checksums = []
+def _save_undo_scripts(scripts: Iterable[Script], directory: OutputDirectory) -> None:
     for script in scripts:
-        if script.undo_checksum is None:
-            continue
-        try:
+        if script.undo_checksum is not None:
             directory.write_provisionally(script)
-        except Failure as failure:
-            return [], failure
-        checksums.append(script.undo_checksum)
-    return checksums, None

@@ -12,7 +12,7 @@ import os
 from collections.abc import Iterable, Iterator
 from contextlib import closing, contextmanager, suppress
 
-from ...module_utils._engine.common.failure import as_failure
+from ...module_utils._engine.common.failure import Failure, as_failure
 from ...module_utils._engine.common.problems import Problem
 from ...module_utils._engine.model.scripts import Script
 from .files import Draft, escape_file_name, write
@@ -27,7 +27,9 @@ class OutputDirectory:
 
     def __init__(self, path: str) -> None:
         self.path = path
-        self._provisional: set[str] = set()
+        # By path: the checksum of each provisional script, and the content that it has replaced, if any.
+        self._checksums: dict[str, str] = {}
+        self._replaced: dict[str, str | None] = {}
 
     @classmethod
     def create(cls, output_dir: str, host: str) -> OutputDirectory:
@@ -71,18 +73,44 @@ class OutputDirectory:
             Failure: The file could not be written.
         """
         path = self._get_path(script)
-        existed = os.path.lexists(path)
+        previous = _read_if_possible(path)
         self.write_script(script)
-        if not existed:
-            self._provisional.add(path)
+        self._replaced.setdefault(path, previous)
+        self._checksums[path] = script.undo_checksum or ""
+
+    def list_provisional_checksums(self) -> tuple[str, ...]:
+        """Return the checksums of the provisional scripts that are on disk, and have not been replaced since."""
+        return tuple(self._checksums.values())
 
     def discard_provisional(self, final_scripts: Iterable[Script]) -> None:
-        """Delete the files that ``write_provisionally`` created, except those of the final scripts."""
+        """Revert ``write_provisionally``, except for the files of the final scripts.
+
+        If the same plan was applied before, this restores that apply's undo script.
+        """
         final_paths = {self._get_path(script) for script in final_scripts}
-        for path in self._provisional - final_paths:
-            with suppress(OSError):
-                os.unlink(path)
-        self._provisional.clear()
+        for path, previous in self._replaced.items():
+            if path in final_paths:
+                continue
+            with suppress(OSError, Failure):
+                if previous is None:
+                    os.unlink(path)
+                else:
+                    write("output_dir", path, previous)
+        self._replaced.clear()
+        self._checksums.clear()
 
     def _get_path(self, script: Script) -> str:
         return os.path.join(self.path, escape_file_name(script.database) + script.suffix)
+
+
+def _read_if_possible(path: str) -> str | None:
+    try:
+        with open(path, encoding="utf-8", newline="", opener=_open_without_waiting) as file:
+            return file.read()
+    except (OSError, ValueError):
+        return None
+
+
+def _open_without_waiting(path: str, flags: int) -> int:
+    """Open a file, without following a symbolic link or blocking on a named pipe."""
+    return os.open(path, flags | os.O_NOFOLLOW | os.O_NONBLOCK)

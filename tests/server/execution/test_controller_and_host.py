@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from pathlib import Path
 from typing import Any
@@ -37,14 +38,50 @@ def write_playbook(directory: Path, /, *tasks: dict[str, Any], **variables: Any)
     (directory / "site.yml").write_text(yaml.safe_dump([single_play], sort_keys=False), encoding="utf-8")
 
 
+def write_interpreter(directory: Path) -> Path:
+    """Return an interpreter for a managed host: it is not the controller's, and cannot import PyYAML or Jinja2."""
+    libraries = directory / "libraries"
+    libraries.mkdir()
+    for name in ("yaml", "jinja2"):
+        (libraries / f"{name}.py").write_text("raise ImportError('not on this host')\n", encoding="utf-8")
+    python = directory / "python"
+    python.write_text(f'#!/bin/sh\nPYTHONPATH={libraries} exec {sys.executable} "$@"\n', encoding="utf-8")
+    python.chmod(0o755)
+    return python
+
+
+@pytest.mark.versions(min=18)
+def test_each_inventory_host_has_its_own_files_on_the_controller(db: Database, tmp_path: Path) -> None:
+    """One host uses the module, and the other the worker."""
+    hosts = {"../remote": {"ansible_python_interpreter": str(write_interpreter(tmp_path))}, "near": {}}
+    inventory = {"all": {"vars": {"ansible_connection": "local"}, "hosts": hosts}}
+    (tmp_path / "hosts.yml").write_text(yaml.safe_dump(inventory), encoding="utf-8")
+    manifest = {"roles": [{"name": "app_{{ inventory_hostname | basename }}"}]}
+    tasks = [
+        {TASK: {"login_db": db.name, "manifest": manifest, "output_dir": "out"}, "register": "done"},
+        {"ansible.builtin.debug": {"msg": "keys: {{ done | list | join(' ') }}"}},
+    ]
+    (tmp_path / "site.yml").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": tasks}]))
+
+    run = play(db, tmp_path, "site.yml", "-i", "hosts.yml", "-v")
+    assert run.status == 0, run.output
+    assert "The engine runs as a module" in run.output
+    assert "The engine runs on the controller" in run.output
+    assert "plan_digest" in run.output
+    assert "_output" not in run.output
+    assert "DEPRECATION" not in run.output
+    assert {path.name for path in (tmp_path / "out").iterdir()} == {"..%2Fremote", "near"}
+    for directory, role in (("..%2Fremote", "app_remote"), ("near", "app_near")):
+        (undo,) = (tmp_path / "out" / directory).glob("*-undo-*")
+        assert f'DROP ROLE "{role}";' in undo.read_text()
+
+
 @pytest.mark.slow
 @pytest.mark.versions(min=18)
 @pytest.mark.parametrize("way", WAYS)
 def test_result_is_the_same_wherever_the_engine_runs(db: Database, tmp_path: Path, way: str) -> None:
     keywords, variables = WAYS[way]
-    python = tmp_path / "python"
-    python.write_text(f'#!/bin/sh\nexec {sys.executable} "$@"\n', encoding="utf-8")
-    python.chmod(0o755)
+    write_interpreter(tmp_path)
     (tmp_path / "access.yml").write_text("roles: [{name: app, login: true}]\n", encoding="utf-8")
     options = {"login_db": db.name, "manifest": "access.yml", "passwords": {"app": "s3cret"}}
     shown = {"ansible.builtin.debug": {"msg": "{{ done.sql | length }} statements, {{ done.summary[1] }}"}}

@@ -111,8 +111,11 @@ class DatabaseRun:
         """Run the main transaction. In check mode, its plan assumes that the preliminary ones are committed.
 
         Raises:
-            Failure: The plan was rejected or failed.
+            Failure: The plan was rejected or failed, or the controller cannot save its scripts.
         """
+        output_error = self._task.request.output_error
+        if output_error is not None:
+            raise as_failure([Problem(path="output_dir", message=output_error)])
         if options.mode is not Mode.APPLY:
             options = options.assuming(assume_committed(self.preliminary))
         outcome = reconcile_with_retries(db, store, goal, options)

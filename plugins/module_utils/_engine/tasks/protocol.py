@@ -38,6 +38,8 @@ class Request:
         public_names: The names in the manifests, which are not masked even if they contain a secret.
         report: Whether to return the scripts and the report data for ``output_dir``.
         saved_undo: The checksums of the undo scripts that the controller has saved.
+        output_error: Why the controller cannot write to ``output_dir``, if it cannot. The task then only revokes
+            expired access, and fails with this message.
     """
 
     arguments: Mapping[str, Any] = field(repr=False)
@@ -48,6 +50,7 @@ class Request:
     public_names: tuple[str, ...] = ()
     report: bool = False
     saved_undo: tuple[str, ...] = ()
+    output_error: str | None = None
 
     def to_module_arguments(self) -> dict[str, str]:
         """Return the arguments for the module.
@@ -65,6 +68,7 @@ class Request:
             "public_names": self.public_names,
             "report": self.report,
             "saved_undo": self.saved_undo,
+            "output_error": self.output_error,
         }
         # The arguments include login_password and fingerprint_key.
         secrets = {"arguments": self.arguments, "passwords": passwords, "secrets": self.secrets}
@@ -87,6 +91,7 @@ class Request:
             public_names=tuple(request["public_names"]),
             report=request["report"],
             saved_undo=tuple(request["saved_undo"]),
+            output_error=request["output_error"],
         )
 
 

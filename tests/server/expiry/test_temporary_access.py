@@ -16,6 +16,7 @@ import psycopg
 import pytest
 
 from tests.support.harness import UNCONNECTED, Cluster, Database, Result, Runner, start_another_server
+from tests.support.output_files import OutputFiles
 from tests.support.playbooks import play, read_fences
 
 MANIFEST = """
@@ -316,10 +317,10 @@ def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) ->
         if item["object"]["type"] == "role" and item["object"]["name"] == "shop_editor"
     }
     assert line[0] == "temporary"
-    assert "temporary until " in (tmp_path / f"{shop.name}-review.csv").read_text(encoding="utf-8")
+    assert "temporary until " in OutputFiles(tmp_path, shop.name).get("-review.csv").read_text(encoding="utf-8")
     revoke(shop)
     reconcile(shop, output_dir=str(tmp_path))
-    history = (tmp_path / f"{shop.name}-temporary-access.csv").read_text(encoding="utf-8-sig").splitlines()
+    history = OutputFiles(tmp_path, shop.name).get("-temporary-access.csv").read_text(encoding="utf-8-sig").splitlines()
     assert history[1].startswith("shop_editor,alice,")
     assert history[1].endswith(",'=INC-4711,,carol")
 

@@ -21,7 +21,7 @@ from pathlib import Path
 
 from benchmarks import paths
 from benchmarks import rivals as others
-from benchmarks.cluster import DATABASE, Cluster, WrongEnd
+from benchmarks.cluster import DATABASE, Cluster, FinalStateMismatch
 from benchmarks.delay import DelayedLine
 from benchmarks.inspection import apply_with_default_locks, check_result, describe_wire
 from benchmarks.machine import describe_machine, read_versions
@@ -115,12 +115,12 @@ class Bench:
                 # Run once with the default setting, to verify that it fails before changing anything.
                 self.read_or_measure(f"too many locks {version}/{size}", lambda: apply_with_default_locks(cluster))
                 cluster.restart(locks)
-            with open_lines(cluster) as addresses:
-                self.measure_works(cluster, addresses, huge)
+            with open_addresses(cluster) as addresses:
+                self.measure_workloads(cluster, addresses, huge)
         self.store.set_fact(f"done {version}/{size}", self.settings.description)
         self.say(f"PostgreSQL {version}, {size}: {time.monotonic() - began:.0f} s in all")
 
-    def measure_works(self, cluster: Cluster, addresses: dict[int, Address], huge: bool) -> None:
+    def measure_workloads(self, cluster: Cluster, addresses: dict[int, Address], huge: bool) -> None:
         scenario, near, name = cluster.scenario, addresses[0], f"{cluster.version}/{cluster.scenario.name}"
         work = paths.BENCH / "work" / name.replace("/", "-")
         newest = cluster.version == max(self.settings.versions)
@@ -188,9 +188,9 @@ class Bench:
         """Measure each competing tool, immediately after measuring the collection."""
         scenario = cluster.scenario
         for name, rival in self.rivals.items():
-            folder = work / name.replace("/", "-")
-            folder.mkdir(parents=True, exist_ok=True)
-            target = Target(near.host, near.port, "postgres", DATABASE, cluster.version, folder)
+            directory = work / name.replace("/", "-")
+            directory.mkdir(parents=True, exist_ok=True)
+            target = Target(near.host, near.port, "postgres", DATABASE, cluster.version, directory)
             written = False
             for kind in ("idle", "apply", "plan"):
                 round_name = f"{kind} beside {name}"
@@ -220,7 +220,7 @@ class Bench:
             self.measure_rounds(cluster, kind, entries, 1, round_name)
             if self.store.get_rounds(key)[0][name]["seconds"] < SLOW:
                 self.measure_rounds(cluster, kind, entries, min(3, self.settings.rounds or 3), round_name)
-        except (Failed, WrongEnd) as problem:
+        except (Failed, FinalStateMismatch) as problem:
             cluster.state = ""
             self.say(f"{name}, {kind}: {problem}")
             failure: Round = {name: {"failed": str(problem).splitlines()[0][:300]}}
@@ -263,7 +263,7 @@ def is_complete(store: Store, settings: Settings) -> bool:
 
 
 @contextmanager
-def open_lines(cluster: Cluster) -> Iterator[dict[int, Address]]:
+def open_addresses(cluster: Cluster) -> Iterator[dict[int, Address]]:
     """Return the server's addresses, keyed by added latency in milliseconds."""
     near = {0: Address(cluster.host, cluster.port)}
     with ExitStack() as stack:
@@ -278,9 +278,9 @@ def install_rivals(store: Store, settings: Settings) -> dict[str, Rival]:
     for rival in others.create_rivals() if not settings.quick else ():
         if not settings.wants(rival.name):
             continue
-        folder = paths.BENCH / "tools" / rival.name.replace("/", "-")
-        folder.mkdir(parents=True, exist_ok=True)
-        version = rival.install(folder)
+        directory = paths.BENCH / "tools" / rival.name.replace("/", "-")
+        directory.mkdir(parents=True, exist_ok=True)
+        version = rival.install(directory)
         facts[rival.name] = {"version": version or "", "why": "" if version else rival.why, "note": rival.note}
         if version:
             installed[rival.name] = rival
@@ -294,27 +294,27 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
     parser.add_argument("--quick", action="store_true", help="the smallest size once, without other tools")
     parser.add_argument("--report", action="store_true", help="only write the report of the existing measurements")
-    parser.add_argument("--to", type=Path, default=None, help="folder for the results")
+    parser.add_argument("--to", type=Path, default=None, help="directory for the results")
     options = parser.parse_args()
     os.umask(0o022)
     servers.stop_on_signals()
     settings = read_settings(os.environ, quick=options.quick)
-    folder = options.to or paths.BENCH / ("quick" if options.quick else "")
+    directory = options.to or paths.BENCH / ("quick" if options.quick else "")
     if options.quick and not options.report:
-        (folder / "results.json").unlink(missing_ok=True)
-    store = Store(folder / "results.json", as_it_is=options.report)
+        (directory / "results.json").unlink(missing_ok=True)
+    store = Store(directory / "results.json", allow_stale=options.report)
     if store.continued and not options.report:
         print("continuing with the measurements of the last run", flush=True)
     if not options.report:
         try:
             servers.prepare(list(settings.versions))
             Bench(store, settings, install_rivals(store, settings)).run()
-        except (Failed, WrongEnd, servers.ServerError) as problem:
+        except (Failed, FinalStateMismatch, servers.ServerError) as problem:
             print(f"the benchmark stopped: {problem}", file=sys.stderr)
             return 1
     print(
         write_report(
-            store.data, settings, paths.ROOT / "docs" if settings.whole and is_complete(store, settings) else folder
+            store.data, settings, paths.ROOT / "docs" if settings.whole and is_complete(store, settings) else directory
         )
     )
     return 0

@@ -43,7 +43,7 @@ _WRITTEN = (
 )  # fmt: skip
 
 
-class WrongEnd(Exception):
+class FinalStateMismatch(Exception):
     """A tool did not reach the scenario's final state."""
 
 
@@ -186,7 +186,7 @@ class Cluster:
     def undo_drift(self) -> None:
         """Revert the changes of add_drift()."""
         with self.connect() as connection:
-            for statement in self.scenario.write_undo_of_drift():
+            for statement in self.scenario.write_drift_revert():
                 connection.execute(statement)
         self.check_end()
 
@@ -201,7 +201,7 @@ class Cluster:
         self._settled = True
 
     def check_end(self) -> None:
-        """Compare the privileges with those of the scenario. Raises WrongEnd."""
+        """Compare the privileges with those of the scenario. Raises FinalStateMismatch."""
         if self._wanted is None:
             self._wanted = compute(self.scenario)
         self._settled = False
@@ -209,5 +209,5 @@ class Cluster:
             state = read(connection)
         if state != self._wanted:
             self.state = ""
-            raise WrongEnd("; ".join(describe_differences(self._wanted, state, limit=3)))
+            raise FinalStateMismatch("; ".join(describe_differences(self._wanted, state, limit=3)))
         self.state = "done"

@@ -83,13 +83,15 @@ def compute(scenario: Scenario) -> EndState:
             "function": [f"f{number}(a integer, b text)" for number in range(1, FUNCTIONS + 1)],
         }
         for kind, objects in names.items():
-            entries = _format_acl(schema, {name: rights[kind] for name, rights in PROFILES.items() if kind in rights})
+            entries = _format_acl(
+                schema, {name: by_kind[kind] for name, by_kind in PROFILES.items() if kind in by_kind}
+            )
             rows.update((kind, schema, name, entries) for name in objects)
     return frozenset(rows)
 
 
-def _format_acl(schema: str, rights: dict[str, list[str]]) -> str:
-    return " ".join(sorted(f"{schema}-{profile}={','.join(sorted(names))}" for profile, names in rights.items()))
+def _format_acl(schema: str, by_kind: dict[str, list[str]]) -> str:
+    return " ".join(sorted(f"{schema}-{profile}={','.join(sorted(names))}" for profile, names in by_kind.items()))
 
 
 def describe_differences(expected: EndState, actual: EndState, limit: int = 10) -> list[str]:

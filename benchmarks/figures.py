@@ -49,7 +49,7 @@ class Figures:
 
     def get(self, version: int, size: str, work: str, tool: str) -> Figure | Failure | None:
         """Return None if the tool was not measured."""
-        rounds = [measured for name in _get_works(work, tool) for measured in self.get_rounds(version, size, name)]
+        rounds = [measured for name in _get_workloads(work, tool) for measured in self.get_rounds(version, size, name)]
         samples = [measured[tool] for measured in rounds if tool in measured]
         if not samples:
             return None
@@ -85,12 +85,12 @@ class Figures:
 
     def compare(self, version: int, size: str, work: str, other: str) -> float | None:
         """Return the ratio of a tool's time to the collection's, which is a lower bound if the tool timed out."""
-        for name in _get_works(work, other):
+        for name in _get_workloads(work, other):
             factor = self.compute_per_round(version, size, name, (COLLECTION, other), lambda own, its: its / own)
             if factor is not None:
                 return factor
         return None
 
 
-def _get_works(work: str, tool: str) -> tuple[str, ...]:
+def _get_workloads(work: str, tool: str) -> tuple[str, ...]:
     return (work, f"{work} beside {tool}", f"{work} far psql")

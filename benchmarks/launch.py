@@ -33,7 +33,7 @@ def main() -> None:
             stdin=given,
             stdout=out,
             stderr=err,
-            cwd=request["folder"],
+            cwd=request["directory"],
             env=request["environment"],
             start_new_session=True,
         )

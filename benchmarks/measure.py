@@ -51,7 +51,7 @@ def build_environment(variables: Mapping[str, str]) -> dict[str, str]:
 def run(
     arguments: list[str],
     environment: Mapping[str, str],
-    folder: Path,
+    directory: Path,
     *,
     given: str = "",
     limit: float = LIMIT,
@@ -64,7 +64,7 @@ def run(
         request = {
             "arguments": arguments,
             "environment": build_environment(environment),
-            "folder": str(folder),
+            "directory": str(directory),
             "limit": limit,
             **{stream: str(temporary / stream) for stream in ("input", "output", "errors")},
         }

@@ -62,7 +62,7 @@ class Program:
     """A program that can be measured."""
 
     arguments: list[str]
-    folder: Path
+    directory: Path
     environment: dict[str, str] = field(default_factory=dict)
     given: str = ""
     codes: frozenset[int] = frozenset({0})
@@ -87,8 +87,8 @@ class Program:
         )
 
     def run(self, limit: float) -> Run:
-        self.folder.mkdir(parents=True, exist_ok=True)
-        return run(self.arguments, self.environment, self.folder, given=self.given, limit=limit, codes=self.codes)
+        self.directory.mkdir(parents=True, exist_ok=True)
+        return run(self.arguments, self.environment, self.directory, given=self.given, limit=limit, codes=self.codes)
 
 
 # The module

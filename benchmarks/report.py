@@ -29,22 +29,22 @@ OWN = "this collection"
 _MARKS = re.compile(r"(<!-- begin: ([a-z-]+) -->\n).*?(<!-- end: \2 -->)", re.DOTALL)
 
 
-def write_report(data: dict[str, Any], settings: Settings, folder: Path) -> str:
+def write_report(data: dict[str, Any], settings: Settings, directory: Path) -> str:
     """Write all three files to the directory, and return a summary for the terminal."""
     figures = Figures(data)
     versions, sizes = list(settings.versions), list(settings.sizes)
     tools = list(figures.facts.get("tools", {}))
     reached = check_targets(figures, versions, sizes, tools)
     page = Page(figures, versions, sizes, tools, reached)
-    folder.mkdir(parents=True, exist_ok=True)
-    (folder / PAGE.name).write_text(fill_sections(PAGE.read_text(), page.write_sections()))
-    (folder / "benchmarks.svg").write_text(draw(page.draw_panels(), "Seconds by number of tables"))
-    (folder / "benchmarks.json").write_text(json.dumps(page.summarize(), indent=1, sort_keys=True) + "\n")
+    directory.mkdir(parents=True, exist_ok=True)
+    (directory / PAGE.name).write_text(fill_sections(PAGE.read_text(), page.write_sections()))
+    (directory / "benchmarks.svg").write_text(draw(page.draw_panels(), "Seconds by number of tables"))
+    (directory / "benchmarks.json").write_text(json.dumps(page.summarize(), indent=1, sort_keys=True) + "\n")
     verdicts = [f"{format_verdict(target):<12} {target.asked}: {target.reached}" for target in reached]
     missed = sum(target.met is False for target in reached)
     open_ = sum(target.met is None for target in reached)
-    shown_folder = folder.relative_to(paths.ROOT) if folder.is_relative_to(paths.ROOT) else folder
-    last = f"{len(reached) - missed - open_} reached, {missed} missed, {open_} not measured: see {shown_folder}/{PAGE.name}"
+    shown_directory = directory.relative_to(paths.ROOT) if directory.is_relative_to(paths.ROOT) else directory
+    last = f"{len(reached) - missed - open_} reached, {missed} missed, {open_} not measured: see {shown_directory}/{PAGE.name}"
     return "\n".join([*verdicts, last])
 
 
@@ -140,7 +140,7 @@ class Page:
         times = self.figures.compare(version, size, work, tool) if beside else None
         return format_figure(self.figures.get(version, size, work, tool), times)
 
-    def write_work(self, work: str, own: list[tuple[str, str]], floors: list[tuple[str, str]]) -> str:
+    def write_workload(self, work: str, own: list[tuple[str, str]], floors: list[tuple[str, str]]) -> str:
         """Return a table with all sizes and tools. Tools without any measurement have no column."""
         tried = [tool for tool in self.tools if any(self.figures.get(v, s, work, tool) for v, s in self.list_rows())]
         titles = ["PostgreSQL", "size", *(name for name, _tool in (*own, *floors)), *tried]

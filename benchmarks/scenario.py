@@ -109,10 +109,10 @@ class Scenario:
                             "object": {"type": "base_table" if kind == "table" else kind, "name": "*"},
                             "future": False,
                         }
-                        for kind, privileges in rights.items()
+                        for kind, privileges in by_kind.items()
                     ]
                 }
-                for name, rights in PROFILES.items()
+                for name, by_kind in PROFILES.items()
             },
             "schemas": [{"name": self.schema_names, "profiles": list(PROFILES)}],
             "roles": [
@@ -155,7 +155,7 @@ class Scenario:
             *(f'GRANT TRUNCATE ON {schema}.t{number} TO "{schema}-reader"' for schema, number in gained),
         ]
 
-    def write_undo_of_drift(self) -> list[str]:
+    def write_drift_revert(self) -> list[str]:
         """Return statements that revert write_drift()."""
         lost, gained = self._choose_drift()
         return [

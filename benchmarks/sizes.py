@@ -93,7 +93,7 @@ def choose_lock_limit(version: int, scenario: Scenario) -> int | None:
 def compute_summary(scenario: Scenario) -> dict[str, int]:
     """Return the counts of a plan from an empty state."""
     objects = scenario.count_objects()
-    each = sum(len(privileges) * objects[kind] for rights in PROFILES.values() for kind, privileges in rights.items())
+    each = sum(len(privileges) * objects[kind] for by_kind in PROFILES.values() for kind, privileges in by_kind.items())
     return {
         "roles": len(scenario.roles),
         "memberships": sum(len(scenario.get_groups(number)) for number in range(len(scenario.logins))),

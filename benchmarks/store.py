@@ -27,8 +27,8 @@ _NOT_MEASURED = frozenset({"report.py", "plot.py", "figures.py", "targets.py"})
 def compute_signature() -> str:
     """Return a hash of the code that the measurements depend on."""
     digest = hashlib.sha256()
-    for folder in _MEASURED:
-        for path in sorted((paths.ROOT / folder).rglob("*.py")):
+    for directory in _MEASURED:
+        for path in sorted((paths.ROOT / directory).rglob("*.py")):
             if path.name not in _NOT_MEASURED and not path.name.startswith(("test_", "conftest")):
                 digest.update(path.relative_to(paths.ROOT).as_posix().encode() + b"\0" + path.read_bytes())
     return digest.hexdigest()
@@ -41,15 +41,15 @@ def build_key(version: int, size: str, work: str) -> str:
 class Store:
     """Stores rounds by version, size and workload, and facts by name."""
 
-    def __init__(self, path: Path, *, as_it_is: bool = False) -> None:
-        """With ``as_it_is``, also load measurements taken with other versions of the code."""
+    def __init__(self, path: Path, *, allow_stale: bool = False) -> None:
+        """With ``allow_stale``, also load measurements taken with other versions of the code."""
         self.path = path
         self.data: dict[str, Any] = {"signature": compute_signature(), "facts": {}, "rounds": {}}
         #: Whether there are measurements of an earlier run.
         self.continued = False
         if path.exists():
             data = json.loads(path.read_text())
-            if as_it_is or data.get("signature") == self.data["signature"]:
+            if allow_stale or data.get("signature") == self.data["signature"]:
                 self.data, self.continued = data, True
 
     def save(self) -> None:

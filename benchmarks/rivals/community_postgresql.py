@@ -172,11 +172,11 @@ class CommunityPostgresql(Rival):
         if sample is not None:
             self.note = f"Timed on {sample} items, a mix in the proportion of the whole, and scaled."
 
-    def install(self, folder: Path) -> str | None:
+    def install(self, directory: Path) -> str | None:
         try:
             # The package `ansible` contains all collections. This one only needs ansible-core.
             self._programs = create_environment(
-                folder / "community.postgresql", ["ansible-core", "psycopg[binary]"], ["--no-deps", "ansible"]
+                directory / "community.postgresql", ["ansible-core", "psycopg[binary]"], ["--no-deps", "ansible"]
             )
             script = (
                 "import importlib.util, json, pathlib\n"

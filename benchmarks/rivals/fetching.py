@@ -48,18 +48,18 @@ def run(purpose: str, *command: str | Path, cwd: Path | None = None, environment
     return process.stdout
 
 
-def create_environment(folder: Path, *installs: list[str]) -> Path:
+def create_environment(directory: Path, *installs: list[str]) -> Path:
     """Create a virtual environment with packages, and return its `bin`. Each list of arguments is one run of pip.
 
     The arguments are saved, and the next call with the same ones does nothing.
     """
-    programs, wanted = folder / "bin", "\n".join(" ".join(words) for words in installs)
-    stamp = folder / "installed"
+    programs, wanted = directory / "bin", "\n".join(" ".join(words) for words in installs)
+    stamp = directory / "installed"
     if stamp.exists() and stamp.read_text() == wanted:
         return programs
     stamp.unlink(missing_ok=True)
-    purpose = f"The installation of {folder.name}"
-    run(purpose, sys.executable, "-m", "venv", "--clear", folder)
+    purpose = f"The installation of {directory.name}"
+    run(purpose, sys.executable, "-m", "venv", "--clear", directory)
     for words in installs:
         run(purpose, programs / "python", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", *words)
     stamp.write_text(wanted)

@@ -69,17 +69,17 @@ def define_custom_privilege(privilege: str) -> dict[str, str]:
 def build_configuration(scenario: Scenario, database: str) -> dict[str, Any]:
     """Return the configuration, with one privilege alias for each profile and one rule for each role."""
     privileges: dict[str, Any] = {}
-    for profile, rights in PROFILES.items():
+    for profile, by_kind in PROFILES.items():
         names = ["__usage_on_schemas__"]
-        for kind, kind_rights in rights.items():
-            for right in kind_rights:
+        for kind, kind_privileges in by_kind.items():
+            for keyword in kind_privileges:
                 # "All tables" includes views.
-                if kind == "view" and right in rights["table"]:
+                if kind == "view" and keyword in by_kind["table"]:
                     continue
-                name = _NAMES.get((kind, right))
+                name = _NAMES.get((kind, keyword))
                 if name is None:
-                    name = f"{right.lower()}_on_plain_{kind}s"
-                    privileges[name] = define_custom_privilege(right)
+                    name = f"{keyword.lower()}_on_plain_{kind}s"
+                    privileges[name] = define_custom_privilege(keyword)
                 names.append(name)
         privileges[profile] = names
     return {
@@ -116,9 +116,9 @@ class Ldap2Pg(Rival):
         self.why = ""
         self._programs = Path()
 
-    def install(self, folder: Path) -> str | None:
+    def install(self, directory: Path) -> str | None:
         try:
-            self._programs = create_environment(folder / "ldap2pg", _PACKAGES)
+            self._programs = create_environment(directory / "ldap2pg", _PACKAGES)
             return read_version(self._programs, "ldap2pg")
         except Unavailable as failure:
             self.why = f"{failure}. Its library is compiled with OpenLDAP's headers (libldap-dev and libsasl2-dev)."

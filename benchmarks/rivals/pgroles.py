@@ -38,11 +38,11 @@ def build_manifest(scenario: Scenario) -> dict[str, Any]:
                     {"privileges": ["USAGE"], "object": {"type": "schema"}},
                     *(
                         {"privileges": privileges, "object": {"type": kind, "name": "*"}}
-                        for kind, privileges in rights.items()
+                        for kind, privileges in by_kind.items()
                     ),
                 ]
             }
-            for name, rights in PROFILES.items()
+            for name, by_kind in PROFILES.items()
         },
         "schemas": [{"name": schema, "profiles": list(PROFILES)} for schema in scenario.schema_names],
         "roles": [{"name": login, "login": True} for login in scenario.logins],
@@ -58,8 +58,8 @@ class PgRoles(Rival):
         self.why = ""
         self._program = Path()
 
-    def install(self, folder: Path) -> str | None:
-        root = folder / "pgroles"
+    def install(self, directory: Path) -> str | None:
+        root = directory / "pgroles"
         self._program = root / "bin" / "pgroles"
         try:
             if not self._program.exists():

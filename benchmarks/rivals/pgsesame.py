@@ -28,9 +28,9 @@ def build_specification(scenario: Scenario) -> dict[str, Any]:
     """Return the specification, with patterns for all objects of a kind in a schema."""
     principals: dict[str, Any] = {}
     for schema in scenario.schema_names:
-        for profile, rights in PROFILES.items():
+        for profile, by_kind in PROFILES.items():
             privileges: dict[str, dict[str, list[str]]] = {"schemas": {"usage": [schema]}}
-            for kind, names in rights.items():
+            for kind, names in by_kind.items():
                 privileges[f"{kind}s"] = {name.lower(): [f"{schema}.*"] for name in names}
             principals[f"{schema}-{profile}"] = {"type": "role", "privileges": privileges}
     for number, login in enumerate(scenario.logins):
@@ -46,9 +46,9 @@ class PgSesame(Rival):
         self.why = ""
         self._programs = Path()
 
-    def install(self, folder: Path) -> str | None:
+    def install(self, directory: Path) -> str | None:
         try:
-            self._programs = create_environment(folder / "pgsesame", [_PACKAGE])
+            self._programs = create_environment(directory / "pgsesame", [_PACKAGE])
             return read_version(self._programs, "pgsesame")
         except Unavailable as failure:
             self.why = f"{failure}."

@@ -72,7 +72,7 @@ class Rival(Protocol):
     #: An optional caveat about the measurements, as a sentence.
     note: str
 
-    def install(self, folder: Path) -> str | None:
+    def install(self, directory: Path) -> str | None:
         """Install the tool into the directory if needed, and return its version, or None on failure."""
 
     def write(self, scenario: Scenario, target: Target) -> None:

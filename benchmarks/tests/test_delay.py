@@ -24,8 +24,8 @@ SLACK = 0.25
 @pytest.fixture
 def echo_socket() -> Iterator[str]:
     """Return the path of a Unix socket that sends all data back."""
-    with tempfile.TemporaryDirectory(prefix="pgar-echo-", dir="/tmp") as folder:
-        path = str(Path(folder) / "socket")
+    with tempfile.TemporaryDirectory(prefix="pgar-echo-", dir="/tmp") as directory:
+        path = str(Path(directory) / "socket")
         with socket.socket(socket.AF_UNIX) as listener:
             listener.bind(path)
             listener.listen()

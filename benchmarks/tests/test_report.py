@@ -68,8 +68,8 @@ def test_write_all_files(tmp_path: Path) -> None:
     results = json.loads((tmp_path / "benchmarks.json").read_text())
     assert results["seconds"]["18"]["20x50"]["idle"]["pgsesame"]["times_the_collection"] == 10
     assert results["must_reach"]
-    picture = ElementTree.parse(tmp_path / "benchmarks.svg").getroot()  # noqa: S314
-    texts = ["".join(element.itertext()) for element in picture.iter("{http://www.w3.org/2000/svg}text")]
+    chart = ElementTree.parse(tmp_path / "benchmarks.svg").getroot()  # noqa: S314
+    texts = ["".join(element.itertext()) for element in chart.iter("{http://www.w3.org/2000/svg}text")]
     assert {"this collection", "pgsesame", "psql, by hand", "1 s", "tables"} <= set(texts)
 
 
@@ -114,7 +114,7 @@ def test_run_continues_unless_the_code_changed(tmp_path: Path, monkeypatch: pyte
     changed = Store(path)
     assert not changed.continued
     assert changed.get_rounds("18/10x10/idle") == [] and changed.get_fact("machine") is None
-    assert Store(path, as_it_is=True).get_fact("machine") == {"cores": 2}
+    assert Store(path, allow_stale=True).get_fact("machine") == {"cores": 2}
 
 
 def test_only_complete_runs_are_published(tmp_path: Path) -> None:

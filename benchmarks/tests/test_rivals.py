@@ -66,14 +66,14 @@ class EndStateBuilder:
             self._privileges[kind, schema, name][role].update(privileges)
 
     def build(self) -> endstate.EndState:
-        for (kind, schema, name), rights in self._privileges.items():
-            entries = " ".join(f"{role}={','.join(sorted(names))}" for role, names in sorted(rights.items()))
+        for (kind, schema, name), by_role in self._privileges.items():
+            entries = " ".join(f"{role}={','.join(sorted(names))}" for role, names in sorted(by_role.items()))
             self.rows.add((kind, schema, name, entries))
         return frozenset(self.rows)
 
 
-def build_target(folder: Path) -> Target:
-    return Target("/run/pg", 5433, "postgres", "bench", 18, folder)
+def build_target(directory: Path) -> Target:
+    return Target("/run/pg", 5433, "postgres", "bench", 18, directory)
 
 
 def check(state: EndStateBuilder, scenario: Scenario) -> None:
@@ -87,8 +87,8 @@ def test_pgsesame(scenario: Scenario) -> None:
         state.add_role(name, "LOGIN" if principal["type"] == "user" else "")
         for group in principal.get("member_of", []):
             state.add_member(group, name)
-        for kind, rights in principal.get("privileges", {}).items():
-            for privilege, patterns in rights.items():
+        for kind, by_privilege in principal.get("privileges", {}).items():
+            for privilege, patterns in by_privilege.items():
                 for pattern in patterns:
                     schema, *star = pattern.split(".")
                     assert star == ([] if kind == "schemas" else ["*"])
@@ -290,6 +290,6 @@ def test_installed_packages_are_not_fetched_again(tmp_path: Path, monkeypatch: p
 
 def test_profiles_suit_the_other_tools() -> None:
     """Two tools' files assume that SELECT on tables implies SELECT on views, and that views have no other grants."""
-    for rights in PROFILES.values():
-        assert set(rights["view"]) <= set(rights["table"])
-        assert rights["view"] == ["SELECT"]
+    for by_kind in PROFILES.values():
+        assert set(by_kind["view"]) <= set(by_kind["table"])
+        assert by_kind["view"] == ["SELECT"]

@@ -27,10 +27,10 @@ def chromium() -> Iterator[Chromium]:
 @pytest.fixture(scope="session")
 def pages(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     """Write the report of each sample, and return their paths."""
-    folder = tmp_path_factory.mktemp("pages")
+    directory = tmp_path_factory.mktemp("pages")
     paths = {}
     for sample in (reports.shop, reports.hostile, reports.large, reports.chain):
-        path = folder / f"{sample.__name__}.html"
+        path = directory / f"{sample.__name__}.html"
         path.write_text(render_html(sample()), encoding="utf-8")
         paths[sample.__name__] = path
     return paths

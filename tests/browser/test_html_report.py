@@ -75,7 +75,7 @@ def test_report_fits_and_is_readable(
     chromium: Chromium, pages: dict[str, Path], name: str, width: int, dark: bool
 ) -> None:
     tab = Tab(chromium, pages[name], width=width, dark=dark, touch=width == NARROW)
-    _save_picture(tab, f"{name}-{width}-{'dark' if dark else 'light'}")
+    _save_screenshot(tab, f"{name}-{width}-{'dark' if dark else 'light'}")
     for _state in range(2):
         assert (
             tab.evaluate("document.documentElement.scrollWidth")
@@ -92,10 +92,10 @@ def test_report_fits_and_is_readable(
     assert tab.list_requests() == [pages[name].as_uri()]
 
 
-def _save_picture(tab: Tab, name: str) -> None:
-    folder = os.environ.get("SCREENSHOTS")
-    if folder:
-        tab.save_picture(Path(folder) / f"{name}.png")
+def _save_screenshot(tab: Tab, name: str) -> None:
+    directory = os.environ.get("SCREENSHOTS")
+    if directory:
+        tab.save_screenshot(Path(directory) / f"{name}.png")
 
 
 def test_hostile_names_cannot_run_scripts_or_send_requests(chromium: Chromium, pages: dict[str, Path]) -> None:
@@ -387,7 +387,7 @@ def test_large_report_stays_usable(chromium: Chromium, pages: dict[str, Path], w
     tab.visit(pages["large"])
     assert tab.evaluate("document.querySelectorAll('.role').length") == 305
     assert read_busy_seconds(tab) - before < 8
-    _save_picture(tab, f"large-{width}")
+    _save_screenshot(tab, f"large-{width}")
     assert tab.evaluate("document.documentElement.scrollWidth") == width
     before = read_busy_seconds(tab)
     filter_roles(tab, "user_01")

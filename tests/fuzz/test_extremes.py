@@ -72,32 +72,32 @@ def test_seeds_use_every_field() -> None:
 # Special files
 
 
-def _create_loop(folder: Path) -> Path:
-    (folder / "a").symlink_to(folder / "b")
-    (folder / "b").symlink_to(folder / "a")
-    return folder / "a"
+def _create_loop(directory: Path) -> Path:
+    (directory / "a").symlink_to(directory / "b")
+    (directory / "b").symlink_to(directory / "a")
+    return directory / "a"
 
 
-def _create_pipe(folder: Path) -> Path:
-    os.mkfifo(folder / "pipe")
-    return folder / "pipe"
+def _create_pipe(directory: Path) -> Path:
+    os.mkfifo(directory / "pipe")
+    return directory / "pipe"
 
 
-def _create_link_to_pipe(folder: Path) -> Path:
-    (folder / "link").symlink_to(_create_pipe(folder))
-    return folder / "link"
+def _create_link_to_pipe(directory: Path) -> Path:
+    (directory / "link").symlink_to(_create_pipe(directory))
+    return directory / "link"
 
 
-def _create_sparse_file(folder: Path) -> Path:
-    path = folder / "sparse.yml"
+def _create_sparse_file(directory: Path) -> Path:
+    path = directory / "sparse.yml"
     with path.open("wb") as stream:
         stream.truncate(10**12)
     return path
 
 
 def _write_file(content: bytes) -> Callable[[Path], Path]:
-    def make(folder: Path) -> Path:
-        path = folder / "m.yml"
+    def make(directory: Path) -> Path:
+        path = directory / "m.yml"
         path.write_bytes(content)
         return path
 
@@ -105,23 +105,23 @@ def _write_file(content: bytes) -> Callable[[Path], Path]:
 
 
 FILES: dict[str, Callable[[Path], Path | str]] = {
-    "missing": lambda folder: folder / "nowhere.yml",
-    "directory": lambda folder: folder,
-    "below a file": lambda folder: _write_file(b"roles: []")(folder) / "m.yml",
+    "missing": lambda directory: directory / "nowhere.yml",
+    "directory": lambda directory: directory,
+    "below a file": lambda directory: _write_file(b"roles: []")(directory) / "m.yml",
     "loop": _create_loop,
     "pipe": _create_pipe,
     "link to a pipe": _create_link_to_pipe,
-    "socket or device": lambda _folder: "/dev/null",
-    "endless": lambda _folder: "/dev/zero",
-    "standard input": lambda _folder: "/dev/stdin",
+    "socket or device": lambda _directory: "/dev/null",
+    "endless": lambda _directory: "/dev/zero",
+    "standard input": lambda _directory: "/dev/stdin",
     "a terabyte": _create_sparse_file,
-    "relative": lambda _folder: "m.yml",
-    "empty name": lambda _folder: "",
-    "NUL in the name": lambda _folder: "/tmp/a\0b",
-    "surrogate in the name": lambda _folder: "/tmp/\ud800",
-    "long name": lambda _folder: "/" + "x" * 100_000,
-    "many parts": lambda _folder: "/x" * 5000,
-    "home": lambda _folder: "~nobody-of-that-name/m.yml",
+    "relative": lambda _directory: "m.yml",
+    "empty name": lambda _directory: "",
+    "NUL in the name": lambda _directory: "/tmp/a\0b",
+    "surrogate in the name": lambda _directory: "/tmp/\ud800",
+    "long name": lambda _directory: "/" + "x" * 100_000,
+    "many parts": lambda _directory: "/x" * 5000,
+    "home": lambda _directory: "~nobody-of-that-name/m.yml",
     "empty": _write_file(b""),
     "spaces": _write_file(b" \n\n"),
     "comment": _write_file(b"# nothing\n"),

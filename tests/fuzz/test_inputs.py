@@ -37,14 +37,14 @@ def _files(draw: Any) -> tuple[list[bytes], Call]:
     return [file.content for file in given_files], call
 
 
-@pytest.fixture(scope="module", name="folder")
-def _folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+@pytest.fixture(scope="module", name="directory")
+def _directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tmp_path_factory.mktemp("manifests")
 
 
-def _run_files(contents: list[bytes], call: Call, folder: Path, kind: str, has_includes: bool = False) -> None:
+def _run_files(contents: list[bytes], call: Call, directory: Path, kind: str, has_includes: bool = False) -> None:
     """With ``has_includes``, files can reference other files, so problems may be reported in those."""
-    paths = [folder / f"m{number}.yml" for number in range(len(contents))]
+    paths = [directory / f"m{number}.yml" for number in range(len(contents))]
     for path, content in zip(paths, contents):
         path.write_bytes(content)
     answer = call_module(call)
@@ -62,10 +62,10 @@ def _run_files(contents: list[bytes], call: Call, folder: Path, kind: str, has_i
 
 @examples()
 @given(inputs=_files())
-def test_bad_files(inputs: tuple[list[bytes], Call], folder: Path) -> None:
+def test_bad_files(inputs: tuple[list[bytes], Call], directory: Path) -> None:
     contents, call = inputs
-    call.arguments["manifest"] = [str(folder / f"m{number}.yml") for number in range(len(contents))]
-    _run_files(contents, call, folder, "files")
+    call.arguments["manifest"] = [str(directory / f"m{number}.yml") for number in range(len(contents))]
+    _run_files(contents, call, directory, "files")
 
 
 @st.composite
@@ -79,8 +79,8 @@ def _others(draw: Any) -> tuple[list[bytes], Call]:
 
 @examples()
 @given(inputs=_others(), alone=st.booleans())
-def test_bad_files_of_other_tools(inputs: tuple[list[bytes], Call], alone: bool, folder: Path) -> None:
+def test_bad_files_of_other_tools(inputs: tuple[list[bytes], Call], alone: bool, directory: Path) -> None:
     contents, call = inputs
     named = contents[:1] if alone else contents
-    call.arguments["manifest"] = [str(folder / f"m{number}.yml") for number in range(len(named))]
-    _run_files(contents, call, folder, "other tools", has_includes=True)
+    call.arguments["manifest"] = [str(directory / f"m{number}.yml") for number in range(len(named))]
+    _run_files(contents, call, directory, "other tools", has_includes=True)

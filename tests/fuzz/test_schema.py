@@ -47,11 +47,11 @@ def find_schema_errors(manifest: Any) -> list[str]:
     return [f"{error.json_path}: {error.message[:200]}" for error in errors]
 
 
-def find_problems(manifest: Any, folder: Path) -> list[str]:
+def find_problems(manifest: Any, directory: Path) -> list[str]:
     """Return the problems that a run reports for the manifest file before connecting."""
     if detect_format(manifest) != Format.NATIVE:
         return ["it is a file of another tool"]
-    path = folder / "m.yml"
+    path = directory / "m.yml"
     path.write_text(yaml.safe_dump(manifest, allow_unicode=True, sort_keys=False), encoding="utf-8")
     try:
         read_policy({"manifest": [str(path)]})
@@ -60,8 +60,8 @@ def find_problems(manifest: Any, folder: Path) -> list[str]:
     return []
 
 
-@pytest.fixture(scope="module", name="folder")
-def _folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+@pytest.fixture(scope="module", name="directory")
+def _directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tmp_path_factory.mktemp("manifests")
 
 
@@ -140,9 +140,9 @@ def test_null_means_omitted() -> None:
 
 @examples(0.5)
 @given(whole=spec_manifests())
-def test_generated_manifests(whole: Manifest, folder: Path) -> None:
+def test_generated_manifests(whole: Manifest, directory: Path) -> None:
     manifest = {key: value for key, value in whole.items() if key in SECTIONS}
-    assert not find_schema_errors(manifest) or find_problems(manifest, folder)
+    assert not find_schema_errors(manifest) or find_problems(manifest, directory)
 
 
 def _remove_nulls(value: Any) -> Any:
@@ -154,7 +154,7 @@ def _remove_nulls(value: Any) -> Any:
 
 @examples(0.5)
 @given(data=st.data())
-def test_damaged_manifests(data: Any, folder: Path) -> None:
+def test_damaged_manifests(data: Any, directory: Path) -> None:
     manifest = copy.deepcopy(data.draw(st.sampled_from(DOCUMENTS))[1])
     for kind, number, new, other in data.draw(changes()):
         apply_change(manifest, kind, number, new, other)
@@ -165,7 +165,7 @@ def test_damaged_manifests(data: Any, folder: Path) -> None:
         json.dumps(manifest, ensure_ascii=False, default=str).encode()
     except (UnicodeError, RecursionError):
         return
-    assert not find_schema_errors(manifest) or find_problems(manifest, folder)
+    assert not find_schema_errors(manifest) or find_problems(manifest, directory)
 
 
 # Common mistakes
@@ -194,13 +194,13 @@ LINE = {"role": "app", "privileges": "SELECT", "object": TABLE}
     ],
     ids=str,
 )
-def test_mistakes_are_flagged(manifest: Manifest, folder: Path) -> None:
+def test_mistakes_are_flagged(manifest: Manifest, directory: Path) -> None:
     assert find_schema_errors(manifest)
-    assert find_problems(manifest, folder)
+    assert find_problems(manifest, directory)
 
 
 @pytest.mark.parametrize("name", privileges.COVERS)
-def test_types_accept_only_their_privileges(name: str, folder: Path) -> None:
+def test_types_accept_only_their_privileges(name: str, directory: Path) -> None:
     kind = privileges.KINDS[privileges.COVERS[name][0]]
     target = {"type": name, "name": "16403" if name == "large_object" else "x"}
     if kind.in_schema:
@@ -215,4 +215,4 @@ def test_types_accept_only_their_privileges(name: str, folder: Path) -> None:
             rule = {"role": "app", "privileges": word, "on_type": name}
             manifests.append({"default_privileges": [{"owner": "app", "grant": [rule]}]})
         for manifest in manifests:
-            assert bool(find_schema_errors(manifest)) == bool(find_problems(manifest, folder)), manifest
+            assert bool(find_schema_errors(manifest)) == bool(find_problems(manifest, directory)), manifest

@@ -52,6 +52,6 @@ def archive(run: RunResult, tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(scope="session")
 def installed(run: RunResult, archive: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a directory for `collections_path` that contains only this collection."""
-    folder = tmp_path_factory.mktemp("installed")
-    run("ansible-galaxy", "collection", "install", "--offline", "--collections-path", folder, archive)
-    return folder
+    directory = tmp_path_factory.mktemp("installed")
+    run("ansible-galaxy", "collection", "install", "--offline", "--collections-path", directory, archive)
+    return directory

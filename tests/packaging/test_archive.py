@@ -83,9 +83,9 @@ def test_ignored_files_are_not_packed(run: RunResult, tmp_path: Path) -> None:
     shutil.copytree(tree.refresh("packaging"), checkout)
     before = list_names(build_archive(run, checkout, tmp_path))
     for pattern, name in LEFTOVERS.items():
-        folders = (checkout,) if pattern.startswith("/") else (checkout, checkout / "plugins" / "modules")
-        for folder in folders:
-            path = folder / pattern.strip("/") / name if "*" not in pattern else folder / name
+        directories = (checkout,) if pattern.startswith("/") else (checkout, checkout / "plugins" / "modules")
+        for directory in directories:
+            path = directory / pattern.strip("/") / name if "*" not in pattern else directory / name
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text("left by some work", encoding="utf-8")
     (tmp_path / "again").mkdir()

@@ -19,9 +19,9 @@ from tests.support.paths import CHECKOUT
 
 @pytest.fixture(name="site", scope="session")
 def _site() -> Path:
-    folder = CHECKOUT / ".build" / "docs" / "html"
-    assert (folder / "index.html").is_file(), "run make docs first"
-    return folder
+    directory = CHECKOUT / ".build" / "docs" / "html"
+    assert (directory / "index.html").is_file(), "run make docs first"
+    return directory
 
 
 @pytest.fixture(name="chromium", scope="session")

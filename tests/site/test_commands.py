@@ -94,12 +94,12 @@ def test_release_commands(tmp_path: Path) -> None:
         re.sub(r"^version: .*$", "version: 999.0.0", (copy / "galaxy.yml").read_text(encoding="utf-8"), flags=re.M),
         encoding="utf-8",
     )
-    fragment = {"minor_changes": ["role reconcile - a change that the notes of this test have."]}
+    fragment = {"minor_changes": ["role reconcile - a sample change for this test."]}
     (copy / "changelogs/fragments/of-this-test.yml").write_text(json.dumps(fragment), encoding="utf-8")
     command = ["bash", "-euo", "pipefail", "-c", commands]
     process = subprocess.run(command, cwd=copy, check=False, capture_output=True, text=True)
     assert process.returncode == 0, process.stdout + process.stderr
     notes = (copy / "CHANGELOG.md").read_text(encoding="utf-8")
-    assert "v999\\.0\\.0" in notes and "that the notes of this test have" in notes
+    assert "v999\\.0\\.0" in notes and "a sample change for this test" in notes
     assert "999.0.0" in (copy / "changelogs/changelog.yaml").read_text(encoding="utf-8")
     assert not list((copy / "changelogs/fragments").glob("*.yml"))

@@ -129,7 +129,7 @@ def test_search_works_without_a_server(site: Path, chromium: Chromium, words: st
     # The theme's search form sends the same request.
     tab.call("Page.navigate", url=f"{(site / 'search.html').as_uri()}?q={words}")
     links = "[...document.querySelectorAll('#search-results .search a')].map((item) => item.getAttribute('href').split('?')[0])"
-    for _turn in range(50):
+    for _attempt in range(50):
         if page in (results := tab.evaluate(links)):
             break
         tab.evaluate("new Promise((done) => setTimeout(done, 200))")
@@ -142,7 +142,7 @@ def test_theme_can_be_switched(site: Path, chromium: Chromium) -> None:
     colour = "getComputedStyle(document.body).backgroundColor"
     before = tab.evaluate(colour)
     seen = set()
-    for _turn in range(3):
+    for _attempt in range(3):
         tab.evaluate("[...document.querySelectorAll('.theme-toggle')].find(e => e.offsetParent).click()")
         seen.add(tab.evaluate(colour))
     assert len(seen | {before}) == 2

@@ -216,7 +216,7 @@ class Tab:
     def _get_events(self) -> list[dict[str, Any]]:
         return [event for event in self._browser.events if event.get("sessionId") == self._session]
 
-    def save_picture(self, path: Path, *, whole: bool = False) -> None:
+    def save_screenshot(self, path: Path, *, whole: bool = False) -> None:
         """Save a PNG screenshot of the viewport or the full page."""
         options: dict[str, Any] = {"captureBeyondViewport": True} if whole else {}
         data = self.call("Page.captureScreenshot", format="png", **options)["data"]

@@ -17,8 +17,8 @@ from psycopg import sql
 from tests.support.harness import Database
 from tests.support.paths import DATA
 
-FOLDER = DATA / "demo_databases"
-NAMES = tuple(sorted(path.name.split(".")[0] for path in FOLDER.glob("*.structure.sql")))
+DIRECTORY = DATA / "demo_databases"
+NAMES = tuple(sorted(path.name.split(".")[0] for path in DIRECTORY.glob("*.structure.sql")))
 
 
 def build(db: Database, name: str, part: str) -> None:
@@ -29,7 +29,7 @@ def build(db: Database, name: str, part: str) -> None:
     """
     lines: list[str] = []
     since = 0
-    for line in (FOLDER / f"{name}.{part}.sql").read_text(encoding="utf-8").splitlines():
+    for line in (DIRECTORY / f"{name}.{part}.sql").read_text(encoding="utf-8").splitlines():
         begins = re.fullmatch(r"-- from (\d+)", line)
         if begins:
             since = int(begins[1])

@@ -20,7 +20,7 @@ def fetch_or_skip(fetch: Callable[[TextIO], Path]) -> Path:
     """Fetch a program with tools/companions.py, or skip the test. With `CI=true`, fail instead."""
     try:
         return fetch(sys.stderr)
-    except companions.Unavailable as lacking:
+    except companions.Unavailable as error:
         if os.environ.get("CI", "").lower() in ("1", "true", "yes"):
-            pytest.fail(str(lacking))
-        pytest.skip(str(lacking))
+            pytest.fail(str(error))
+        pytest.skip(str(error))

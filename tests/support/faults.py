@@ -293,7 +293,7 @@ class CrashServer(Fault):
                 self.plan.db.connection = self.plan.db.connect()
                 return
             except psycopg.OperationalError:
-                assert time.monotonic() < deadline, "the server does not come back"
+                assert time.monotonic() < deadline, "the server does not recover"
                 time.sleep(0.02)
 
 
@@ -355,9 +355,11 @@ class StateBefore:
         """Return whether the plan was applied. Otherwise, check that every catalog row is as before."""
         self.trial.check_passwords(interrupted=True)
         if self.trial.read_snapshot() == self.state:
-            assert self.trial.whole() == self.catalog, "something is left in the catalog"
+            assert self.trial.whole() == self.catalog, "the catalog was not rolled back"
             return False
-        assert self.trial.read_state() == self.trial.planned, "it is neither as before nor as planned"
+        assert self.trial.read_state() == self.trial.planned, (
+            "the state matches neither the initial nor the planned one"
+        )
         return True
 
 
@@ -489,7 +491,7 @@ class Trial:
             result = self.parse_result(self.run(wire, **approval))
             assert not result.failed, result
             assert sorted(result.sql) == sorted(expected)
-            assert self.read_state() == self.planned, "the next run does not get there"
+            assert self.read_state() == self.planned, "the next run does not converge"
             again = self.parse_result(self.run(wire))
         assert not again.changed, again
         assert not again.failed, again

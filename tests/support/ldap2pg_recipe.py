@@ -45,8 +45,8 @@ def run_ldap2pg(program: str, db: Database) -> None:
     """Apply the guide's file with ldap2pg."""
     address = db.cluster.address(db.name)
     variables = {"PGHOST": str(address["host"]), "PGPORT": str(address["port"]), "PGUSER": "postgres"}
-    with tempfile.TemporaryDirectory() as folder:
-        path = Path(folder) / "ldap2pg.yml"
+    with tempfile.TemporaryDirectory() as directory:
+        path = Path(directory) / "ldap2pg.yml"
         path.write_text(yaml.safe_dump(read_rules(db.name)), encoding="utf-8")
         subprocess.run([program, "--config", str(path), "--real"], check=True, env={**os.environ, **variables})
 

@@ -292,7 +292,7 @@ def build_default_acl(kind: str, owner: str, version: int) -> Entries:
 class Rule:
     """A grant or revoke of one privilege on the objects or columns with this kind, schema and name.
 
-    The name can be a pattern, and ``excepted`` lists patterns to exclude. If ``later`` is true, it also applies to
+    The name can be a pattern, and ``excepted`` lists patterns to exclude. If ``future`` is true, it also applies to
     future objects.
     """
 
@@ -305,7 +305,7 @@ class Rule:
     present: bool
     option: bool
     excepted: tuple[str, ...] = ()
-    later: bool = False
+    future: bool = False
     #: The source entry, whether it specifies ALL, and its type, name and schema.
     line: int = 0
     all: bool = False
@@ -313,7 +313,7 @@ class Rule:
     text: str = ""
     place: str = ""
 
-    def takes_all_of(self, other: Rule) -> bool:
+    def overrides(self, other: Rule) -> bool:
         """Return whether this revokes everything that the other one grants."""
         return (
             (self.who, self.privilege, self.kind, self.schema) == (other.who, other.privilege, other.kind, other.schema)
@@ -322,7 +322,7 @@ class Rule:
             and (self.place == other.place or matches(other.place, self.place))
             and set(self.excepted) <= set(other.excepted)
             and self.column in (None, other.column)
-            and (self.later or not other.later)
+            and (self.future or not other.future)
             and (self.all or not other.all)
             and set(COVERS.get(other.type, [other.type])) <= set(COVERS.get(self.type, [self.type]))
         )
@@ -342,7 +342,7 @@ class Rule:
 class DefaultRule:
     """A grant or revoke of one privilege on future objects.
 
-    If ``permits`` is true, existing objects may have the same privilege. If ``later`` is true, it derives from an entry
+    If ``permits`` is true, existing objects may have the same privilege. If ``future`` is true, it derives from an entry
     that also covers existing objects.
     """
 
@@ -416,7 +416,7 @@ class FlatManifest:
             for role in as_list(grant["role"]):
                 self.named.add(role)
                 self._add_rules(grant, role)
-        self._leave_out_idle_lines()
+        self._discard_overridden_entries()
         for stanza in manifest.get("default_privileges") or []:
             self.named |= {*as_list(stanza["owner"])}
             for grant in stanza["grant"]:
@@ -434,10 +434,10 @@ class FlatManifest:
                     self.named.add(member["name"])
                     self.edges[group, member["name"]] = member
 
-    def _leave_out_idle_lines(self) -> None:
+    def _discard_overridden_entries(self) -> None:
         """Discard entries that other entries completely override, along with the privileges that they imply."""
         taken = [rule for rule in self.rules if not rule.present]
-        given = {rule.line for rule in self.rules if not any(other.takes_all_of(rule) for other in taken)}
+        given = {rule.line for rule in self.rules if not any(other.overrides(rule) for other in taken)}
         self.rules = [rule for rule in self.rules if not rule.present or rule.line in given]
 
     def _read_schemas(self) -> None:
@@ -506,7 +506,7 @@ class FlatManifest:
     ) -> None:
         present = grant.get("state", "present") == "present"
         columns = as_list(grant.get("columns")) or [None]
-        later = name == "*" and type_ in ("table", "sequence", "function", "type") and columns == [None]
+        future = name == "*" and type_ in ("table", "sequence", "function", "type") and columns == [None]
         for privilege in _expand_privileges(grant["privileges"], "column" if columns[0] else kind, self.before.version):
             for column in columns:
                 self.rules.append(
@@ -521,7 +521,7 @@ class FlatManifest:
                         bool(grant.get("with_grant_option")),
                         tuple(as_list(grant["object"].get("except"))),
                         # Default privileges on tables also apply to views.
-                        later=later and kind == type_ and grant.get("future") is not False,
+                        future=future and kind == type_ and grant.get("future") is not False,
                         line=id(grant),
                         type=type_,
                         text=text or name,
@@ -739,11 +739,11 @@ def _replace_owner(entries: Entries, old: str, new: str) -> Entries:
 
 def _add_rules_for_future_objects(flat: FlatManifest, after: Catalog) -> None:
     """Add default privileges for entries with `*`, for each role that can create objects in the schema after the run."""
-    for rule in [rule for rule in flat.rules if rule.later]:
+    for rule in [rule for rule in flat.rules if rule.future]:
         assert rule.schema is not None
         for creator in _find_creators(flat, after, rule.schema):
             # Per-schema defaults can only add to PUBLIC's global default privileges.
-            unable = rule.who == PUBLIC and not rule.present and rule.privilege in GIVEN_TO_PUBLIC.get(rule.kind, ())
+            unable = rule.who == PUBLIC and not rule.present and rule.privilege in PUBLIC_DEFAULTS.get(rule.kind, ())
             if rule.who == creator or unable:
                 continue
             made = DefaultRule(
@@ -778,7 +778,7 @@ def _find_creators(flat: FlatManifest, after: Catalog, schema: str) -> set[str]:
 
 
 #: The privileges that PostgreSQL grants to PUBLIC on new objects.
-GIVEN_TO_PUBLIC = {"function": {"EXECUTE"}, "type": {"USAGE"}}
+PUBLIC_DEFAULTS = {"function": {"EXECUTE"}, "type": {"USAGE"}}
 
 
 class Declaration(NamedTuple):
@@ -845,7 +845,7 @@ def _find_spared(catalog: Catalog, key: Key, column: str | None, who: str) -> se
             # Databases created before PostgreSQL 15 also have CREATE.
             old = catalog.version < 15 or catalog.objects[key].owner == BOOTSTRAP
             return {"USAGE", "CREATE"} if old else {"USAGE"}
-        return GIVEN_TO_PUBLIC.get(kind, set()) if column is None else set()
+        return PUBLIC_DEFAULTS.get(kind, set()) if column is None else set()
     if kind == "schema" and who in catalog.find_owners(name):
         return {"USAGE", "CREATE"}
     return set()
@@ -953,7 +953,7 @@ class AclChange:
         owner = self.owner
         old = self.entries
         before = {(e.grantee, e.privilege, e.grantor): e.grantable for e in old}
-        self._note_unrooted(before, could_grant)
+        self._record_unrooted(before, could_grant)
         # Revoke undeclared privileges.
         after = dict(before)
         for entry in old:
@@ -1100,7 +1100,7 @@ class AclChange:
             if (grantor, row[1]) not in holders:
                 self.expected.may_refuse = True
 
-    def _note_unrooted(self, before: dict[Grant, bool], could_grant: set[tuple[str, str]]) -> None:
+    def _record_unrooted(self, before: dict[Grant, bool], could_grant: set[tuple[str, str]]) -> None:
         rooted: set[Grant] = {row for row in before if row[2] == self.owner}
         while True:
             holders = {row[:2] for row in rooted if before[row]} | could_grant
@@ -1149,7 +1149,7 @@ def _expect_defaults(
                 if absent:
                     entries -= granted
                     continue
-                if schema not in flat.schemas or (who == PUBLIC and privilege in GIVEN_TO_PUBLIC.get(kind, ())):
+                if schema not in flat.schemas or (who == PUBLIC and privilege in PUBLIC_DEFAULTS.get(kind, ())):
                     continue
                 if who.startswith("pg_") and who not in flat.roles:
                     continue

@@ -37,15 +37,15 @@ def read_recorded() -> dict[str, Any]:
     return dict(yaml.safe_load(FILE.read_text(encoding="utf-8")))
 
 
-def write_files(case: dict[str, Any], database: str, folder: Path) -> Path:
+def write_files(case: dict[str, Any], database: str, directory: Path) -> Path:
     """Write the files of a case, and return the one to pass to the module."""
-    folder.chmod(0o755)
+    directory.chmod(0o755)
     for name, text in case["files"].items():
-        path = folder / name
+        path = directory / name
         path.parent.mkdir(mode=0o755, exist_ok=True)
         path.write_text(text.replace("THIS_DB", database), encoding="utf-8")
     first: str = next(iter(case["files"]))
-    return folder / first
+    return directory / first
 
 
 def read_catalog(db: Any) -> dict[str, str]:
@@ -106,8 +106,8 @@ def main() -> None:
         try:
             db.sql(whole["prepared"], case.get("drift", "").replace("THIS_DB", db.name))
             before = read_catalog(db)
-            with tempfile.TemporaryDirectory() as folder:
-                path = write_files(case, db.name, Path(folder))
+            with tempfile.TemporaryDirectory() as directory:
+                path = write_files(case, db.name, Path(directory))
                 _apply(program, db, path, case)
                 if "ours" not in case:
                     options = {"manifest": [str(path)], "reconciliation_mode": case.get("mode", "authoritative")}

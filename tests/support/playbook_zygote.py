@@ -48,18 +48,18 @@ EARLY = (
 class Zygote:
     """A handle to the zygote. `environment` holds its settings, and `directory` must not contain an ansible.cfg."""
 
-    def __init__(self, environment: Mapping[str, str], folder: Path, python: str | Path = sys.executable) -> None:
+    def __init__(self, environment: Mapping[str, str], directory: Path, python: str | Path = sys.executable) -> None:
         self._process = subprocess.Popen(
             [python, __file__],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=folder, env=dict(environment),
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=directory, env=dict(environment),
         )  # fmt: skip
 
     def play(
-        self, words: Sequence[str], folder: Path, environment: Mapping[str, str], seconds: int = 120
+        self, words: Sequence[str], directory: Path, environment: Mapping[str, str], seconds: int = 120
     ) -> tuple[int, str]:
         """Run a playbook and return its exit code and output."""
         assert self._process.stdin and self._process.stdout
-        request = {"words": words, "folder": str(folder), "environment": dict(environment), "seconds": seconds}
+        request = {"words": words, "directory": str(directory), "environment": dict(environment), "seconds": seconds}
         self._process.stdin.write(json.dumps(request) + "\n")
         self._process.stdin.flush()
         line = self._process.stdout.readline()
@@ -84,7 +84,7 @@ def run_in_child(request: dict[str, Any], output: int) -> None:
     os.dup2(output, 1)
     os.dup2(output, 2)
     try:
-        os.chdir(request["folder"])
+        os.chdir(request["directory"])
         os.environ.clear()
         os.environ.update(request["environment"])
         sys.argv = ["ansible-playbook", *request["words"]]

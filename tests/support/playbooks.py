@@ -93,14 +93,14 @@ def _start_zygote() -> tuple[Zygote, dict[str, str]]:
     return zygote, settings
 
 
-def play(db: Database, folder: Path, playbook: str, *words: str) -> Played:
+def play(db: Database, directory: Path, playbook: str, *words: str) -> Played:
     """Run a playbook in a directory, as a user would.
 
     The connection parameters come from the environment unless the playbook sets them.
     """
     zygote, settings = _start_zygote()
     connection = {"PGHOST": str(db.server.socket_directory), "PGPORT": str(db.server.port), "PGUSER": "postgres"}
-    environment = {**_copy_environment(), **settings, **connection, "HOME": str(folder), "PWD": str(folder)}
-    status, output = zygote.play((playbook, *words), folder, environment)
+    environment = {**_copy_environment(), **settings, **connection, "HOME": str(directory), "PWD": str(directory)}
+    status, output = zygote.play((playbook, *words), directory, environment)
     address = f"@{db.server.socket_directory}:{db.server.port}:"
     return Played(status, output.replace(address, f"@{ADDRESS}:").replace(db.name, SHOP))

@@ -15,11 +15,11 @@ def run_under_savepoint(connection: psycopg.Connection[Any], statement: str) -> 
     """Run a statement under a savepoint. Return its SQLSTATE if it fails or warns."""
     warnings: list[str] = []
 
-    def note_warning(diagnostic: Any) -> None:
+    def record_warning(diagnostic: Any) -> None:
         if diagnostic.severity_nonlocalized == "WARNING":
             warnings.append(diagnostic.sqlstate)
 
-    connection.add_notice_handler(note_warning)
+    connection.add_notice_handler(record_warning)
     connection.execute("SAVEPOINT one")
     try:
         connection.execute(statement)
@@ -27,6 +27,6 @@ def run_under_savepoint(connection: psycopg.Connection[Any], statement: str) -> 
         connection.execute("ROLLBACK TO one")
         return exc.sqlstate
     finally:
-        connection.remove_notice_handler(note_warning)
+        connection.remove_notice_handler(record_warning)
     connection.execute("RELEASE one")
     return warnings[0] if warnings else None

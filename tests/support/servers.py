@@ -163,9 +163,9 @@ def _is_reachable(path: Path) -> bool:
 
 def choose_servers_directory() -> Path:
     """Return the directory in which servers are installed."""
-    folder = Path(os.environ.get("PG_SERVERS_DIR") or _ROOT / ".build" / "postgresql").resolve()
-    if _find_server_user() is None or _is_reachable(folder):
-        return folder
+    parent_dir = Path(os.environ.get("PG_SERVERS_DIR") or _ROOT / ".build" / "postgresql").resolve()
+    if _find_server_user() is None or _is_reachable(parent_dir):
+        return parent_dir
     # A parent directory, such as root's home, is accessible only to root, so the server's user could not read this one.
     fallback = Path("/var/tmp/pg_access_reconcile_servers")
     fallback.mkdir(mode=0o755, exist_ok=True)
@@ -228,12 +228,12 @@ def prepare(versions: list[int]) -> None:
     for version in versions:
         if find_binaries(version):
             continue
-        folder, home = choose_servers_directory(), _get_home(version)
+        parent_dir, home = choose_servers_directory(), _get_home(version)
         # The server's user must be able to read the files.
         mask = os.umask(0o022)
         try:
-            folder.mkdir(parents=True, exist_ok=True)
-            with (folder / "lock").open("w") as lock:
+            parent_dir.mkdir(parents=True, exist_ok=True)
+            with (parent_dir / "lock").open("w") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)
                 if not find_binaries(version):
                     shutil.rmtree(home, ignore_errors=True)
@@ -263,7 +263,7 @@ def _install(home: Path) -> None:
 
 
 async def _install_from_conda_forge(release: str, home: Path | None = None) -> str:
-    """The newest release on conda-forge that begins like this. If there is a folder for it, it is installed."""
+    """Return the newest conda-forge release with this prefix, and install it if a directory is given."""
     import rattler  # noqa: PLC0415 - only needed to install a server
 
     # Keep the cache beside the servers, which share files with it, and not in the user's home.
@@ -393,13 +393,13 @@ def _choose_scratch() -> Path:
 
 def _delete_leftovers() -> None:
     """Delete the data of killed test runs. Each directory name contains the ID of the process that created it."""
-    for folder in (*Path("/tmp").glob("pgar-*-*"), *Path("/dev/shm").glob("pgar-*-*")):
-        match = re.fullmatch(r"pgar-(\d+)-.*", folder.name)
-        if match and folder.stat().st_uid in (os.geteuid(), getattr(_find_server_user(), "pw_uid", -1)):
+    for leftover in (*Path("/tmp").glob("pgar-*-*"), *Path("/dev/shm").glob("pgar-*-*")):
+        match = re.fullmatch(r"pgar-(\d+)-.*", leftover.name)
+        if match and leftover.stat().st_uid in (os.geteuid(), getattr(_find_server_user(), "pw_uid", -1)):
             try:
                 os.kill(int(match.group(1)), 0)
             except ProcessLookupError:
-                shutil.rmtree(folder, ignore_errors=True)
+                shutil.rmtree(leftover, ignore_errors=True)
             except PermissionError:
                 pass
 

@@ -39,7 +39,7 @@ index objectClass eq
 class Directory:
     """A running slapd. ``python``: variables with which Debian's Python finds python-ldap."""
 
-    def __init__(self, program: Path, folder: Path) -> None:
+    def __init__(self, program: Path, work_dir: Path) -> None:
         root = program.parents[2]
         libraries = {str(path.parent) for path in (root / "usr" / "lib").rglob("*.so.*")}
         self._environment = {**os.environ, "LD_LIBRARY_PATH": ":".join(sorted(libraries))}
@@ -47,13 +47,13 @@ class Directory:
             "PYTHONPATH": str(root / "usr" / "lib" / "python3" / "dist-packages"),
             "LD_LIBRARY_PATH": self._environment["LD_LIBRARY_PATH"],
         }
-        self._program, self._folder = program, folder
-        self._file = folder / "slapd.conf"
+        self._program, self._work_dir = program, work_dir
+        self._file = work_dir / "slapd.conf"
         settings = _CONFIGURATION.format(
             schema=root / "etc" / "ldap" / "schema",
             modules=root / "usr" / "lib" / "ldap",
             suffix=SUFFIX,
-            directory=folder,
+            directory=work_dir,
         )
         self._file.write_text(settings, encoding="utf-8")
         self._process: subprocess.Popen[bytes] | None = None
@@ -63,8 +63,8 @@ class Directory:
     def load(self, ldif: str, *, limit: str = "unlimited") -> None:
         """Replace all entries. ``limit`` is the maximum number of entries that a search returns."""
         self.stop()
-        shutil.rmtree(self._folder / "data", ignore_errors=True)
-        (self._folder / "data").mkdir()
+        shutil.rmtree(self._work_dir / "data", ignore_errors=True)
+        (self._work_dir / "data").mkdir()
         text = self._file.read_text(encoding="utf-8")
         lines = [f"sizelimit {limit}" if line.startswith("sizelimit") else line for line in text.splitlines()]
         self._file.write_text("\n".join(lines), encoding="utf-8")
@@ -90,10 +90,10 @@ class Directory:
 
 @contextmanager
 def start(program: Path) -> Iterator[Directory]:
-    folder = Path(tempfile.mkdtemp(prefix=f"pgar-{os.getpid()}-ldap-"))
-    directory = Directory(program, folder)
+    work_dir = Path(tempfile.mkdtemp(prefix=f"pgar-{os.getpid()}-ldap-"))
+    directory = Directory(program, work_dir)
     try:
         yield directory
     finally:
         directory.stop()
-        shutil.rmtree(folder, ignore_errors=True)
+        shutil.rmtree(work_dir, ignore_errors=True)

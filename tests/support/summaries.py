@@ -23,9 +23,9 @@ def list_lines(result: Result) -> list[str]:
     return [line.strip() for line in result.summary[1:-1]]
 
 
-def write_playbook(folder: Path, *tasks: dict[str, Any]) -> None:
+def write_playbook(directory: Path, *tasks: dict[str, Any]) -> None:
     """Write ``site.yml``. Each task has the module's options, and Ansible's keywords under ``keywords``."""
     written = [{**task.pop("keywords", {}), "pg_access.reconcile.pg_role_reconcile": task} for task in tasks]
-    (folder / "site.yml").write_text(
+    (directory / "site.yml").write_text(
         yaml.safe_dump([{"hosts": "all:localhost", "gather_facts": False, "tasks": written}])
     )

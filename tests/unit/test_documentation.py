@@ -45,14 +45,14 @@ def _read_examples() -> Iterator[Example]:
 def _compose_files() -> dict[str, Any]:
     """Return the manifests that a guide presents as files in one directory, each merged with the earlier ones."""
     composed: dict[str, Any] = {}
-    folders: dict[Path, dict[str, Any]] = {}
+    directories: dict[Path, dict[str, Any]] = {}
     for page, number, text in _read_blocks():
         name, value = re.match(r"# ([\w./-]+\.yml)\n", text), yaml.safe_load(text)
         if name and not name[1].startswith("exported-") and isinstance(value, dict) and set(value) <= set(SECTIONS):
-            folder = folders.setdefault(page, {})
-            folder[name.group(1)] = value
+            directory = directories.setdefault(page, {})
+            directory[name.group(1)] = value
             whole: dict[str, Any] = {}
-            for part in folder.values():
+            for part in directory.values():
                 whole.update({key: whole[key] + item if key in whole else item for key, item in part.items()})
             composed[f"{page.relative_to(ROOT)}-{number}"] = whole
     return composed
@@ -199,7 +199,7 @@ def test_error_codes() -> None:
         "pg_signal_backend",
     }  # other constants
     assert codes - ERROR_CODES.keys() == set(), "not explained"
-    assert {code for code in ERROR_CODES if source.count(f'"{code}"') < 2} == set(), "nothing fails with it"
+    assert {code for code in ERROR_CODES if source.count(f'"{code}"') < 2} == set(), "no code raises this error"
 
 
 def _read_texts() -> str:
@@ -239,7 +239,7 @@ def test_kinds_and_reasons_of_skipped_changes() -> None:
     rows = re.findall(r"^\| `(\w+)` \|", page.partition("| `reason` | Meaning |")[2], re.M)
     assert documented["reason"] == set(rows)
     source = (ROOT / "plugins/module_utils/_engine/planner/diff/filters.py").read_text(encoding="utf-8")
-    assert {reason for reason in rows if f'"{reason}"' not in source} == set(), "nothing is withheld for it"
+    assert {reason for reason in rows if f'"{reason}"' not in source} == set(), "no code reports this reason"
 
 
 def test_documented_warnings_exist() -> None:
@@ -275,8 +275,13 @@ def test_tests_in_the_threat_model_exist() -> None:
 
 
 def test_named_pages_exist() -> None:
-    folders = (".github", "plugins", "roles", "tests", "tools", "docs")
-    files = [path for folder in folders for path in (ROOT / folder).rglob("*") if path.suffix in (".py", ".yml", ".md")]
+    directories = (".github", "plugins", "roles", "tests", "tools", "docs")
+    files = [
+        path
+        for directory in directories
+        for path in (ROOT / directory).rglob("*")
+        if path.suffix in (".py", ".yml", ".md")
+    ]
     # These tests create their own sample pages.
     texts = {path: path.read_text(encoding="utf-8") for path in files if path.parent != ROOT / "tests/site"}
     named = {(page, path.name) for path, text in texts.items() for page in re.findall(r"\bdocs/[\w/-]+\.md", text)}

@@ -231,14 +231,14 @@ class Controller:
         """Change an object, as a user of the web interface would."""
         self.posted(collection, name).update(values)
 
-    def link(self, before: str, way: str, after: str) -> None:
+    def link(self, before: str, edge_type: str, after: str) -> None:
         """Connect two workflow nodes, as a user of the web interface would."""
         nodes = "workflow_job_template_nodes"
-        self._lists[nodes, self._number(nodes, before), way].append(self._number(nodes, after))
+        self._lists[nodes, self._number(nodes, before), edge_type].append(self._number(nodes, after))
 
-    def linked(self, before: str, way: str) -> list[str]:
+    def linked(self, before: str, edge_type: str) -> list[str]:
         nodes = "workflow_job_template_nodes"
-        return [self.name(nodes, each) for each in self._lists[nodes, self._number(nodes, before), way]]
+        return [self.name(nodes, each) for each in self._lists[nodes, self._number(nodes, before), edge_type]]
 
     def _number(self, kind: str, name: str, organization: str = "") -> int:
         wanted = f"{organization}: {name}" if organization else name

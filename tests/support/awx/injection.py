@@ -20,7 +20,7 @@ def stored(inputs: Mapping[str, Any], fields: list[dict[str, Any]]) -> dict[str,
     return {name: choices[name][0] if value == "" and name in choices else value for name, value in inputs.items()}
 
 
-def inject(kind: Mapping[str, Any], inputs: Mapping[str, Any], folder: Path) -> dict[str, str]:
+def inject(kind: Mapping[str, Any], inputs: Mapping[str, Any], directory: Path) -> dict[str, str]:
     """Return the job's environment variables for these inputs, and write the credential's files.
 
     An omitted input renders as an empty string, or as false if it is a boolean.
@@ -31,7 +31,7 @@ def inject(kind: Mapping[str, Any], inputs: Mapping[str, Any], folder: Path) -> 
     environment = jinja2.sandbox.ImmutableSandboxedEnvironment()
     paths = {}
     for name, template in kind["injectors"].get("file", {}).items():
-        with tempfile.NamedTemporaryFile("w", dir=folder, prefix="tmp", delete=False, encoding="utf-8") as file:
+        with tempfile.NamedTemporaryFile("w", dir=directory, prefix="tmp", delete=False, encoding="utf-8") as file:
             file.write(environment.from_string(template).render(namespace))
         paths[name.partition(".")[2]] = file.name
     namespace["tower"] = {"filename": paths.get("", paths)}

@@ -21,9 +21,9 @@ class _SpecCaptured(Exception):
 def argument_problems(collections: Path, module: str, arguments: dict[str, Any]) -> list[str]:
     """Return the errors that a module of awx.awx reports for these arguments."""
     # This collection has already imported the package, so its path must be extended.
-    package, folder = importlib.import_module("ansible_collections"), str(collections / "ansible_collections")
-    if folder not in package.__path__:
-        package.__path__.append(folder)
+    package, directory = importlib.import_module("ansible_collections"), str(collections / "ansible_collections")
+    if directory not in package.__path__:
+        package.__path__.append(directory)
     program = importlib.import_module(f"ansible_collections.awx.awx.plugins.modules.{module}")
     caught: dict[str, Any] = {}
 

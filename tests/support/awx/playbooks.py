@@ -43,11 +43,11 @@ class Run:
 
 
 class Playbooks:
-    def __init__(self, collections: Path, folder: Path) -> None:
-        self._folder = folder
+    def __init__(self, collections: Path, directory: Path) -> None:
+        self._directory = directory
         self._settings = {
             "ANSIBLE_COLLECTIONS_PATH": str(collections),
-            "ANSIBLE_HOME": str(folder / "home"),
+            "ANSIBLE_HOME": str(directory / "home"),
             "ANSIBLE_LOCALHOST_WARNING": "false",
             "ANSIBLE_INVENTORY_UNPARSED_WARNING": "false",
             "ANSIBLE_NOCOLOR": "1",
@@ -55,19 +55,19 @@ class Playbooks:
             "LC_ALL": "C.UTF-8",
         }
         kept = {name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")}
-        self._zygote = Zygote({**kept, **self._settings}, folder)
+        self._zygote = Zygote({**kept, **self._settings}, directory)
 
     def close(self) -> None:
         self._zygote.close()
 
     def run(self, plays: Any, *words: str, address: str = "", variables: Mapping[str, str] | None = None) -> Run:
         """Run plays, given as data, YAML or a file. ``address`` is the controller's address, if there is one."""
-        path = plays if isinstance(plays, Path) else self._folder / "play.yml"
+        path = plays if isinstance(plays, Path) else self._directory / "play.yml"
         if path is not plays:
             path.write_text(plays if isinstance(plays, str) else json.dumps(plays), encoding="utf-8")
         login = {"CONTROLLER_HOST": address, "CONTROLLER_OAUTH_TOKEN": TOKEN}
         environment = {**os.environ, **self._settings, **login, **(variables or {})}
-        return Run(*self._zygote.play([*words, str(path)], self._folder, environment, 300))
+        return Run(*self._zygote.play([*words, str(path)], self._directory, environment, 300))
 
     def role(self, values: Mapping[str, Any], *words: str, address: str) -> Run:
         """Run the role with these variables."""
@@ -77,7 +77,7 @@ class Playbooks:
         """Return the objects that the role passes to the modules of awx.awx when none exists yet."""
         names = "credential_type credential project execution_environment inventory host_variables plan apply workflow"
         read = ", ".join(f"'{name}': _awx_job_template_{name}" for name in [*names.split(), "nodes", "links"])
-        target = self._folder / "objects.json"
+        target = self._directory / "objects.json"
         copied = {"content": f"{{{{ {{{read}}} | to_json }}}}", "dest": str(target), "mode": "0600"}
         # The role's variables apply to the whole play, even though its tasks do not run.
         loaded = {"roles": [{"role": ROLE, "when": False}], "tasks": [{"ansible.builtin.copy": copied}]}

@@ -130,30 +130,30 @@ class Job:
 class Controller:
     """Runs jobs. ``programs`` is the directory that contains ansible-runner and ansible-playbook."""
 
-    def __init__(self, programs: Path, collections: Path, project: Path, way: str) -> None:
+    def __init__(self, programs: Path, collections: Path, project: Path, launch_method: str) -> None:
         self._programs = programs
         self._collections = collections
         self._project = project
-        self._way = way
+        self._launch_method = launch_method
 
     def run(self, template: Template) -> Job:
         with self._create_machine() as machine:
             output = (
                 self._run_through_worker(machine, template)
-                if self._way == "worker"
+                if self._launch_method == "worker"
                 else self._run_alone(machine, template)
             )
             return _read_job(machine, self._project, *output)
 
     @contextmanager
     def _create_machine(self) -> Iterator[Path]:
-        folder = Path(tempfile.mkdtemp(prefix="pgar-job-", dir="/tmp"))
+        directory = Path(tempfile.mkdtemp(prefix="pgar-job-", dir="/tmp"))
         try:
             for name in ("home", "tmp", "runner"):
-                (folder / name).mkdir(mode=0o700)
-            yield folder
+                (directory / name).mkdir(mode=0o700)
+            yield directory
         finally:
-            shutil.rmtree(folder)
+            shutil.rmtree(directory)
 
     def _build_environment(self, machine: Path) -> dict[str, str]:
         """Return the environment of the image, without anything from this machine."""
@@ -172,30 +172,30 @@ class Controller:
         )  # fmt: skip
         return process.stdout + process.stderr
 
-    def _write_directory(self, folder: Path, template: Template) -> None:
+    def _write_directory(self, directory: Path, template: Template) -> None:
         """Write a private data directory without the credential."""
-        shutil.copytree(self._project, folder / "project")
+        shutil.copytree(self._project, directory / "project")
         for name, text in (
             ("inventory/hosts", template.inventory),
             ("env/cmdline", template.command_line),
             ("env/extravars", extra_vars.write_variables(template.variables, template.launched)),
         ):
-            path = folder / name
+            path = directory / name
             path.parent.mkdir(exist_ok=True)
             path.write_text(text, encoding="utf-8")
             path.chmod(0o700 if name == "inventory/hosts" else 0o600)
 
     def _run_alone(self, machine: Path, template: Template) -> tuple[Path, str]:
         """Use ``ansible-runner run``, with the credential in the directory."""
-        folder = machine / "runner"
-        self._write_directory(folder, template)
+        directory = machine / "runner"
+        self._write_directory(directory, template)
         for name, value in (("envvars", template.environment), ("passwords", template.passwords)):
-            (folder / "env" / name).write_text(json.dumps(value), encoding="utf-8")
-            (folder / "env" / name).chmod(0o600)
+            (directory / "env" / name).write_text(json.dumps(value), encoding="utf-8")
+            (directory / "env" / name).chmod(0o600)
         printed = self._call(
-            machine, self._programs / "ansible-runner", "run", folder, "-p", template.playbook, "--ident", "job"
+            machine, self._programs / "ansible-runner", "run", directory, "-p", template.playbook, "--ident", "job"
         )
-        return folder, printed.decode()
+        return directory, printed.decode()
 
     def _run_through_worker(self, machine: Path, template: Template) -> tuple[Path, str]:
         """Send the directory and the credential to a worker, which returns events and artifacts, as in AWX."""
@@ -238,13 +238,13 @@ def _list_files(machine: Path) -> Iterable[str]:
     return (str(path.relative_to(machine)) for path in machine.rglob("*") if path.is_file())
 
 
-def _read_job(machine: Path, project: Path, folder: Path, printed: str) -> Job:
-    artifacts = folder / "artifacts" / "job"
+def _read_job(machine: Path, project: Path, directory: Path, printed: str) -> Job:
+    artifacts = directory / "artifacts" / "job"
     events = [json.loads(path.read_text(encoding="utf-8")) for path in (artifacts / "job_events").glob("*-*.json")]
     assert events, f"no job has run: {printed}"
     seen = {"what was printed": printed}
     for name in _list_files(machine):
-        _folder, _slash, inside = name.partition("/")
+        _directory, _slash, inside = name.partition("/")
         if not inside.startswith(OF_RUNNER):
             seen[name] = (machine / name).read_text(encoding="utf-8", errors="replace")
     own = tuple(f"{top}/{name}/" for top in ("runner", "received") for name in ("artifacts", "env", "inventory"))

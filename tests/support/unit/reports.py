@@ -187,14 +187,14 @@ def large(roles: int = 300, schemas: int = 100, tables: int = 10) -> dict[str, A
             "profiles": {"reader": {"grants": [{"privileges": "SELECT", "object": {"type": "table", "name": "*"}}]}},
             "schemas": [{"name": names, "profiles": "reader"}],
             "roles": [
-                *declared("owner", "everybody"),
+                *declared("owner", "employees"),
                 *declared(*logins, login=True),
                 {"name": "legacy", "login": True, "privilege_reconciliation": "additive"},
             ],
             "grants": direct,
             "memberships": [
-                {"role": [f"{name}_reader" for name in names], "members": "everybody"},
-                {"role": "everybody", "members": logins},
+                {"role": [f"{name}_reader" for name in names], "members": "employees"},
+                {"role": "employees", "members": logins},
             ],
         },
         database="warehouse",

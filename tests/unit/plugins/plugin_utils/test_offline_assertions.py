@@ -20,7 +20,7 @@ grants:
 """
 
 
-def judge(*lines: str) -> list[str]:
+def evaluate(*lines: str) -> list[str]:
     """Evaluate the assertions in the last line, and return the violations without the assertion's text."""
     found = evaluate_assertions({"a.yml": MANIFEST, "b.yml": "\n".join(lines)})
     assert all(text.startswith(f"b.yml: assertions[0] (line {len(lines)}): assertion failed: ") for text in found)
@@ -29,17 +29,18 @@ def judge(*lines: str) -> list[str]:
 
 def test_manifest_that_satisfies_its_assertions() -> None:
     assert (
-        judge("assertions: [{only: writer, may: write, object: {schema: billing}}, {role: etl, may_not: read}]") == []
+        evaluate("assertions: [{only: writer, may: write, object: {schema: billing}}, {role: etl, may_not: read}]")
+        == []
     )
 
 
 def test_violating_entries_are_named() -> None:
     grants = "grants: [{role: team, privileges: UPDATE, object: {type: table, schema: billing, name: invoices}}]"
     only = "assertions: [{only: writer, may: write, object: {schema: billing}}]"
-    assert judge(grants, only) == [
+    assert evaluate(grants, only) == [
         'role "etl" has UPDATE on billing.invoices through "team", see b.yml: grants[0] (line 1)'
     ]
-    assert judge('assertions: [{only: [], may: read, object: {schema: "tenant_*"}}]') == [
+    assert evaluate('assertions: [{only: [], may: read, object: {schema: "tenant_*"}}]') == [
         'role "writer" has SELECT on tenant_*.*, see a.yml: grants[1] (line 7)',
         'role "writer" has SELECT on future tables in tenant_* (created by "t_owner")',
     ]
@@ -49,14 +50,14 @@ def test_settings_need_no_server() -> None:
     profile = "profiles: {reader: {config: {search_path: '{schema}'}}}"
     role = "roles: [{name: web, login: true, config: {work_mem: 64MB}}]"
     assert (
-        judge(profile, "schemas: [{name: shop, profiles: reader}]", role, "assertions: [{role: web, may_not: read}]")
+        evaluate(profile, "schemas: [{name: shop, profiles: reader}]", role, "assertions: [{role: web, may_not: read}]")
         == []
     )
 
 
 def test_mistakes_are_reported_with_their_file() -> None:
     with pytest.raises(ManifestInvalid) as caught:
-        judge("assertions: [{only: writer, may_not: write}]")
+        evaluate("assertions: [{only: writer, may_not: write}]")
     assert caught.value.problems[0].text.startswith(
         "b.yml: assertions[0] (line 1): invalid combination of keys in an assertion"
     )
@@ -65,11 +66,11 @@ def test_mistakes_are_reported_with_their_file() -> None:
 def test_attributes_and_server_file_roles_need_no_server() -> None:
     roles = "roles: [{name: capture, replication: true}]"
     members = "memberships: [{role: capture, members: etl}, {role: pg_read_server_files, members: team}]"
-    assert judge(roles, members, "assertions: [{only: writer, may: read, object: {schema: billing}}]") == [
+    assert evaluate(roles, members, "assertions: [{only: writer, may: read, object: {schema: billing}}]") == [
         'role "etl" can read server files through "team" > "pg_read_server_files", which can lead to superuser access',
         'role "etl" has REPLICATION through "capture", which exposes all data',
     ]
 
 
 def test_only_a_server_knows_whether_row_security_is_enabled() -> None:
-    assert judge("assertions: [{tables_have: row_security, object: {schema: billing}}]") == []
+    assert evaluate("assertions: [{tables_have: row_security, object: {schema: billing}}]") == []

@@ -26,27 +26,27 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read_files
 
 
-def write(folder: Path, text: str, name: str = "access.yml") -> str:
-    path = folder / name
+def write(parent: Path, text: str, name: str = "access.yml") -> str:
+    path = parent / name
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(textwrap.dedent(text), encoding="utf-8")
     return str(path)
 
 
-def read(folder: Path, *texts: str) -> Declarations:
+def read(parent: Path, *texts: str) -> Declarations:
     names = ["access.yml"] if len(texts) == 1 else [f"{chr(ord('a') + number)}.yml" for number in range(len(texts))]
-    paths = [write(folder, text, name) for text, name in zip(texts, names)]
+    paths = [write(parent, text, name) for text, name in zip(texts, names)]
     return read_files(paths)
 
 
-def problems(folder: Path, *texts: str) -> tuple[Problem, ...]:
+def problems(parent: Path, *texts: str) -> tuple[Problem, ...]:
     with pytest.raises(ManifestInvalid) as caught:
-        read(folder, *texts)
+        read(parent, *texts)
     return caught.value.problems
 
 
-def only(folder: Path, *texts: str) -> Problem:
-    found = problems(folder, *texts)
+def only(parent: Path, *texts: str) -> Problem:
+    found = problems(parent, *texts)
     assert len(found) == 1, [problem.text for problem in found]
     return found[0]
 
@@ -322,9 +322,9 @@ TWICE: list[tuple[str, str, str, str]] = [
 ]
 
 
-def between(folder: Path, one: str, other: str) -> list[Problem]:
+def find_conflicts(parent: Path, one: str, other: str) -> list[Problem]:
     """Return the conflicts between two files."""
-    paths = [write(folder, one, "a.yml"), write(folder, other, "b.yml")]
+    paths = [write(parent, one, "a.yml"), write(parent, other, "b.yml")]
     try:
         read_policy({"manifest": paths})
     except ManifestInvalid as invalid:
@@ -334,7 +334,7 @@ def between(folder: Path, one: str, other: str) -> list[Problem]:
 
 @pytest.mark.parametrize("one, other, path, message", TWICE, ids=[case[2] for case in TWICE])
 def test_duplicate_declaration_names_both_files(tmp_path: Path, one: str, other: str, path: str, message: str) -> None:
-    (problem,) = between(tmp_path, one, other)
+    (problem,) = find_conflicts(tmp_path, one, other)
     assert problem.path == f"b.yml: {path}"
     assert problem.file == str(tmp_path / "b.yml")
     assert message in f"{problem.message}. Hint: {problem.hint}"
@@ -349,7 +349,7 @@ def test_duplicate_declaration_names_both_files(tmp_path: Path, one: str, other:
     ],
 )
 def test_additive_entries_can_span_two_files(tmp_path: Path, one: str, other: str) -> None:
-    assert between(tmp_path, one, other) == []
+    assert find_conflicts(tmp_path, one, other) == []
 
 
 def test_a_schema_twice_in_one_file_is_an_error(tmp_path: Path) -> None:
@@ -357,7 +357,7 @@ def test_a_schema_twice_in_one_file_is_an_error(tmp_path: Path) -> None:
 
 
 def test_files_with_the_same_name_are_identified_by_full_path(tmp_path: Path) -> None:
-    paths = [write(tmp_path, "roles: [{name: 5}]", f"{folder}/access.yml") for folder in ("x", "y")]
+    paths = [write(tmp_path, "roles: [{name: 5}]", f"{parent}/access.yml") for parent in ("x", "y")]
     with pytest.raises(ManifestInvalid) as caught:
         read_files(paths)
     assert [problem.path for problem in caught.value.problems] == [f"{path}: roles[0].name" for path in paths]

@@ -50,13 +50,13 @@ def role(name: str = "app", metadata: str = "app", **spec: Any) -> Resource:
 
 
 def grant(**spec: Any) -> Resource:
-    told = {"database": "shop", "role": "app", "schema": "s", "objectType": "table", "objects": [], **spec}
-    return resource("Grant", {"privileges": ["select"], **told}, "g")
+    fields = {"database": "shop", "role": "app", "schema": "s", "objectType": "table", "objects": [], **spec}
+    return resource("Grant", {"privileges": ["select"], **fields}, "g")
 
 
 def default(**spec: Any) -> Resource:
-    told = {"database": "shop", "role": "app", "owner": "own", "schema": "s", "objectType": "table", **spec}
-    return resource("DefaultPrivilege", {"privileges": ["select"], **told}, "d")
+    fields = {"database": "shop", "role": "app", "owner": "own", "schema": "s", "objectType": "table", **spec}
+    return resource("DefaultPrivilege", {"privileges": ["select"], **fields}, "d")
 
 
 def schema(**spec: Any) -> Resource:
@@ -67,31 +67,31 @@ APP = role()
 OWNER = role("own", "own")
 
 
-def write(folder: Path, content: Any, name: str = "access.yml") -> str:
-    path = folder / name
+def write(directory: Path, content: Any, name: str = "access.yml") -> str:
+    path = directory / name
     text = textwrap.dedent(content) if isinstance(content, str) else yaml.safe_dump_all(content)
     path.write_text(text, encoding="utf-8")
     return str(path)
 
 
-def read(folder: Path, *resources: Resource) -> Declarations:
-    return read_files([write(folder, resources)])
+def read(directory: Path, *resources: Resource) -> Declarations:
+    return read_files([write(directory, resources)])
 
 
-def policy(folder: Path, *contents: Any, secrets: Any = None, **options: Any) -> Policy:
+def policy(directory: Path, *contents: Any, secrets: Any = None, **options: Any) -> Policy:
     """Return the policy for one file per argument, each either a list of resources or a native manifest."""
-    paths = [write(folder, content, f"{chr(ord('a') + number)}.yml") for number, content in enumerate(contents)]
+    paths = [write(directory, content, f"{chr(ord('a') + number)}.yml") for number, content in enumerate(contents)]
     return read_policy({"manifest": paths, **options}, secrets)
 
 
-def problems(folder: Path, *contents: Any, **options: Any) -> tuple[Problem, ...]:
+def problems(directory: Path, *contents: Any, **options: Any) -> tuple[Problem, ...]:
     with pytest.raises(ManifestInvalid) as caught:
-        policy(folder, *contents, **options)
+        policy(directory, *contents, **options)
     return caught.value.problems
 
 
-def only(folder: Path, *contents: Any, **options: Any) -> Problem:
-    found = problems(folder, *contents, **options)
+def only(directory: Path, *contents: Any, **options: Any) -> Problem:
+    found = problems(directory, *contents, **options)
     assert len(found) == 1, [problem.text for problem in found]
     return found[0]
 
@@ -99,8 +99,8 @@ def only(folder: Path, *contents: Any, **options: Any) -> Problem:
 # Role
 
 
-def one_role(folder: Path, **spec: Any) -> DesiredRole:
-    (found,) = read(folder, role(**spec)).roles.values()
+def one_role(directory: Path, **spec: Any) -> DesiredRole:
+    (found,) = read(directory, role(**spec)).roles.values()
     return found
 
 
@@ -253,10 +253,10 @@ def test_grants_for_one_role_add_up(tmp_path: Path) -> None:
 def test_default_privileges_carry_over(tmp_path: Path) -> None:
     everywhere = {**default(objectType="schema", schema=..., privileges=["usage"]), "metadata": {"name": "e"}}
     found = policy(tmp_path, [APP, OWNER, default(), everywhere])
-    told = [
+    fields = [
         (rule.owner, rule.schema, rule.kind, rule.role, sorted(rule.privileges)) for rule in found.default_privileges
     ]
-    assert told == [("own", "s", "table", "app", ["SELECT"]), ("own", None, "schema", "app", ["USAGE"])]
+    assert fields == [("own", "s", "table", "app", ["SELECT"]), ("own", None, "schema", "app", ["USAGE"])]
     assert found.default_privileges[0].source == "a.yml: document 3 (DefaultPrivilege d): spec"
 
 
@@ -329,15 +329,15 @@ def test_list_in_kubernetes_api_format(tmp_path: Path) -> None:
 def test_unused_fields_can_contain_braces(tmp_path: Path) -> None:
     password = "a{{ b }}{% c"
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}, "stringData": {"password": password}}
-    noted = {**APP, "metadata": {"name": "app", "annotations": {"note": "made of {{ .Values.roles }}"}}}
-    listed = {"apiVersion": "v1", "kind": "List", "items": [noted, secret]}
+    annotated = {**APP, "metadata": {"name": "app", "annotations": {"note": "made of {{ .Values.roles }}"}}}
+    listed = {"apiVersion": "v1", "kind": "List", "items": [annotated, secret]}
     hidden = {"apiVersion": "v1", "kind": "SecretList", "items": [{"stringData": {"password": password}}]}
-    for content in ([noted, secret], [listed], [noted, hidden]):
+    for content in ([annotated, secret], [listed], [annotated, hidden]):
         secrets = Secrets()
         assert set(policy(tmp_path, content, secrets=secrets).roles) == {"app"}
         assert password in secrets.texts()
     assert "contains a template" in only(tmp_path, [{**APP, "spec": {**APP["spec"], "name": "{{ y }}"}}]).message
-    one_document = yaml.safe_dump({**noted, "spec": {**APP["spec"], "comment": "COMMENT"}})
+    one_document = yaml.safe_dump({**annotated, "spec": {**APP["spec"], "comment": "COMMENT"}})
     aliased = one_document.replace("note: ", "note: &a ").replace("comment: COMMENT", "comment: *a")
     assert "comment: *a" in aliased and "note: &a" in aliased
     assert "contains a template" in only(tmp_path, aliased).message
@@ -423,10 +423,10 @@ def test_secrets_are_masked(tmp_path: Path) -> None:
         "stands in the flags 12",
     }
     assert texts <= set(secrets.texts()) and not {"app", "db.example.com"} & set(secrets.texts())
-    told = " ".join(problem.text for problem in caught.value.problems)
+    fields = " ".join(problem.text for problem in caught.value.problems)
     assert len(caught.value.problems) == 3
-    assert not [text for text in {*texts, "or there 12"} if text in told]
-    assert "pass the password in the passwords option" in told
+    assert not [text for text in {*texts, "or there 12"} if text in fields]
+    assert "pass the password in the passwords option" in fields
 
 
 # Rejected resources

@@ -28,24 +28,24 @@ MARK = "auth_providers: []\n"
 MERGED = "has a merge key (<<), which pgroles ignores. Hint: Write out the merged keys."
 
 
-def write(folder: Path, text: str, name: str = "access.yml") -> str:
-    path = folder / name
+def write(directory: Path, text: str, name: str = "access.yml") -> str:
+    path = directory / name
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(textwrap.dedent(text), encoding="utf-8")
     return str(path)
 
 
-def read(folder: Path, text: str) -> Declarations:
-    return read_files([write(folder, text)])
+def read(directory: Path, text: str) -> Declarations:
+    return read_files([write(directory, text)])
 
 
-def marked(folder: Path, text: str) -> Declarations:
-    return read(folder, MARK + textwrap.dedent(text))
+def marked(directory: Path, text: str) -> Declarations:
+    return read(directory, MARK + textwrap.dedent(text))
 
 
-def found(folder: Path, *texts: str, **options: Any) -> dict[str, str]:
+def found(directory: Path, *texts: str, **options: Any) -> dict[str, str]:
     """Return the problems in these files, by path."""
-    paths = [write(folder, text, f"{name}.yml") for name, text in zip("abc", texts)]
+    paths = [write(directory, text, f"{name}.yml") for name, text in zip("abc", texts)]
     with pytest.raises(ManifestInvalid) as caught:
         read_policy({"manifest": paths, **options})
     return by_path(caught.value)
@@ -60,8 +60,8 @@ def by_path(invalid: ManifestInvalid) -> dict[str, str]:
     return together
 
 
-def policy(folder: Path, *texts: str, **options: Any) -> Policy:
-    paths = [write(folder, text, f"{name}.yml") for name, text in zip("abc", texts)]
+def policy(directory: Path, *texts: str, **options: Any) -> Policy:
+    paths = [write(directory, text, f"{name}.yml") for name, text in zip("abc", texts)]
     return read_policy({"manifest": paths, **options})
 
 
@@ -161,9 +161,9 @@ def test_an_omitted_inherit_of_a_member_is_true(tmp_path: Path) -> None:
 
 
 def test_membership_option_needs_to_be_stated_only_once(tmp_path: Path) -> None:
-    said = "memberships: [{role: g, members: [{name: a, inherit: true}]}]"
+    message = "memberships: [{role: g, members: [{name: a, inherit: true}]}]"
     unsaid = "memberships: [{role: g, members: [{name: a}]}]"
-    for first, second, whole in ((said, unsaid, False), (unsaid, said, False), (unsaid, unsaid, True)):
+    for first, second, whole in ((message, unsaid, False), (unsaid, message, False), (unsaid, unsaid, True)):
         one, two = (line[len("memberships: [") : -1] for line in (first, second))
         text = f"{MARK}roles: [{{name: g}}, {{name: a}}]\nmemberships: [{one}, {two}]"
         assert policy(tmp_path, text).memberships["g", "a"].inherit_omitted is whole

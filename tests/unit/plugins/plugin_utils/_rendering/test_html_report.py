@@ -84,7 +84,7 @@ class Document(HTMLParser):
         )
 
 
-def made(data: dict[str, Any]) -> str:
+def render_flat(data: dict[str, Any]) -> str:
     """Render a report on a single line, without the templates' indentation."""
     return re.sub(r"\s*\n\s*", " ", re.sub(r">\s*\n\s*<", "><", render_html(data)))
 
@@ -139,7 +139,7 @@ def test_names_are_never_interpreted_as_markup(hostile: dict[str, Any]) -> None:
 
 @pytest.mark.parametrize(("sample", "least"), [(reports.shop, 50), (reports.hostile, 25)])
 def test_every_link_has_a_target_in_the_report(sample: Any, least: int) -> None:
-    document = Document(made(sample()))
+    document = Document(render_flat(sample()))
     ids = [attributes["id"] for _tag, attributes in document.elements if "id" in attributes]
     assert len(ids) == len(set(ids))
     links = [attributes["href"] or "" for _tag, attributes in document.elements if "href" in attributes]
@@ -152,7 +152,7 @@ def test_every_link_has_a_target_in_the_report(sample: Any, least: int) -> None:
 
 
 def test_content_security_policy_allows_only_the_embedded_style_and_script(shop: dict[str, Any]) -> None:
-    document = Document(made(shop))
+    document = Document(render_flat(shop))
     policy = next(
         attributes["content"] or ""
         for tag, attributes in document.elements
@@ -163,7 +163,7 @@ def test_content_security_policy_allows_only_the_embedded_style_and_script(shop:
         digest = base64.b64encode(hashlib.sha256(text.encode("utf-8")).digest()).decode("ascii")
         assert allowed.pop(name) == f"'sha256-{digest}'"
     assert set(allowed.values()) == {"'none'"} and {"default-src", "base-uri", "form-action"} == set(allowed)
-    assert not re.search(r"url\(|@import|https?:(?!//www\.w3\.org/2000/svg)", made(shop))
+    assert not re.search(r"url\(|@import|https?:(?!//www\.w3\.org/2000/svg)", render_flat(shop))
 
 
 @pytest.mark.parametrize(
@@ -264,7 +264,7 @@ def read_changes(text: str) -> list[str]:
 
 
 def test_losses_are_listed_first(shop: dict[str, Any]) -> None:
-    text = made(shop)
+    text = render_flat(shop)
     lines = read_changes(text)
     lost = [line for line in lines if line.startswith(("!", "-"))]
     assert lines[: len(lost)] == lost and "- intern_2019 will lose membership in shop_owner" in lost
@@ -284,7 +284,7 @@ def test_changed_role_attribute_is_listed() -> None:
     world = World()
     world.role("app", login=True)
     raw = {"roles": [{"name": "app", "login": True, "connection_limit": 5}]}
-    text = made(reports.data_of(world, raw))
+    text = render_flat(reports.data_of(world, raw))
     assert read_changes(text) == ["~ app: CONNECTION LIMIT will change from -1 to 5"]
     assert "0 gains of access" in Document(text).text
 
@@ -292,12 +292,12 @@ def test_changed_role_attribute_is_listed() -> None:
 def test_a_plan_that_changes_nothing_says_so() -> None:
     world = World()
     world.role("app", login=True)
-    text = made(reports.data_of(world, {"roles": declared("app", login=True)}))
+    text = render_flat(reports.data_of(world, {"roles": declared("app", login=True)}))
     assert "The plan changes no access." in text and "<ins" not in text and "<del" not in text
 
 
 def test_matrix_marks_gains_and_losses(shop: dict[str, Any]) -> None:
-    text = made(shop)
+    text = render_flat(shop)
     table = text[text.index('aria-label="Access matrix"') :].partition("</table>")[0]
     rows = dict(re.findall(r'<tr data-name="([^"]*)">(.*?)</tr>', table))
     assert 'table <span class="letters"><ins>rawd</ins></span>' in rows["anna"]
@@ -308,7 +308,7 @@ def test_matrix_marks_gains_and_losses(shop: dict[str, Any]) -> None:
     world = World()
     for name in ("pg_catalog", "information_schema", "zoo", "app"):
         world.schema(name, "postgres", ("PUBLIC", "USAGE", "postgres"))
-    text = made(reports.data_of(world, {"roles": declared("someone")}))
+    text = render_flat(reports.data_of(world, {"roles": declared("someone")}))
     head = text[text.index('class="matrix"') :].partition("</thead>")[0]
     heads = re.findall(r"<bdi>(.*?)</bdi>", head)
     assert heads == ["app", "zoo", "information_schema", "pg_catalog"]
@@ -331,7 +331,7 @@ def test_matrix_shows_the_extent_of_each_privilege(shop: dict[str, Any]) -> None
     # Privileges that the plan revokes are omitted, and those of PUBLIC are not repeated in every row.
     assert "intern_2019" not in cells and "function" not in cells["anna"]["sales"]
     assert cells["PUBLIC"]["sales"]["function"] == {"EXECUTE": "all"}
-    assert "raw d".replace(" ", "") in made(shop)
+    assert "raw d".replace(" ", "") in render_flat(shop)
 
 
 @pytest.mark.parametrize(
@@ -377,7 +377,7 @@ def boxes(svg: str) -> list[tuple[float, float, float, float]]:
     return found
 
 
-def apart(svg: str) -> int:
+def count_disjoint_boxes(svg: str) -> int:
     """Assert that no boxes overlap, and return their number."""
     found = boxes(svg)
     for number, one in enumerate(found):
@@ -399,8 +399,8 @@ def test_boxes_do_not_overlap_and_groups_are_left_of_their_members(
     shop: dict[str, Any], hostile: dict[str, Any]
 ) -> None:
     drawn, svg = draw(shop)
-    assert apart(svg) == len(drawn.nodes) == 13
-    assert apart(draw(hostile)[1]) == 3
+    assert count_disjoint_boxes(svg) == len(drawn.nodes) == 13
+    assert count_disjoint_boxes(draw(hostile)[1]) == 3
     found = boxes(svg)
     for edge in drawn.edges:
         assert found[edge.group][2] < found[edge.member][0]
@@ -410,13 +410,13 @@ def test_long_chains_and_multicolumn_edges_do_not_overlap() -> None:
     edges = [(f"r{number + 1}", f"r{number}") for number in range(9)]
     edges += [(f"r{number}", "r0") for number in range(2, 10)] + [(f"x{number}", "r4") for number in range(30)]
     drawn, svg = draw(chart(edges).data)
-    assert apart(svg) == len(drawn.nodes) == 40 and drawn.omitted_roles == 0
+    assert count_disjoint_boxes(svg) == len(drawn.nodes) == 40 and drawn.omitted_roles == 0
 
 
 def test_equivalent_roles_share_a_node_in_a_large_graph() -> None:
     edges = [(f"user{number}", f"team{number % 5}") for number in range(200)]
     drawn, svg = draw(chart(edges).data)
-    assert len(drawn.nodes) == 10 and apart(svg) == 10
+    assert len(drawn.nodes) == 10 and count_disjoint_boxes(svg) == 10
     assert sorted(name for node in drawn.nodes for name in node.roles) == sorted(
         {name for edge in edges for name in edge}
     )
@@ -429,13 +429,13 @@ def test_roles_omitted_from_the_graph_are_counted() -> None:
     # No two roles are equivalent.
     edges = [(f"r{number + 1:03}", f"r{number:03}") for number in range(150)]
     drawn, svg = draw(chart(edges).data)
-    assert len(drawn.nodes) == MAX_NODES and apart(svg) == MAX_NODES
+    assert len(drawn.nodes) == MAX_NODES and count_disjoint_boxes(svg) == MAX_NODES
     assert drawn.omitted_roles == 151 - MAX_NODES
     assert f"{151 - MAX_NODES} more roles not shown in the graph" in made_of(edges)
 
 
 def made_of(edges: list[tuple[str, str]]) -> str:
-    return made(dict(chart(edges).data))
+    return render_flat(dict(chart(edges).data))
 
 
 def read_memberships(text: str) -> list[tuple[str, str, str]]:
@@ -484,7 +484,7 @@ def test_revoked_option_follows_the_remaining_ones() -> None:
     world.role("g")
     world.member("m", "g", admin=True)
     raw = {"roles": declared("g", "m"), "memberships": [{"role": "g", "members": [{"name": "m"}]}]}
-    text = made(reports.data_of(world, raw))
+    text = render_flat(reports.data_of(world, raw))
     ((member, group, words),) = read_memberships(text)
     assert (member, group) == ("m", "g")
     assert "ADMIN" in words and "removed" in words and words.index("INHERIT") < words.index("ADMIN"), words
@@ -540,7 +540,7 @@ def test_connected_database_is_complete_despite_equivalent_others() -> None:
 def test_no_graph_without_memberships() -> None:
     world = World()
     world.role("alone")
-    assert "No role is a member of another role." in made(reports.data_of(world, {"roles": declared("alone")}))
+    assert "No role is a member of another role." in render_flat(reports.data_of(world, {"roles": declared("alone")}))
 
 
 # Large reports
@@ -550,7 +550,7 @@ def test_large_report_is_bounded_and_counts_its_omissions() -> None:
     data = reports.large(60, 30, 3)
     data["counts"]["statements"] = 30_000
     data["statements"] = [{"sql": "REVOKE ALL ON TABLE t FROM r", "reasons": ["grants[0]"]}] * 5_000
-    text = made(data)
+    text = render_flat(data)
     document = Document(text)
     assert "29,500 more statements not shown. The SQL script next to this report is complete." in document.text
     assert text.count("<li><span") == 500
@@ -588,7 +588,7 @@ def test_longest_chains_are_omitted_before_any_privilege(most: int, monkeypatch:
 
 
 def test_warnings_come_before_the_sections(shop: dict[str, Any]) -> None:
-    text = made({**shop, "warnings": ["billing: <b>no</b>"]})
+    text = render_flat({**shop, "warnings": ["billing: <b>no</b>"]})
     assert '<ul class="warnings" aria-label="Warnings"><li>billing: &lt;b&gt;no&lt;/b&gt;</li>' in text
     assert text.index('aria-label="Warnings"') < text.index("<main>")
-    assert 'aria-label="Warnings"' not in made({**shop, "warnings": []})
+    assert 'aria-label="Warnings"' not in render_flat({**shop, "warnings": []})

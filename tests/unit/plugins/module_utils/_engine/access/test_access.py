@@ -24,7 +24,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summar
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 #: Whether access is lost, the roles, their privileges, the number of objects, and the column.
-Told = tuple[bool, tuple[str, ...], tuple[str, ...], int, Any]
+AccessChange = tuple[bool, tuple[str, ...], tuple[str, ...], int, Any]
 
 
 def build_shop(
@@ -46,7 +46,7 @@ def build_shop(
     return world
 
 
-def list_changes(before: World, after: World) -> list[Told]:
+def list_changes(before: World, after: World) -> list[AccessChange]:
     """Return the differences in effective access to objects."""
     old = EffectiveAccess(before.state)
     new = EffectiveAccess(after.state, old.roles.names)
@@ -118,8 +118,8 @@ def build_office(**options: Any) -> World:
     world.objects("table", "sales", ["orders", "lines"], "postgres", ("readers", "SELECT", "postgres"))
     words = ("SELECT", "INSERT", "UPDATE", "DELETE")
     world.objects("table", "billing", ["bills"], "postgres", *(("readers", word, "postgres") for word in words))
-    everybody = [("PUBLIC", "EXECUTE", "postgres")] if options.get("public") else []
-    world.objects("function", "sales", ["total"], "postgres", *everybody, arguments="integer")
+    public_grants = [("PUBLIC", "EXECUTE", "postgres")] if options.get("public") else []
+    world.objects("function", "sales", ["total"], "postgres", *public_grants, arguments="integer")
     if lost != "membership":
         world.member("ann", "readers")
         world.member("bob", "readers", inherit=lost != "inherit", set=lost != "set")

@@ -14,15 +14,17 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem, join_names
 
 
-def lacking(what: str, hint: str) -> Problem:
+def make_problem(what: str, hint: str) -> Problem:
     return Problem(message=f"adm may not {what}", hint=hint, code="insufficient_privilege")
 
 
 def test_statements_that_solve_most_problems_come_first() -> None:
-    problems = [lacking(f"grant SELECT on table t{number}", 'GRANT "o" TO "adm" WITH SET TRUE') for number in range(15)]
+    problems = [
+        make_problem(f"grant SELECT on table t{number}", 'GRANT "o" TO "adm" WITH SET TRUE') for number in range(15)
+    ]
     problems += [
-        lacking("create role a", 'ALTER ROLE "adm" CREATEROLE; or session_role: boss, which has it'),
-        lacking("create role b", 'ALTER ROLE "adm" CREATEDB'),
+        make_problem("create role a", 'ALTER ROLE "adm" CREATEROLE; or session_role: boss, which has it'),
+        make_problem("create role b", 'ALTER ROLE "adm" CREATEDB'),
         Problem(path="grants[3].object", message="table s.x does not exist", code="object_missing"),
     ]
     assert summarize_problems(problems, "shop") == [
@@ -56,12 +58,12 @@ def test_compatible_statements_are_merged(statements: list[str], result: list[st
 
 def test_role_name_that_resembles_the_end_of_a_statement_is_not_split() -> None:
     name = '"a; DROP ROLE b; or ""c"'
-    problems = [lacking("x", f"GRANT {name} TO \"adm\"; or ask"), lacking("y", f"GRANT {name} TO \"adm\"")]  # fmt: skip
+    problems = [make_problem("x", f"GRANT {name} TO \"adm\"; or ask"), make_problem("y", f"GRANT {name} TO \"adm\"")]  # fmt: skip
     assert summarize_problems(problems)[1:] == [f'GRANT {name} TO "adm";']
 
 
 def test_any_number_of_problems_fits_on_a_screen() -> None:
-    problems = [lacking(f"do {n}", f'GRANT SELECT ON t{n} TO "adm"') for n in range(50)]
+    problems = [make_problem(f"do {n}", f'GRANT SELECT ON t{n} TO "adm"') for n in range(50)]
     problems += [Problem(path=f"roles[{n}]", message=f"wrong\n{n}") for n in range(50)]
     lines = summarize_problems(problems)
     assert len(lines) == 15

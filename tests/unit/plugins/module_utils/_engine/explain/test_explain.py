@@ -33,7 +33,7 @@ def explained(
     return found
 
 
-def of(found: Sequence[Explanation], kind: str, privilege: str, role: str | None = None) -> Explanation:
+def find_explanation(found: Sequence[Explanation], kind: str, privilege: str, role: str | None = None) -> Explanation:
     """Return the single explanation for an object type and a privilege."""
     wanted = [
         item
@@ -58,7 +58,7 @@ def chain(version: int, **inherits: bool) -> World:
 @pytest.mark.parametrize("version", [15, 16])
 @pytest.mark.parametrize(("inherits", "set_role"), [({}, None), ({"app": False}, "team"), ({"team": False}, "readers")])
 def test_path_and_required_set_role_are_reported(version: int, inherits: dict[str, bool], set_role: str | None) -> None:
-    found = of(explained(chain(version, **inherits), ["app"]), "table", "SELECT")
+    found = find_explanation(explained(chain(version, **inherits), ["app"]), "table", "SELECT")
     assert found.held.via == ("team", "readers")
     assert found.held.set_role == set_role
     assert [item.name for item in found.objects] == ["t"]
@@ -67,7 +67,7 @@ def test_path_and_required_set_role_are_reported(version: int, inherits: dict[st
 def test_the_shortest_path_is_shown_once() -> None:
     world = chain(16)
     world.member("app", "readers")
-    assert of(explained(world, ["app"]), "table", "SELECT").held.via == ("readers",)
+    assert find_explanation(explained(world, ["app"]), "table", "SELECT").held.via == ("readers",)
 
 
 def test_privilege_held_directly_and_through_public_is_listed_twice() -> None:
@@ -127,10 +127,10 @@ def test_a_predefined_role_and_a_superuser_need_no_objects() -> None:
     world.member("app", "pg_read_all_data")
     world.table("s", "t", "o")
     found = explained(world, ["app", "root"])
-    reads = of(found, "table", "SELECT", "app")
+    reads = find_explanation(found, "table", "SELECT", "app")
     assert (reads.held.source, reads.held.schema, reads.objects, reads.whole) == ("predefined", None, (), True)
-    assert of(found, "schema", "USAGE", "app").held.source == "predefined"
-    assert of(found, "*", "ALL", "root").held.source == "superuser"
+    assert find_explanation(found, "schema", "USAGE", "app").held.source == "predefined"
+    assert find_explanation(found, "*", "ALL", "root").held.source == "superuser"
 
 
 @pytest.mark.parametrize(("version", "reached"), [(18, False), (19, True)])
@@ -140,8 +140,8 @@ def test_predefined_roles_cover_large_objects_in_19_and_later(version: int, reac
         world.role(group)
         world.member(member, group)
     found = [item.held for item in explained(world, ["reader", "writer"]) if item.held.kind == "large_object"]
-    told = [("reader", "SELECT", "predefined"), ("writer", "UPDATE", "predefined")]
-    assert [(answer.role, answer.privilege, answer.source) for answer in found] == (told if reached else [])
+    expected = [("reader", "SELECT", "predefined"), ("writer", "UPDATE", "predefined")]
+    assert [(answer.role, answer.privilege, answer.source) for answer in found] == (expected if reached else [])
 
 
 def test_only_superusers_can_modify_system_catalogs() -> None:
@@ -167,7 +167,7 @@ def test_all_privileges_of_a_new_role_are_gains() -> None:
     raw = {"roles": declared("app"), "grants": [rule("app", "SELECT", "table", "s", "t")]}
     found = explained(world, ["app"], **raw)
     assert {item.held.plan for item in found} == {"gained"}
-    assert of(found, "table", "SELECT").held.entry == "grants[0]"
+    assert find_explanation(found, "table", "SELECT").held.entry == "grants[0]"
 
 
 def test_schema_ownership_moves_to_the_new_owner() -> None:
@@ -176,7 +176,10 @@ def test_schema_ownership_moves_to_the_new_owner() -> None:
     world.role("new")
     raw = {"roles": declared("new", "old"), "schemas": [{"name": "s", "owner": "new"}]}
     found = explained(world, ["new", "old"], **raw)
-    gained, lost = of(found, "schema", "OWNER", "new").held, of(found, "schema", "OWNER", "old").held
+    gained, lost = (
+        find_explanation(found, "schema", "OWNER", "new").held,
+        find_explanation(found, "schema", "OWNER", "old").held,
+    )
     assert (gained.plan, gained.entry, lost.plan, lost.entry) == ("gained", "schemas[0]", "lost", "schemas[0]")
 
 

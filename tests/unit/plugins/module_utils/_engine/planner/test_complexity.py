@@ -60,11 +60,11 @@ def grants(number: int) -> tuple[Grant, ...]:
 
 
 def run_of(
-    suppressed: Sequence[Revoke] = (), withheld: Sequence[SkippedChange] = (), changes: Sequence[Change] = ()
+    suppressed: Sequence[Revoke] = (), skipped_items: Sequence[SkippedChange] = (), changes: Sequence[Change] = ()
 ) -> Outcome:
     state = World().state
     behind = tuple(compose_statements(changes, {}, 17))
-    plan = Plan(tuple(changes), suppressed=tuple(suppressed), skipped=tuple(withheld))
+    plan = Plan(tuple(changes), suppressed=tuple(suppressed), skipped=tuple(skipped_items))
     return Outcome(state, plan, tuple(item.text for item in behind), behind)
 
 
@@ -89,7 +89,7 @@ def calls(work: Callable[[], object]) -> int:
     return count
 
 
-def each(work: Callable[[int], Callable[[], object]], fewer: int = 4_000) -> float:
+def calls_per_item(work: Callable[[int], Callable[[], object]], fewer: int = 4_000) -> float:
     """Return the number of calls per additional item, excluding fixed overhead."""
     few, many = calls(work(fewer)), calls(work(2 * fewer))
     return (many - few) / fewer
@@ -100,7 +100,7 @@ def result_with(number: int, **what: Any) -> Callable[[], object]:
     return lambda: result(run)
 
 
-def held(number: int) -> list[SkippedChange]:
+def skipped_changes(number: int) -> list[SkippedChange]:
     return [SkippedChange(change, "mode") for change in revokes(number)]
 
 
@@ -119,7 +119,7 @@ def filtered(number: int) -> Callable[[], object]:
     return lambda: apply_filters(changes, context)
 
 
-def speakable(number: int) -> Callable[[], object]:
+def exportable_names(number: int) -> Callable[[], object]:
     changes = revokes(number)
     return lambda: _find_invalid_names(changes)
 
@@ -129,14 +129,16 @@ def speakable(number: int) -> Callable[[], object]:
     ("work", "most"),
     [
         pytest.param(lambda number: result_with(number, suppressed=revokes), 100, id="a result with a backlog"),
-        pytest.param(lambda number: result_with(number, withheld=held), 100, id="a result with what is withheld"),
+        pytest.param(
+            lambda number: result_with(number, skipped_items=skipped_changes), 100, id="a result with skipped changes"
+        ),
         pytest.param(lambda number: result_with(number, changes=revokes), 60, id="a result with revokes"),
         pytest.param(lambda number: result_with(number, changes=grants), 60, id="a result with grants"),
         pytest.param(lambda number: composed(number, revokes), 40, id="statements of revokes"),
         pytest.param(lambda number: composed(number, grants), 40, id="statements of grants"),
         pytest.param(filtered, 50, id="the filters"),
-        pytest.param(speakable, 20, id="names that can be spelt"),
+        pytest.param(exportable_names, 20, id="exportable names"),
     ],
 )
 def test_cost_per_additional_item_is_low(work: Any, most: int) -> None:
-    assert each(work) <= most
+    assert calls_per_item(work) <= most

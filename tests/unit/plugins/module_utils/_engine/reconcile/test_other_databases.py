@@ -66,11 +66,11 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.world import sta
 
 pytest.importorskip("psycopg")
 
-BOSS, OLD, HEIR, FRIEND = RoleRef(10, "postgres"), RoleRef(20, "old"), RoleRef(30, "heir"), RoleRef(40, "friend")
+BOSS, OLD, NEW_OWNER, FRIEND = RoleRef(10, "postgres"), RoleRef(20, "old"), RoleRef(30, "keeper"), RoleRef(40, "friend")
 TEAM, NEW = RoleRef(50, "team"), RoleRef(-1, "new")
-ROLES = {ref.oid: Role(ref.oid, ref.name, superuser=ref is BOSS) for ref in (BOSS, OLD, HEIR, FRIEND, TEAM)}
+ROLES = {ref.oid: Role(ref.oid, ref.name, superuser=ref is BOSS) for ref in (BOSS, OLD, NEW_OWNER, FRIEND, TEAM)}
 RETIRED: list[Change] = [
-    ReassignOwned(OLD, HEIR, "retirements[0]"),
+    ReassignOwned(OLD, NEW_OWNER, "retirements[0]"),
     DropOwned(OLD, "retirements[0]"),
     DropRole(OLD, "retirements[0]"),
 ]
@@ -113,7 +113,7 @@ def test_database_that_disallows_connections_is_skipped() -> None:
 def test_reassign_and_drop_owned_match_the_connected_database() -> None:
     found = RoleDependencies(dependencies=(OWNS, HOLDS, DEFAULTS), policies={OLD.oid: ("p on t",)})
     reassign, drop = plan_database_cleanup("b", state("b", role_dependencies=found), RETIRED)
-    assert reassign == ReassignOwned(OLD, HEIR, "retirements[0]", database="b")
+    assert reassign == ReassignOwned(OLD, NEW_OWNER, "retirements[0]", database="b")
     assert drop == DropOwned(OLD, "retirements[0]", policies=("p on t",), database="b")
 
 
@@ -142,9 +142,9 @@ def test_the_changes_of_other_databases_come_first() -> None:
     changes = add_other_databases(RETIRED, world)
     assert check_other_databases(changes, world, world, ()) == []
     assert statements(changes, {}, 17) == [
-        '/* in database "b" */ REASSIGN OWNED BY "old" TO "heir"',
+        '/* in database "b" */ REASSIGN OWNED BY "old" TO "keeper"',
         '/* in database "b" */ DROP OWNED BY "old"',
-        'REASSIGN OWNED BY "old" TO "heir"',
+        'REASSIGN OWNED BY "old" TO "keeper"',
         'DROP OWNED BY "old"',
         'DROP ROLE "old"',
     ]
@@ -207,7 +207,7 @@ def test_privileges_removed_by_drop_owned_are_regranted_in_the_same_transaction(
         '/* in database "b" */ DROP OWNED BY "old"',
     ]
     assert statements(moved, {}, 17)[4:] == [
-        'REASSIGN OWNED BY "old" TO "heir"',
+        'REASSIGN OWNED BY "old" TO "keeper"',
         'DROP OWNED BY "old"',
         'DROP ROLE "old"',
     ]

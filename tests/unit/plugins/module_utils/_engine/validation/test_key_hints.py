@@ -57,8 +57,8 @@ def hints(raw: dict[str, Any]) -> list[str]:
 def test_every_documented_option_has_a_hint(module: str, option: str) -> None:
     section, item = SECTIONS[module]
     if option not in item:
-        for said in hints({section: [{**item, option: "x"}]}):
-            assert "Write" in said or "Remove" in said or "did you mean" in said, said
+        for hint in hints({section: [{**item, option: "x"}]}):
+            assert "Write" in hint or "Remove" in hint or "did you mean" in hint, hint
 
 
 @pytest.mark.parametrize(
@@ -76,8 +76,8 @@ def test_every_documented_option_has_a_hint(module: str, option: str) -> None:
     ],
 )
 def test_options_of_other_modules_get_a_hint(option: str, words: str) -> None:
-    (said,) = hints({option: "x"})
-    assert words in said
+    (hint,) = hints({option: "x"})
+    assert words in hint
 
 
 def test_intended_key_is_not_also_reported_as_missing() -> None:

@@ -70,12 +70,14 @@ def with_belongings(state: Snapshot, **belongings: Any) -> Snapshot:
     return replace(state, role_dependencies=RoleDependencies(**belongings))
 
 
-def drops(world: World, *names: str, heir: str | None = None, drop_owned: bool = False, **flags: Any) -> list[Change]:
+def drops(
+    world: World, *names: str, new_owner: str | None = None, drop_owned: bool = False, **flags: Any
+) -> list[Change]:
     changes: list[Change] = []
     for name in names:
         role = world.ref(name)
-        if heir is not None:
-            changes.append(ReassignOwned(role, world.ref(heir), "retirements[0]"))
+        if new_owner is not None:
+            changes.append(ReassignOwned(role, world.ref(new_owner), "retirements[0]"))
         if drop_owned:
             changes.append(DropOwned(role, "retirements[0]"))
         changes.append(DropRole(role, "retirements[0]", **flags))
@@ -102,11 +104,11 @@ def test_plan_without_drops_has_no_problems() -> None:
 def test_subscription_needs_a_new_owner() -> None:
     world = World(19)
     state = with_belongings(world.state, dependencies=(dependency(world, "o", "pg_subscription", 1),))
-    assert find_drop_blockers(drops(world, "old", heir="new"), state) == []
+    assert find_drop_blockers(drops(world, "old", new_owner="new"), state) == []
     (problem,) = find_drop_blockers(drops(world, "old", drop_owned=True), state)
     assert str(problem.hint).startswith("Retire the role with reassign_owned_to.")
     there = with_belongings(world.state, dependencies=(dependency(world, "o", "pg_subscription", 1, database="other"),))
-    (problem,) = find_drop_blockers(drops(world, "old", heir="new", drop_owned=True), there)
+    (problem,) = find_drop_blockers(drops(world, "old", new_owner="new", drop_owned=True), there)
     assert "Retire the role with reassign_owned_to" in str(problem.hint)
 
 
@@ -115,7 +117,7 @@ def test_subscription_through_a_server_needs_a_user_mapping_for_the_new_owner(ma
     world = World(19)
     subscription = ServerSubscription(world.oid("old"), "sub", "srv", frozenset((world.oid(mapped),)))
     problems = find_drop_blockers(
-        drops(world, "old", heir="new"), with_belongings(world.state, server_subscriptions=(subscription,))
+        drops(world, "old", new_owner="new"), with_belongings(world.state, server_subscriptions=(subscription,))
     )
     assert [problem.code for problem in problems] == ["drop_blocked"] * blocked
     if blocked:
@@ -178,9 +180,9 @@ def test_drop_owned_keeps_privileges_from_other_grantors() -> None:
     state = with_belongings(
         world.state,
         dependencies=(dependency(world, "a", "pg_class", 7),),
-        acls=(acl_group(world, "pg_class", "own", 7, ("old", "SELECT", "lender")),),
+        acls=(acl_group(world, "pg_class", "own", 7, ("old", "SELECT", "grantor")),),
     )
-    (problem,) = find_drop_blockers(drops(world, "old", heir="heir", drop_owned=True), state)
+    (problem,) = find_drop_blockers(drops(world, "old", new_owner="keeper", drop_owned=True), state)
     assert "not granted by the object's owner" in str(problem.hint)
     assert "Retire" not in str(problem.hint)
 
@@ -197,7 +199,11 @@ def test_destroyed_objects_block_no_drop() -> None:
     assert find_drop_blockers([*drops(world, "old"), *drops(world, "other", drop_owned=True)], state) == []
     # Objects that are reassigned to a new owner still block it.
     assert (
-        len(find_drop_blockers([*drops(world, "old"), *drops(world, "other", heir="heir", drop_owned=True)], state))
+        len(
+            find_drop_blockers(
+                [*drops(world, "old"), *drops(world, "other", new_owner="keeper", drop_owned=True)], state
+            )
+        )
         == 1
     )
 
@@ -268,7 +274,7 @@ def test_default_privileges_that_the_plan_revokes_block_no_drop(kind: str, schem
     assert find_drop_blockers([only, *drops(world, "old")], state)
     assert find_drop_blockers(drops(world, "old", drop_owned=True), state) == []
     # The row is deleted along with its owner.
-    assert find_drop_blockers([*drops(world, "old"), *drops(world, "own", heir="x", drop_owned=True)], state) == []
+    assert find_drop_blockers([*drops(world, "old"), *drops(world, "own", new_owner="x", drop_owned=True)], state) == []
     # Another session has just removed the row.
     assert (
         find_drop_blockers(
@@ -307,7 +313,7 @@ def test_initial_privileges_block_a_drop_without_a_new_owner() -> None:
     world.role("old")
     state = with_belongings(world.state, dependencies=(dependency(world, "i", "pg_proc", 3),))
     assert "initial privileges for thing 3" in texts(find_drop_blockers(drops(world, "old"), state))[0]
-    assert find_drop_blockers(drops(world, "old", heir="x"), state) == []
+    assert find_drop_blockers(drops(world, "old", new_owner="x"), state) == []
     assert find_drop_blockers(drops(world, "old", drop_owned=True), state) == []
 
 
@@ -345,7 +351,7 @@ def test_objects_in_other_databases_are_counted() -> None:
         dependency(world, "r", "pg_policy", 5, database="c"),
     )
     state = with_belongings(world.state, dependencies=dependencies)
-    first, second = find_drop_blockers(drops(world, "old", heir="x", drop_owned=True), state)
+    first, second = find_drop_blockers(drops(world, "old", new_owner="x", drop_owned=True), state)
     assert [first.object, second.object] == ["b", "c"]
     kinds = "owner of default privileges 1, owner of objects 2, privileges for objects 1"
     assert first.message.endswith(f'4 objects in database "b": {kinds}')
@@ -407,7 +413,7 @@ def test_hint_names_only_needed_options(ties: list[tuple[str, str]], hint: str) 
 # Required privileges
 
 
-def missing_rights(world: World, changes: list[Change], state: Snapshot | None = None) -> list[str]:
+def missing_privileges(world: World, changes: list[Change], state: Snapshot | None = None) -> list[str]:
     state = state or world.state
     return texts(check_retirement_permissions(changes, state, Authority(state)))
 
@@ -417,9 +423,9 @@ def admin(version: int = 16) -> World:
     world = World(version, admin_login="adm")
     world.role("adm", createrole=True, login=True)
     world.role("old")
-    world.role("heir")
+    world.role("keeper")
     world.member("adm", "old", admin=True)
-    world.member("adm", "heir")
+    world.member("adm", "keeper")
     return world
 
 
@@ -440,11 +446,13 @@ def test_minor_releases_of_november_2026_need_more_privileges(release: str, aske
     }
     state = with_belongings(world.state, **dependencies)
     state = replace(state, server=replace(state.server, full_version=release))
-    said = " ".join(
-        texts(check_retirement_permissions(drops(world, "old", heir="new", drop_owned=True), state, Authority(state)))
+    message = " ".join(
+        texts(
+            check_retirement_permissions(drops(world, "old", new_owner="new", drop_owned=True), state, Authority(state))
+        )
     )
-    assert 'it cannot SET ROLE to "new"' in said  # required for the database in every release
-    assert ("thing 1" in said, "without CREATEDB" in said, 'policies on tables of "own"' in said) == (
+    assert 'it cannot SET ROLE to "new"' in message  # required for the database in every release
+    assert ("thing 1" in message, "without CREATEDB" in message, 'policies on tables of "own"' in message) == (
         asked,
         asked,
         asked,
@@ -453,18 +461,18 @@ def test_minor_releases_of_november_2026_need_more_privileges(release: str, aske
 
 def test_privileges_that_the_plan_revokes_do_not_count() -> None:
     world = admin()
-    changes = drops(world, "old", heir="heir", drop_owned=True)
-    assert missing_rights(world, changes) == []
-    removal = RemoveMember(world.ref("heir"), world.ref("adm"), world.ref("postgres"))
-    (text,) = missing_rights(world, [removal, *changes])
-    assert 'without the privileges of "heir"' in text
+    changes = drops(world, "old", new_owner="keeper", drop_owned=True)
+    assert missing_privileges(world, changes) == []
+    removal = RemoveMember(world.ref("keeper"), world.ref("adm"), world.ref("postgres"))
+    (text,) = missing_privileges(world, [removal, *changes])
+    assert 'without the privileges of "keeper"' in text
 
 
 def test_newly_created_owner_needs_createrole_self_grant() -> None:
     world = admin()
     state = world.state
-    heir = RoleRef(-1, "fresh")
-    changes: list[Change] = [ReassignOwned(world.ref("old"), heir, "retirements[0]"), *drops(world, "old")]
+    new_owner = RoleRef(-1, "fresh")
+    changes: list[Change] = [ReassignOwned(world.ref("old"), new_owner, "retirements[0]"), *drops(world, "old")]
     after = state.with_roles([Role(-1, "fresh")])
     problems = check_retirement_permissions(changes, after, Authority(after, first=state))
     assert 'privileges of "fresh"' in problems[0].message
@@ -480,20 +488,20 @@ def test_planned_grants_count_for_the_new_owner() -> None:
         schemas={world.oid("old"): (schema.oid,)},
         wrappers=(Wrapper(world.oid("old"), "w", world.bare(("own", "USAGE", "own"))),),
     )
-    changes = drops(world, "old", heir="heir")
-    missing = missing_rights(world, changes, state)
+    changes = drops(world, "old", new_owner="keeper")
+    missing = missing_privileges(world, changes, state)
     assert ['CREATE on schema "s"' in missing[0], 'wrapper "w"' in missing[1], len(missing)] == [True, True, 2]
     place = world.objects("schema", None, ["s"], "own")
     wrapper = world.objects("foreign_data_wrapper", None, ["w"], "own")
     grants: list[Change] = [
-        world.grant(world.target("schema", None, place, "own"), "heir", "CREATE"),
-        world.grant(world.target("foreign_data_wrapper", None, wrapper, "own"), "heir", "USAGE"),
+        world.grant(world.target("schema", None, place, "own"), "keeper", "CREATE"),
+        world.grant(world.target("foreign_data_wrapper", None, wrapper, "own"), "keeper", "USAGE"),
     ]
-    assert missing_rights(world, [*grants, *changes], state) == []
-    taken = world.revoke(world.target("schema", None, place, "own"), "heir", "CREATE")
-    holding = replace(state, schemas={schema.oid: replace(schema, acl=world.bare(("heir", "CREATE", "own")))})
-    assert len(missing_rights(world, changes, holding)) == 1
-    assert len(missing_rights(world, [taken, *changes], holding)) == 2
+    assert missing_privileges(world, [*grants, *changes], state) == []
+    revoked = world.revoke(world.target("schema", None, place, "own"), "keeper", "CREATE")
+    holding = replace(state, schemas={schema.oid: replace(schema, acl=world.bare(("keeper", "CREATE", "own")))})
+    assert len(missing_privileges(world, changes, holding)) == 1
+    assert len(missing_privileges(world, [revoked, *changes], holding)) == 2
 
 
 def test_drop_owned_needs_permission_only_for_remaining_privileges() -> None:
@@ -505,10 +513,10 @@ def test_drop_owned_needs_permission_only_for_remaining_privileges() -> None:
         acls=(acl_group(world, "pg_class", "own", table.oid, ("old", "SELECT", "own")),),
     )
     changes = drops(world, "old", drop_owned=True)
-    (text,) = missing_rights(world, changes, state)
+    (text,) = missing_privileges(world, changes, state)
     assert f'objects of "own" without the privileges of that role: thing {table.oid}' in text
     revoke = world.revoke(world.target("table", "s", [table], "own"), "old", "SELECT")
-    assert missing_rights(world, [revoke, *changes], state) == []
+    assert missing_privileges(world, [revoke, *changes], state) == []
 
 
 @pytest.mark.parametrize("version", [14, 15, 16, 18])
@@ -516,19 +524,19 @@ def test_only_superusers_drop_superusers(version: int) -> None:
     world = admin(version)
     world.role("root", superuser=True)
     world.member("adm", "root", admin=True)
-    (text,) = missing_rights(world, drops(world, "root"))
+    (text,) = missing_privileges(world, drops(world, "root"))
     assert "only a superuser can" in text
     by_root = World(version)
     by_root.role("root", superuser=True)
-    assert missing_rights(by_root, drops(by_root, "root", terminate_sessions=True)) == []
+    assert missing_privileges(by_root, drops(by_root, "root", terminate_sessions=True)) == []
 
 
 @pytest.mark.parametrize(("version", "needed"), [(14, False), (15, False), (16, True), (18, True)])
 def test_drop_needs_admin_option_in_16_and_later(version: int, needed: bool) -> None:
     world = World(version, admin_login="adm")
     world.role("adm", createrole=True, login=True)
-    lacking = ['role "adm" cannot drop role "old" without ADMIN OPTION on it']
-    assert missing_rights(world, drops(world, "old")) == (lacking if needed else [])
+    expected = ['role "adm" cannot drop role "old" without ADMIN OPTION on it']
+    assert missing_privileges(world, drops(world, "old")) == (expected if needed else [])
 
 
 def test_hint_suggests_no_circular_membership() -> None:

@@ -71,9 +71,9 @@ def test_explicit_revoke_is_not_guarded() -> None:
 def test_only_the_explicitly_revoked_privilege_is_exempt() -> None:
     other = build("old")
     other.table("s", "u", "postgres", ("old", "SELECT", "postgres"), ("old", "INSERT", "postgres"))
-    for name, told in (("t", ["s.u"]), ("u", ["s.t", "s.u"])):
+    for name, expected in (("t", ["s.u"]), ("u", ["s.t", "s.u"])):
         raw = manifest([*READ, rule("old", "SELECT", "table", "s", name, state="absent")], "old")
-        assert [message.split()[-1] for message in guards(other, raw, "old")] == told
+        assert [message.split()[-1] for message in guards(other, raw, "old")] == expected
     # Without USAGE on the schema, its objects are inaccessible.
     world = World()
     world.role("old", login=True)

@@ -44,8 +44,8 @@ def alter(world: World, name: str, *omitted: str, external: bool = False, **attr
 def refused(world: World, *changes: AlterRole, external: Any = ()) -> dict[str, str]:
     """Return each protected role that the plan would weaken, with the end of its error message."""
     world.clock = NOW
-    withheld = [SkippedChange(change, "external") for change in external]
-    problems = check_protected_roles(changes, withheld, world.state, apply_role_changes(world.state, changes))
+    skipped = [SkippedChange(change, "external") for change in external]
+    problems = check_protected_roles(changes, skipped, world.state, apply_role_changes(world.state, changes))
     assert {problem.code for problem in problems} <= {"self_protection"}
     return {str(problem.role): problem.message.rpartition(", would ")[2] for problem in problems}
 

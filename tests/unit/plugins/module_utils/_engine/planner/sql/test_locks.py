@@ -67,7 +67,7 @@ def grant(on: Target, grantee: RoleRef = A, *privileges: str, **more: Any) -> Gr
     return Grant(on, grantee, frozenset(privileges or ("SELECT",)), **more)
 
 
-def taken(*changes: Change, version: int = 18, inventory: Any = (), **found: Any) -> Mapping[str | None, Locks]:
+def estimate(*changes: Change, version: int = 18, inventory: Any = (), **found: Any) -> Mapping[str | None, Locks]:
     state = World(version).state
     state = replace(state, **found)
     return count_locks(compose_statements(changes, dict(inventory), version), changes, state)
@@ -92,19 +92,19 @@ def test_object_is_counted_once_for_all_its_changes() -> None:
         grant(target("schema", schema=None), A, "USAGE"),
         grant(target("parameter", schema=None), A, "SET"),
     )
-    assert taken(*changes) == {None: Locks(named=3 + 2 + 1, others=2)}
-    assert taken(*changes, version=17) == {None: Locks(others=2)}
+    assert estimate(*changes) == {None: Locks(named=3 + 2 + 1, others=2)}
+    assert estimate(*changes, version=17) == {None: Locks(others=2)}
 
 
 def test_public_and_covered_changes_need_no_locks() -> None:
     covered = Revoke(target(), A, frozenset(("SELECT",)), O, covered=True)
-    assert taken(covered, grant(target(first=200), PUBLIC_REF)) == {None: Locks(named=1)}
+    assert estimate(covered, grant(target(first=200), PUBLIC_REF)) == {None: Locks(named=1)}
 
 
 def test_whole_schemas_are_not_counted_but_their_grantees_are() -> None:
     changes = (grant(target(number=9)), grant(target(first=200), A, "SELECT", "INSERT"))
-    assert taken(*changes, inventory={("TABLES", "s"): 10}) == {None: Locks(named=1, others=1)}
-    assert taken(*changes, inventory={("TABLES", "s"): 11}) == {None: Locks(named=10, others=1)}
+    assert estimate(*changes, inventory={("TABLES", "s"): 10}) == {None: Locks(named=1, others=1)}
+    assert estimate(*changes, inventory={("TABLES", "s"): 11}) == {None: Locks(named=10, others=1)}
 
 
 @pytest.mark.parametrize(
@@ -127,8 +127,8 @@ def test_whole_schemas_are_not_counted_but_their_grantees_are() -> None:
     ids=lambda value: type(value).__name__ if not isinstance(value, int) else "",
 )
 def test_roles_are_locked(change: Change, before_16: int, since: int) -> None:
-    assert taken(change, version=15)[None].total == before_16
-    assert taken(change)[None].total == since
+    assert estimate(change, version=15)[None].total == before_16
+    assert estimate(change)[None].total == since
 
 
 def test_owned_objects_are_counted_with_their_dependent_objects() -> None:
@@ -146,12 +146,12 @@ def test_owned_objects_are_counted_with_their_dependent_objects() -> None:
         drop_locks={A.oid: 20},
     )
     handed = (ReassignOwned(A, O, ""), DropOwned(A, ""), DropRole(A, ""))
-    assert taken(*handed, version=14, role_dependencies=found) == {None: Locks(reassigned=12, others=5 + 2)}
+    assert estimate(*handed, version=14, role_dependencies=found) == {None: Locks(reassigned=12, others=5 + 2)}
     # An object that is both named and reassigned needs one lock.
     named = grant(target(number=2, first=102), B)
-    assert taken(named, *handed, role_dependencies=found) == {None: Locks(named=1, reassigned=12, others=5 + 3)}
+    assert estimate(named, *handed, role_dependencies=found) == {None: Locks(named=1, reassigned=12, others=5 + 3)}
     gone = (DropOwned(A, "", destroyed_count=3), DropRole(A, ""))
-    assert taken(*gone, role_dependencies=found) == {None: Locks(dropped=20, others=5 + 1)}
+    assert estimate(*gone, role_dependencies=found) == {None: Locks(dropped=20, others=5 + 1)}
 
 
 def test_each_database_is_counted_separately() -> None:

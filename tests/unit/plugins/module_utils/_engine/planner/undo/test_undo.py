@@ -27,7 +27,7 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.world import (
 pytest.importorskip("psycopg")
 
 
-def way_back(world: World, manifest: dict[str, Any], *more: Any, **options: Any) -> Undo:
+def make_undo(world: World, manifest: dict[str, Any], *more: Any, **options: Any) -> Undo:
     outcome = world.outcome(manifest, **options)
     assert not outcome.problems, [problem.text for problem in outcome.problems]
     plan = replace(outcome.plan, changes=(*outcome.plan.changes, *more))
@@ -39,7 +39,7 @@ def written(undo: Undo) -> list[str]:
 
 
 def back(world: World, manifest: dict[str, Any], **options: Any) -> list[str]:
-    undo = way_back(world, manifest, **options)
+    undo = make_undo(world, manifest, **options)
     assert not undo.limitations
     return written(undo)
 
@@ -88,7 +88,7 @@ def test_attributes_settings_and_comments_are_restored() -> None:
 def test_expiry_that_cannot_be_expressed_is_not_restored() -> None:
     world = World()
     world.role("a", valid_until=AFTER_RANGE)
-    undo = way_back(world, {"roles": declared("a")})
+    undo = make_undo(world, {"roles": declared("a")})
     assert written(undo) == []
     assert undo.limitations == ("the previous VALID UNTIL of role a was outside the years 1 to 9999",)
 
@@ -129,7 +129,7 @@ def test_grant_from_an_unavailable_grantor_is_restored_by_the_owner_and_reported
     world = World(admin_login="o")
     world.role("o")
     world.table("s", "t", "o", ("g", "SELECT*", "o"), ("x", "SELECT", "g"))
-    undo = way_back(world, managed())
+    undo = make_undo(world, managed())
     assert written(undo) == [
         'GRANT SELECT ON TABLE "s"."t" TO "g" WITH GRANT OPTION',
         'GRANT SELECT ON TABLE "s"."t" TO "x"',
@@ -244,7 +244,7 @@ def test_membership_with_a_changed_grantor_is_recreated_before_16() -> None:
         "memberships": [{"role": "g", "members": [{"name": "m", "admin": True}]}],
     }
     assert back(world, manifest) == ['REVOKE "g" FROM "m"', 'GRANT "g" TO "m" GRANTED BY "x"']
-    undo = way_back(_as_createrole(world), manifest)
+    undo = make_undo(_as_createrole(world), manifest)
     assert written(undo) == ['REVOKE ADMIN OPTION FOR "g" FROM "m"']
 
 
@@ -271,7 +271,7 @@ def test_passwords_are_not_restored() -> None:
     world = World()
     a, b, c = world.ref("a"), world.ref("b"), world.ref("c")
     more = (SetPassword(a, ""), SetPassword(b, "", clear=True), SetPassword(c, "", created=True))
-    undo = way_back(world, {"roles": declared("a", "b", "c")}, *more)
+    undo = make_undo(world, {"roles": declared("a", "b", "c")}, *more)
     assert undo.blocks == ()
     assert undo.limitations == ("role a keeps its new password", "role b has no password")
 

@@ -113,9 +113,11 @@ class Page:
             ),
             "picture": "![Seconds by number of tables, for a run with nothing to do and for an apply](benchmarks.svg)\n\n"
             "All numbers: [benchmarks.json](benchmarks.json).",
-            "idle": self.write_work("idle", [(OWN, COLLECTION), ("as Ansible sends it", AS_SENT)], self.list_floors()),
-            "apply": self.write_work("apply", [(OWN, COLLECTION)], [("psql, by hand", PSQL)]),
-            "plan": self.write_work("plan", [(OWN, COLLECTION)], []),
+            "idle": self.write_workload(
+                "idle", [(OWN, COLLECTION), ("as Ansible sends it", AS_SENT)], self.list_floors()
+            ),
+            "apply": self.write_workload("apply", [(OWN, COLLECTION)], [("psql, by hand", PSQL)]),
+            "plan": self.write_workload("plan", [(OWN, COLLECTION)], []),
             "drift": self.write_drift(),
             "far": self.write_delays(),
             "wire": self.write_wire(),

@@ -87,7 +87,7 @@ catalog/objects.py:
     in: _ROUTINES
     replace: "deptype = 'i'"
     with: "deptype = '-'"
-    tests: tests/server/privileges/test_functions.py::test_wildcards_skip_constructors_of_ranges
+    tests: tests/server/privileges/test_functions.py::test_wildcards_skip_range_constructors
   - fault: Undeclared privileges on foreign tables are not revoked
     in: _RELATIONS
     replace: "('r', 'p', 'f', 'v', 'm', 'S')"
@@ -125,7 +125,7 @@ access/view_access.py:
     in: ViewAccess._check_source
     replace: self._lookup.find_failing(permitted, owner)
     with: self._lookup.find_failing(-1, owner)
-    tests: tests/server/checks/test_guards.py::test_view_stops_working_with_its_owner
+    tests: tests/server/checks/test_guards.py::test_view_breaks_when_its_owner_loses_access
 
 model/acl.py:
   - fault: A grant option is lost when a schema changes owner
@@ -144,7 +144,7 @@ catalog/dependencies.py:
     in: _POLICIES
     replace: p.polroles <@ %s::oid[]
     with: p.polroles && %s::oid[]
-    tests: tests/server/retirement/test_retirements_in_all_databases.py::test_run_empties_other_databases_first
+    tests: tests/server/retirement/test_retirements_in_all_databases.py::test_other_databases_are_processed_first
 
 common/privileges.py:
   - fault: ALL omits MAINTAIN on PostgreSQL 17
@@ -227,14 +227,14 @@ planner/diff/privileges/bound_entries.py:
     in: combine
     replace: part -= wanted.absent
     with: part -= set()
-    tests: tests/server/manifest/test_semantics.py::test_absent_wins_over_all_lines
+    tests: tests/server/manifest/test_semantics.py::test_absent_overrides_all_other_entries
 
 planner/diff/privileges/future_objects.py:
   - fault: Readers get no privileges on tables created by members of the owner
     in: CreatorFinder
     replace: found = find_inheriting(self._state, owners)
     with: found = owners
-    tests: tests/server/manifest/test_semantics.py::test_a_star_also_means_later_objects_of_everybody_who_creates_there
+    tests: tests/server/manifest/test_semantics.py::test_wildcard_covers_future_objects_of_every_role_that_can_create_them
 
 planner/diff/privileges/differences.py:
   - fault: Only one grant is revoked when a privilege has two grantors
@@ -350,7 +350,7 @@ planner/checks/new_owners.py:
     in: _list_transferred_code
     replace: "elif change.escalation"
     with: "elif not change.escalation"
-    tests: tests/server/checks/test_owner_code.py::test_superuser_does_not_inherit_tables_that_run_code_automatically
+    tests: tests/server/checks/test_owner_code.py::test_superuser_does_not_receive_tables_that_run_code_automatically
 
 planner/checks/guards/limits.py:
   - fault: max_revokes does not count default privileges
@@ -629,7 +629,7 @@ db/transaction.py:
     in: take_turn
     replace: if not holders or any(holder.able for holder in holders)
     with: if True
-    tests: tests/server/resilience/test_unattended.py::test_login_without_rights_cannot_block_runs
+    tests: tests/server/resilience/test_unattended.py::test_unprivileged_login_cannot_block_runs
   - fault: Check mode can write
     in: begin
     replace: REPEATABLE READ READ ONLY
@@ -648,7 +648,7 @@ reconcile/pipeline.py:
     in: _begin
     replace: take_turn(connection, options)
     with: pass
-    tests: tests/server/resilience/test_unattended.py::test_run_waits_for_its_turn
+    tests: tests/server/resilience/test_unattended.py::test_run_waits_for_the_advisory_lock
   - fault: A run is not retried after a concurrent update
     in: reconcile
     replace: '("concurrent_update", "not_converged")'
@@ -665,7 +665,7 @@ reconcile/execute.py:
     in: _apply
     replace: verify(connection, policy, options, state, plan, statements)
     with: ''
-    tests: tests/server/resilience/test_load.py::test_only_changes_of_others_are_a_collision
+    tests: tests/server/resilience/test_load.py::test_only_changes_by_other_sessions_are_a_concurrent_update
   - fault: An approved plan that runs DROP OWNED in other databases is rejected as stale
     in: execute
     replace: digest(state.server, policy_options, sql, statements, run.impact.digest, plan.state_changes)

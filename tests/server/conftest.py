@@ -57,7 +57,7 @@ def _fits(version: int | None, marks: Iterable[pytest.Mark]) -> bool:
 
 
 def _requested(config: pytest.Config) -> list[int]:
-    """Return the versions on the command line, including those in names of tests."""
+    """Return the versions on the command line, including those in test IDs."""
     if config.getoption("--pg") == "all":
         return list(servers.VERSIONS)
     words = config.getoption("--pg") or " ".join(re.findall(r"\bpg\d+\b", " ".join(config.args)))
@@ -88,7 +88,7 @@ def _assign_versions(test: pytest.Item) -> list[int]:
         return fitting
     assigned = fitting[derive_number(test.nodeid) % len(fitting)]
     if assigned not in _AVAILABLE_VERSIONS and _NEWEST_AVAILABLE in fitting:
-        # The assigned version stays, so that the cases that need it are reported as skipped.
+        # Keep the assigned version so that the cases that need it are reported as skipped.
         return [_NEWEST_AVAILABLE, assigned]
     return [assigned]
 

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare who can do what in random databases with what the server says, and with what roles get when they try.
+"""Compare the access model with the server's privilege functions and with real statements, in random databases.
 
-Each example is one transaction that is rolled back, so that it takes milliseconds. ``ACCESS_EXAMPLES`` is the number of
-examples. ``PROPERTIES=long`` makes them random.
+Each example runs in one transaction that is rolled back, so it takes only milliseconds. ``ACCESS_EXAMPLES`` sets the
+number of examples, and ``PROPERTIES=long`` randomizes them.
 """
 
 from __future__ import annotations
@@ -50,8 +50,8 @@ FUNCTIONS = {
     **{kind: function for kind, (*_words, function) in OBJECTS.items()},
 }
 
-#: A role grants itself every other role that it can, from each role that it can become, until nothing new works. Its
-#: members would be in the way, because a role cannot be a member of its members.
+#: Starting from every role it can become, a role grants itself as many other roles as it can, until no further grant
+#: succeeds. Its own members would interfere, because memberships cannot be circular.
 TAKE_ROLES = """
 DO $$ DECLARE x name; attempt text; before int := -1; now int := 0; BEGIN
   WHILE now > before LOOP
@@ -78,7 +78,7 @@ END $$
 
 
 def read_access(connection: psycopg.Connection[Any]) -> Any:
-    """Read the catalog, and return who can do what in it."""
+    """Read the catalog and return the effective access of its roles."""
     state = read_cluster(connection, [])
     schemas = [schema.oid for schema in state.schemas.values() if schema.name in ("s1", "s2")]
     groups, *_rest = read_objects(connection, schemas)
@@ -87,7 +87,7 @@ def read_access(connection: psycopg.Connection[Any]) -> Any:
 
 
 def list_questions(access: Any, version: int) -> dict[tuple[str, int, str | None, str], Any]:
-    """List all objects and columns with each of their privileges, and where `access` has them."""
+    """List every privilege on every object and column, with its location in `access`."""
     questions = {}
     for (kind, schema, column), found in access.objects.items():
         for alike in found:
@@ -100,7 +100,7 @@ def list_questions(access: Any, version: int) -> dict[tuple[str, int, str | None
 
 
 def ask_server(connection: psycopg.Connection[Any], questions: Any) -> set[tuple[str, tuple[Any, ...]]]:
-    """Return which role has which privilege without SET ROLE."""
+    """Return the privileges that each role has without SET ROLE, according to the server."""
     found = set()
     names = [*ROLES, *PREDEFINED]
     for kind, function in FUNCTIONS.items():
@@ -118,7 +118,7 @@ def ask_server(connection: psycopg.Connection[Any], questions: Any) -> set[tuple
     return found
 
 
-#: What somebody tries with a view. Only the permission matters, so most of these reach no row.
+#: Statements to attempt on a view. Only the permission check matters, so most of them match no rows.
 ATTEMPTS = {
     "SELECT": "SELECT a FROM {} LIMIT 0",
     "INSERT": "INSERT INTO {} VALUES (1)",
@@ -128,7 +128,7 @@ ATTEMPTS = {
 
 
 def check_views(connection: psycopg.Connection[Any], access: Any) -> int:
-    """Compare who can use views with what roles get when they try. Return how many could."""
+    """Compare the modeled access to views with real attempts, and return the number that succeeded."""
     able = 0
     for name in ROLES:
         connection.execute(f"SET LOCAL SESSION AUTHORIZATION {name}")
@@ -145,7 +145,7 @@ def check_views(connection: psycopg.Connection[Any], access: Any) -> int:
 
 
 def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[str]:
-    """Compare all answers with the server's, and return how many there were."""
+    """Compare all of the model's answers with the server's, and return their number."""
     access = read_access(connection)
     roles = access.roles
     by = "SET" if version >= 16 else "MEMBER"
@@ -190,7 +190,7 @@ def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[s
 
 @pytest.mark.each_version
 def test_access_agrees_with_the_server(server: Cluster, runner: Runner, monkeypatch: pytest.MonkeyPatch) -> None:
-    # Nobody here becomes a superuser by running programs on the server.
+    # No role in these examples becomes a superuser by running programs on the server.
     monkeypatch.setattr(role_sets, "AS_GOOD_AS_SUPERUSERS", frozenset())
     counts: Counter[str] = Counter()
 
@@ -202,7 +202,7 @@ def test_access_agrees_with_the_server(server: Cluster, runner: Runner, monkeypa
 
 
 def list_changes(before: Any, after: Any) -> set[tuple[Any, ...]]:
-    """Return who loses and gains what, with the names of roles."""
+    """Return the losses and gains, by role name."""
     names = after.roles.names
     return {
         (change.lost, change.qualifier, *change[3:], names[number])
@@ -240,7 +240,7 @@ def manifests(draw: st.DrawFn) -> dict[str, Any]:
 
 
 def check_prediction(manifest: dict[str, Any], connection: psycopg.Connection[Any]) -> str:
-    """Check that a plan changes who can do what as predicted. Return which case this was."""
+    """Check that a plan changes effective access as predicted, and return the kind of outcome."""
     try:
         policy = build_policy(manifest)
     except ManifestInvalid:
@@ -285,7 +285,7 @@ def test_a_plan_changes_access_as_predicted(server: Cluster, runner: Runner) -> 
     assert outcomes["changed"] > EXAMPLES / 4, outcomes
 
 
-def test_result_says_who_loses_access(db: Database) -> None:
+def test_result_names_the_roles_that_lose_access(db: Database) -> None:
     db.sql("CREATE ROLE etl LOGIN; CREATE ROLE app LOGIN")
     manifest = {
         "grants": [

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare ``access_changes`` with what logins really can do before and after an apply.
+"""Compare ``access_changes`` with the effective access of logins before and after an apply.
 
-access_attempts.yml has databases of real shape, their manifests, and plans.
+access_attempts.yml defines realistic databases, their manifests, and the plans to test.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ import yaml
 from tests.support.harness import Database
 from tests.support.paths import DATA
 
-#: What is tried, by the type of object and the privilege that it takes.
+#: The statements to attempt, by object type and required privilege.
 STATEMENTS = {
     "table": {
         "SELECT": "SELECT * FROM {name}",
@@ -36,8 +36,8 @@ STATEMENTS = {
     "database": {"TEMPORARY": "CREATE TEMPORARY TABLE attempt ()", "CREATE": "CREATE SCHEMA attempt"},
 }
 
-#: Type, schema, name, columns or arguments, and the column that an attempt is about. Columns that have no privileges of
-#: their own are only tried with their table.
+#: Selects the type, schema, name, columns or arguments, and target column of each attempt. Columns without privileges
+#: of their own are tested only through their table.
 OBJECTS = """
 WITH relation AS (
   SELECT CASE relkind WHEN 'S' THEN 'sequence' ELSE 'table' END AS type, relnamespace::regnamespace::text AS schema,
@@ -52,8 +52,8 @@ UNION ALL SELECT 'schema', NULL, nspname, '{}', NULL FROM pg_namespace WHERE nsp
 UNION ALL SELECT 'database', NULL, NULL, '{}', NULL
 """
 
-#: Run statements, undo each, and leave the numbers of those that were allowed in a setting. Nobody can write to a view
-#: with GROUP BY, whatever the privileges: it is in the wrong state.
+#: Runs each statement, rolls it back, and stores the numbers of the permitted ones in a setting. A view with GROUP BY
+#: is not updatable, so writing to it fails regardless of privileges.
 TRY = """
 DO $do$ DECLARE statements text[] := ARRAY[%s]; allowed text := ''; BEGIN
   FOR number IN 1 .. cardinality(statements) LOOP
@@ -70,7 +70,7 @@ END $do$
 
 
 class Attempt(NamedTuple):
-    """Something that a login tries. ``type`` is None for LOGIN."""
+    """An operation that a login attempts. ``type`` is None for LOGIN."""
 
     type: str | None
     privilege: str
@@ -83,15 +83,16 @@ LOGIN, CONNECT = Attempt(None, "LOGIN"), Attempt("database", "CONNECT")
 TRIED = {(kind.replace("column", "table"), privilege) for kind, tried in STATEMENTS.items() for privilege in tried}
 TRIED |= {LOGIN[:2], CONNECT[:2], ("role", "MEMBER")}
 
-#: What each login can do: YES, or SET_ROLE if it needs that.
+#: The permitted attempts of each login: YES, or SET_ROLE if it must switch roles first.
 Access = dict[str, dict[Attempt, int]]
 NO, SET_ROLE, YES = range(3)
 
 
 def try_everything(db: Database) -> Access:
-    """Connect as each login, and try everything as this login and as each role that it can set.
+    """Connect as each login, and make every attempt as that login and as each role it can switch to.
 
-    The attempts of all share a session, by SET SESSION AUTHORIZATION: sessions of their own take three times as long.
+    All attempts share one session through SET SESSION AUTHORIZATION, because separate sessions take three times as
+    long.
     """
     attempts: dict[Attempt, str] = {}
     for kind, schema, name, parts, column in db.query(OBJECTS):
@@ -130,7 +131,7 @@ def try_everything(db: Database) -> Access:
 
 
 class Change(NamedTuple):
-    """What a login loses or gains, in the words of ``access_changes``."""
+    """A loss or gain for one login, in the terms of ``access_changes``."""
 
     login: str
     lost: bool
@@ -141,10 +142,10 @@ class Change(NamedTuple):
 
 
 def find_changes(before: Access, after: Access) -> dict[Change, set[Attempt]]:
-    """Return what each login loses and gains, with the attempts that show it.
+    """Return the losses and gains of each login, with the attempts that demonstrate them.
 
-    A new login gains what a stranger could not do before. Who can no longer log in loses nothing else, and who cannot
-    connect can do nothing in the database.
+    A new login is compared with a role that had no grants. A role that loses LOGIN reports no other losses, and a role
+    without CONNECT has no access in the database.
     """
     found = defaultdict(set)
     for login in {**before, **after}:
@@ -162,7 +163,7 @@ def find_changes(before: Access, after: Access) -> dict[Change, set[Attempt]]:
 
 
 def list_stated(result: Any) -> set[tuple[Change, str | None]]:
-    """Return the changes in ``access_changes`` that attempts can show, each with the name of its object."""
+    """Return the items of ``access_changes`` that an attempt can verify, each with its object name."""
     stated = set()
     for line in result.access_changes:
         if line["action"] not in ("gain", "lose") or line["grant_option"] or line["future_objects_of"]:
@@ -181,7 +182,7 @@ def list_stated(result: Any) -> set[tuple[Change, str | None]]:
 
 
 def find_differences(before: Access, after: Access, result: Any) -> list[str]:
-    """Return the changes that ``access_changes`` omits, and those that it states although they do not happen."""
+    """Return the changes that ``access_changes`` omits, and those that it reports incorrectly."""
     found = {(change, attempt.name) for change, attempts in find_changes(before, after).items() for attempt in attempts}
     stated = list_stated(result)
     created_or_dropped = before.keys() ^ after.keys()
@@ -206,7 +207,7 @@ def list_plans() -> list[Any]:
 
 
 def edit(manifest: str, plan: dict[str, Any]) -> dict[str, Any]:
-    """Return the manifest as the plan changes it."""
+    """Return the manifest with the plan's edits applied."""
     for old, new in plan.get("replace", {}).items():
         assert old in manifest
         manifest = manifest.replace(old, new)
@@ -219,12 +220,12 @@ def edit(manifest: str, plan: dict[str, Any]) -> dict[str, Any]:
     return sections
 
 
-#: What logins can do before the plans, by version and shape.
+#: The access of each login before any plan, by server version and database shape.
 _before: dict[tuple[int, str], Access] = {}
 
 
 @pytest.mark.parametrize(("shape", "plan"), list_plans())
-def test_lines_say_what_logins_lose_and_gain(db: Database, shape: dict[str, Any], plan: dict[str, Any]) -> None:
+def test_access_changes_match_what_logins_lose_and_gain(db: Database, shape: dict[str, Any], plan: dict[str, Any]) -> None:
     db.sql("CREATE ROLE stranger LOGIN", shape["sql"].replace("this_database", db.name))
     key = db.version, shape["name"]
     before = _before[key] = _before.get(key) or try_everything(db)

@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Attack assertions. Each privilege path is first used on the server, so that only real ones count."""
+"""Try to evade assertions.
+
+Each privilege path is first exercised on the server, so only paths that really work are tested.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,8 @@ RESET ROLE;
 ONLY_WRITER = "assertions: [{only: writer, may: write, object: {schema: billing}}]"
 CHANGE = "UPDATE billing.invoices SET status = 'paid'"
 
-#: What opens the way for the login etl, what it then does, and the words that name the way.
+#: Statements that create a privilege path for the login etl, statements that use it, and the expected message
+#: fragments.
 WAYS = {
     "column": ("GRANT UPDATE (status) ON billing.invoices TO etl", CHANGE, "UPDATE (status) on billing.invoices"),
     "group": (
@@ -172,7 +176,8 @@ def try_as_etl(db: Database, attempt: str) -> None:
 
 
 def open_way(db: Database, guarantee: str, opens: str, attempt: str) -> list[str]:
-    """Return the warnings about a way that etl has only after `opens`, as a real attempt shows before and after it."""
+    """Return the warnings about the privilege path that `opens` creates, after proving that etl can use it only then.
+    """
     db.sql(BILLING)
     assert db.changes_nothing(guarantee).warnings == []
     with pytest.raises(psycopg.Error):
@@ -184,13 +189,13 @@ def open_way(db: Database, guarantee: str, opens: str, attempt: str) -> list[str
 
 
 def check_reported(warnings: list[str], *words: str) -> None:
-    """Check that one warning names etl and has all these words."""
+    """Check that one warning names etl and contains all of these fragments."""
     assert warnings, "the assertion passed"
     assert any(all(word in text for word in ("assertion failed: ", '"etl"', *words)) for text in warnings), warnings
 
 
 @pytest.mark.parametrize(("opens", "attempt", "words"), WAYS.values(), ids=WAYS)
-def test_every_way_in_is_named(db: Database, opens: str, attempt: str, words: str) -> None:
+def test_every_privilege_path_is_reported(db: Database, opens: str, attempt: str, words: str) -> None:
     if "ADMIN TRUE" in opens and db.version < 16:
         opens = opens.replace("ADMIN TRUE, INHERIT FALSE, SET FALSE", "ADMIN OPTION") + "; ALTER ROLE etl NOINHERIT"
         attempt, words = f"SET ROLE team; {CHANGE}", 'through "team" after SET ROLE'
@@ -199,7 +204,7 @@ def test_every_way_in_is_named(db: Database, opens: str, attempt: str, words: st
     )
 
 
-#: The same for becoming a superuser, with the first version that has the way.
+#: Paths to superuser status, each with the first version in which it exists.
 WAYS_TO_SUPERUSER = {
     "function": (
         14,
@@ -233,14 +238,14 @@ WAYS_TO_SUPERUSER = {
 
 
 @pytest.mark.parametrize(("since", "opens", "attempt", "words"), WAYS_TO_SUPERUSER.values(), ids=WAYS_TO_SUPERUSER)
-def test_every_way_to_a_superuser_is_named(db: Database, since: int, opens: str, attempt: str, words: str) -> None:
+def test_every_path_to_superuser_is_reported(db: Database, since: int, opens: str, attempt: str, words: str) -> None:
     if db.version < since:
         return
     want = "assertions: [{only: [postgres, boss], is: superuser}]"
     assert any(words in text for text in open_way(db, want, opens, attempt))
 
 
-def test_a_misspelt_name_is_not_taken_for_safe(db: Database) -> None:
+def test_misspelled_name_does_not_pass_an_assertion(db: Database) -> None:
     db.sql(BILLING)
     for place, words in (
         ("schema: biling", 'schema "biling" does not exist'),
@@ -251,7 +256,7 @@ def test_a_misspelt_name_is_not_taken_for_safe(db: Database) -> None:
         assert f"assertions[0]: {words}" in warning
 
 
-#: What the login etl may do that opens no way, although it looks like one.
+#: Grants to the login etl that resemble a privilege path but provide no access.
 HARMLESS = {
     "invoker_view": (
         "SET ROLE owner; CREATE VIEW api.v WITH (security_invoker) AS TABLE billing.invoices;"
@@ -284,13 +289,13 @@ HARMLESS = {
 
 
 @pytest.mark.parametrize("sql", HARMLESS.values(), ids=HARMLESS)
-def test_what_opens_no_way_is_not_named(db: Database, sql: str) -> None:
+def test_unusable_privilege_path_is_not_reported(db: Database, sql: str) -> None:
     db.sql(BILLING)
     db.sql(sql)
     assert db.changes_nothing(ONLY_WRITER).warnings == []
 
 
-def test_an_old_way_does_not_hide_a_new_one(db: Database) -> None:
+def test_existing_privilege_path_does_not_hide_a_new_one(db: Database) -> None:
     db.sql(BILLING, "GRANT INSERT ON billing.invoices TO etl")
     line = "grants: [{role: etl, privileges: DELETE, object: {type: table, schema: billing, name: invoices}}]\n"
     db.fails(line + ONLY_WRITER, "assertion_failed", "etl", "DELETE on billing.invoices", "grants[0]")
@@ -298,21 +303,21 @@ def test_an_old_way_does_not_hide_a_new_one(db: Database) -> None:
     db.fails(line.replace("DELETE", "UPDATE") + ONLY_WRITER, "assertion_failed", "has UPDATE on billing.invoices")
 
 
-def test_a_group_that_becomes_a_login_is_new(db: Database) -> None:
+def test_group_that_becomes_a_login_is_a_new_violation(db: Database) -> None:
     db.sql(BILLING, "GRANT UPDATE ON billing.invoices TO team")
     assert db.changes_nothing(ONLY_WRITER).warnings == []
     db.fails("roles: [{name: team, login: true}]\n" + ONLY_WRITER, "assertion_failed", "team", "UPDATE on billing")
 
 
-def test_reading_through_copies(db: Database) -> None:
+def test_access_through_copies_of_a_table(db: Database) -> None:
     db.sql(BILLING, "SET ROLE owner; CREATE MATERIALIZED VIEW api.m AS SELECT * FROM billing.invoices; RESET ROLE")
     line = "grants: [{role: etl, privileges: SELECT, object: {type: materialized_view, schema: api, name: m}}]\n"
     want = "assertions: [{role: etl, may_not: read, object: {schema: billing}}]"
     db.fails(line + want, "assertion_failed", "SELECT on api.m, a materialized view of billing.invoices", "grants[0]")
 
 
-def test_plan_that_opens_a_way_is_refused(db: Database) -> None:
-    """The message names the login, the way and the line. Access can still end, whatever else is open."""
+def test_plan_that_creates_a_privilege_path_is_refused(db: Database) -> None:
+    """The message names the login, the path and the entry. Access still expires despite other violations."""
     db.sql(BILLING, "GRANT SELECT ON billing.invoices TO etl")
     grants = "grants: [{role: team, privileges: UPDATE, object: {type: table, schema: billing, name: invoices}}]\n"
     members = "memberships: [{role: team, members: etl}]\n"
@@ -330,14 +335,14 @@ def test_plan_that_opens_a_way_is_refused(db: Database) -> None:
     assert any("etl may not read" in text for text in result.warnings)
 
 
-def test_only_these_are_superusers(db: Database) -> None:
+def test_superuser_assertion(db: Database) -> None:
     db.sql(BILLING, "GRANT pg_execute_server_program TO etl")
     (warning,) = db.changes_nothing("assertions: [{only: [postgres, boss], is: superuser}]").warnings
     assert 'role "etl" can run server programs through "pg_execute_server_program"' in warning
     assert len(db.changes_nothing("assertions: [{only: postgres, is: superuser}]").warnings) == 2
 
 
-def test_tables_have_row_security(db: Database) -> None:
+def test_row_security_assertion(db: Database) -> None:
     db.sql("CREATE SCHEMA tenant_1; CREATE TABLE tenant_1.a (x int); CREATE TABLE tenant_1.b (x int)")
     db.sql("ALTER TABLE tenant_1.a ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
     want = 'assertions: [{tables_have: row_security, object: {schema: "tenant_*"}}]'
@@ -349,7 +354,7 @@ def test_tables_have_row_security(db: Database) -> None:
     assert db.changes_nothing(want).warnings == []
 
 
-def test_allowed_ways_in(db: Database) -> None:
+def test_allowed_privilege_paths(db: Database) -> None:
     db.sql(BILLING, WAYS["function"][0], WAYS["view"][0], WAYS["trigger"][0])
     allow = "allow: [{type: function, schema: api, name: [pay, react]}, {type: view, schema: api, name: v}]"
     assert db.changes_nothing(ONLY_WRITER.replace("}]", f", {allow}}}]")).warnings == []
@@ -365,7 +370,8 @@ CASCADE = (
 LEAK = "PERFORM set_config('app.leak', (SELECT min(status) FROM billing.invoices), false)"
 LEAKED = "SELECT current_setting('app.leak')"
 
-#: Statements that the superuser runs, statements with which etl then reads the status "open", and the expected words.
+#: Setup statements for the superuser, statements with which etl then reads the status "open", and the expected message
+#: fragments.
 READS = {
     "no_schema_usage": (
         f"{INVOKER} GRANT SELECT ON api.v, billing.invoices TO etl; REVOKE USAGE ON SCHEMA billing FROM PUBLIC",
@@ -619,7 +625,7 @@ def list_pairs(messages: list[str]) -> set[tuple[str, str]]:
     }
 
 
-def test_a_size_limit_is_announced(db: Database) -> None:
+def test_truncated_violation_list_says_so(db: Database) -> None:
     db.sql(BILLING, ";".join(f"CREATE ROLE {'u' * 55}{number} LOGIN IN ROLE team" for number in range(500)))
     create_tables(db, 200)
     manifest = "grants: [{role: team, privileges: SELECT, object: {type: table, schema: billing, name: '*'}}]\n"

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check what an admin login without superuser can do, and that missing rights are reported first, with a hint."""
+"""Check what a non-superuser admin login can do, and that missing privileges are reported up front with a hint."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import pytest
 from tests.support.grant_entries import format_grants, format_rule
 from tests.support.harness import Database, Result
 
-#: The admin login is adm unless a case says otherwise.
+#: The admin login is adm unless a case specifies another.
 ADM = "CREATE ROLE adm LOGIN CREATEROLE;"
 PLAIN = "CREATE ROLE adm LOGIN;"
 BELOW = '"adm" WITH ADMIN OPTION'
@@ -22,10 +22,10 @@ ABOVE = '"adm" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'
 
 
 class Case(NamedTuple):
-    """``before`` and ``since`` are the ends of the messages before and from PostgreSQL 16 on, or empty if the run is
-    allowed.
+    """A run by an admin login that may lack privileges.
 
-    ``helps``: the run works after a superuser has run the statements in the hints.
+    ``before`` and ``since`` are the expected message endings before PostgreSQL 16 and in 16 and later, or empty if the
+    run is allowed. ``helps`` means that the run succeeds once a superuser has executed the statements in the hints.
     """
 
     name: str
@@ -243,7 +243,7 @@ def follow_hints(db: Database, result: Result) -> None:
 @pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("case", [pytest.param(case, id=case.name) for case in CASES])
-def test_missing_rights_are_reported_with_working_hints(db: Database, case: Case) -> None:
+def test_missing_privileges_are_reported_with_working_hints(db: Database, case: Case) -> None:
     manifest = case.manifest.replace("@", db.name)
     db.sql(*case.setup.replace("@", db.name).split(";"))
     expected = [text.replace("@", db.name) for text in (case.since if db.version >= 16 else case.before)]
@@ -259,7 +259,7 @@ def test_missing_rights_are_reported_with_working_hints(db: Database, case: Case
         db.converge(manifest, login_user="adm")
 
 
-def test_all_missing_rights_are_reported_at_once(db: Database) -> None:
+def test_all_missing_privileges_are_reported_at_once(db: Database) -> None:
     db.sql(PLAIN, "CREATE ROLE g; CREATE ROLE m; CREATE ROLE o; CREATE SCHEMA t AUTHORIZATION o; CREATE TABLE t.t ()")
     result = db.fails(
         """
@@ -335,7 +335,7 @@ def test_session_role_is_restored_after_acting_as_an_owner(db: Database) -> None
 
 
 @pytest.mark.each_version
-def test_new_membership_can_provide_the_right_to_add_another(db: Database) -> None:
+def test_new_membership_can_authorize_granting_another(db: Database) -> None:
     """The order in the manifest does not matter."""
     options = "WITH ADMIN TRUE, INHERIT FALSE" if db.version >= 16 else "WITH ADMIN OPTION"
     db.sql(
@@ -370,14 +370,14 @@ def test_superuser_needs_no_createrole(db: Database) -> None:
     )
 
 
-def test_hint_names_a_session_role_with_the_right(db: Database) -> None:
+def test_hint_names_a_session_role_that_has_the_privilege(db: Database) -> None:
     db.sql("CREATE ROLE adm LOGIN; CREATE ROLE boss CREATEROLE; GRANT boss TO adm")
     result = db.fails("roles: [{name: n}]", "insufficient_privilege", login_user="adm")
     assert result.problems[0]["hint"] == 'ALTER ROLE "adm" CREATEROLE; or set session_role: boss, which has it'
     db.converge("roles: [{name: n}]", login_user="adm", session_role="boss")
 
 
-def test_unchanged_objects_need_no_rights(db: Database) -> None:
+def test_unchanged_objects_need_no_privileges(db: Database) -> None:
     db.sql(ADM, "SET ROLE adm; CREATE ROLE m LOGIN; RESET ROLE; CREATE ROLE g; GRANT g TO m")
     key = "k" * 32
     manifest: dict[str, Any] = {
@@ -410,7 +410,7 @@ def test_grant_without_grant_option_is_refused_before_sending(db: Database) -> N
 @pytest.mark.parametrize(
     ("first", "code", "sqlstate"),
     [
-        # The grant option is revoked after the plan was made. The admin login can still read the table.
+        # The grant option is revoked after planning. The admin login still has SELECT on the table.
         ("REVOKE GRANT OPTION FOR SELECT ON s.t FROM ex CASCADE", "insufficient_privilege", "01007"),
         ("NULL", None, None),
     ],
@@ -437,7 +437,7 @@ TABLE = "{type: table, schema: s, name: t}"
 
 @pytest.mark.each_version
 def test_all_objects_without_grant_option_are_reported_at_once(db: Database) -> None:
-    """The admin login owns some of the objects. The others are reported with their owners before anything runs."""
+    """The admin login owns only some of the objects. The rest are reported with their owners before any change."""
     db.sql(
         "CREATE ROLE r; CREATE ROLE ex LOGIN; CREATE ROLE other; CREATE SCHEMA s AUTHORIZATION ex",
         "SET ROLE ex; CREATE TABLE s.mine (a int); CREATE SEQUENCE s.q; RESET ROLE",
@@ -461,7 +461,7 @@ def test_all_objects_without_grant_option_are_reported_at_once(db: Database) -> 
     )
     assert "s.mine" not in result.text
     assert len(result.problems) == 3
-    # As a member of the owners, the login can grant. It acts as an owner if it does not inherit.
+    # As a member of the owning roles, the login can grant. It uses SET ROLE if it does not inherit from them.
     db.sql("ALTER FUNCTION s.fu OWNER TO other; GRANT other TO ex; GRANT USAGE ON SCHEMA s TO other")
     db.sql("ALTER ROLE ex NOINHERIT" if db.version < 16 else "GRANT other TO ex WITH INHERIT FALSE, SET TRUE")
     db.converge(
@@ -504,7 +504,7 @@ def test_schema_privileges_are_granted_before_they_are_needed(db: Database) -> N
     )
 
 
-# Before 16, a member inherits all of its groups or none.
+# Before PostgreSQL 16, a member inherits from all of its groups or from none.
 @pytest.mark.each_version
 @pytest.mark.parametrize(
     "how", ["schema", "table", "declared without", pytest.param("inherited", marks=pytest.mark.versions(min=16))]

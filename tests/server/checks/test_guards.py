@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Stop an apply by which logins lose access that they may need. A check run says the same, beside the plan."""
+"""Guards stop an apply that revokes access a login may need. Check mode reports the same findings with the plan."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ grants: [{READ}]
 
 @pytest.fixture
 def shop(db: Database) -> Database:
-    """A table that the login old can read."""
+    """Create a table on which the login old has SELECT."""
     db.sql("CREATE ROLE old LOGIN; CREATE SCHEMA s; CREATE TABLE s.t (a int)")
     db.sql("GRANT USAGE ON SCHEMA s TO old; GRANT SELECT ON s.t TO old")
     return db
 
 
 def check_guard(db: Database, manifest: Any, *words: str) -> Result:
-    """Check that the apply fails, that check mode says so, and that an approved plan is applied."""
+    """Check that the apply fails, that check mode predicts the failure, and that an approved plan is applied."""
     before = db.snapshot()
     check = db.reconcile(manifest, check=True)
     assert not check.failed, check
@@ -62,12 +62,12 @@ def test_approved_plan_revokes_from_connected_logins(shop: Database) -> None:
     assert not shop.value("SELECT has_table_privilege('old', 's.t', 'SELECT')")
 
 
-def test_approval_is_for_the_losses_that_were_shown(shop: Database) -> None:
+def test_approval_covers_only_the_losses_that_were_shown(shop: Database) -> None:
     shop.sql("CREATE ROLE readers; GRANT readers TO old; REVOKE ALL ON s.t FROM old; GRANT SELECT ON s.t TO readers")
     check = shop.reconcile(MANIFEST, check=True)
     shop.sql("CREATE ROLE later LOGIN IN ROLE readers; GRANT USAGE ON SCHEMA s TO later")
     again = shop.reconcile(MANIFEST, check=True)
-    # later loses USAGE itself, so the statements differ, too.
+    # The role "later" loses USAGE directly, so the statements differ as well.
     assert again.plan_digest != check.plan_digest
     shop.sql("REVOKE USAGE ON SCHEMA s FROM later; GRANT USAGE ON SCHEMA s TO readers")
     before = shop.reconcile(MANIFEST, check=True)
@@ -77,8 +77,8 @@ def test_approval_is_for_the_losses_that_were_shown(shop: Database) -> None:
     shop.fails(MANIFEST, "not_approved", approve=before.plan_digest, check_too=False)
 
 
-def test_connected_login_is_guarded_however_it_has_access(shop: Database) -> None:
-    """The access of bob, through a group, counts as much as that of old (fault B2)."""
+def test_connected_login_is_guarded_for_any_source_of_access(shop: Database) -> None:
+    """Access through a group (bob) is guarded like a direct grant (old) (fault B2)."""
     shop.sql("CREATE ROLE readers; CREATE ROLE bob LOGIN IN ROLE readers; GRANT readers TO bob")
     shop.sql("GRANT USAGE ON SCHEMA s TO readers; GRANT SELECT ON s.t TO readers")
     declared = MANIFEST.replace(
@@ -91,8 +91,8 @@ def test_connected_login_is_guarded_however_it_has_access(shop: Database) -> Non
     check_guard(shop, declared, "old (connected) will lose SELECT on s.t")
 
 
-def test_closing_the_database_to_public(db: Database) -> None:
-    """A connected exporter and a login that keeps privileges could not come back (fault B1)."""
+def test_revoking_connect_from_public_is_guarded(db: Database) -> None:
+    """A connected exporter and a login that keeps its privileges would be unable to reconnect (fault B1)."""
     db.sql(
         "CREATE ROLE exporter LOGIN IN ROLE pg_monitor; CREATE ROLE etl LOGIN; CREATE ROLE idle LOGIN; CREATE SCHEMA s"
     )
@@ -121,7 +121,7 @@ def test_closing_the_database_to_public(db: Database) -> None:
 
 
 def test_pooler_keeps_its_function(db: Database) -> None:
-    """An operator's pooler looks passwords up by a function that no manifest names (fault B4)."""
+    """An operator's pooler looks up passwords with a function that no manifest mentions (fault B4)."""
     db.sql(
         "CREATE ROLE pooler LOGIN; CREATE TABLE public.t (a int)",
         "CREATE FUNCTION public.find_user(name text) RETURNS text LANGUAGE sql SECURITY DEFINER"
@@ -137,7 +137,7 @@ def test_pooler_keeps_its_function(db: Database) -> None:
 
 
 def test_grants_for_pgaudit_are_kept(shop: Database) -> None:
-    """What the role in pgaudit.role holds says what is logged (fault B4)."""
+    """The privileges of the role in pgaudit.role determine what is logged (fault B4)."""
     shop.sql("CREATE ROLE auditor; GRANT DELETE ON s.t TO auditor; GRANT USAGE ON SCHEMA s TO auditor")
     shop.sql(f"ALTER DATABASE {shop.name} SET pgaudit.role = 'auditor'")
     result = shop.converge(MANIFEST, approve=True)
@@ -149,8 +149,8 @@ def test_grants_for_pgaudit_are_kept(shop: Database) -> None:
 
 
 @pytest.mark.versions(max=15)
-def test_membership_that_changes_how_a_role_logs_in(db: Database) -> None:
-    """Amazon RDS accepts only tokens from members of rds_iam, whatever the way there (fault B3)."""
+def test_membership_that_changes_the_authentication_method_is_guarded(db: Database) -> None:
+    """Amazon RDS accepts only token authentication from direct and indirect members of rds_iam (fault B3)."""
     db.sql("CREATE ROLE rds_iam; CREATE ROLE ann LOGIN; CREATE ROLE master LOGIN CREATEROLE; CREATE ROLE staff")
 
     def declare(*members: str) -> str:
@@ -165,7 +165,7 @@ def test_membership_that_changes_how_a_role_logs_in(db: Database) -> None:
     result = db.reconcile(declare("ann"), check=True, login_user="master")
     text = "would become subject to the pg_hba.conf rules for members of rds_iam"
     assert f"  - {text}" in result.summary
-    # A superuser can read pg_hba.conf, and this one does not name the role.
+    # A superuser can read pg_hba.conf, which does not mention the role here.
     assert text not in str(db.reconcile(declare("ann"), check=True))
 
 
@@ -177,7 +177,7 @@ def test_pg_hba_conf_is_read(db: Database) -> None:
 
 
 def test_hidden_admin_option_is_removed(db: Database) -> None:
-    """With ADMIN OPTION alone, joe could grant himself a group that is declared empty (fault A10)."""
+    """ADMIN OPTION alone would let joe add himself to a group that is declared to have no members (fault A10)."""
     db.sql("CREATE ROLE team; CREATE ROLE joe LOGIN")
     db.sql(f"GRANT team TO joe WITH {'ADMIN TRUE, INHERIT FALSE, SET FALSE' if db.version >= 16 else 'ADMIN OPTION'}")
     manifest = "roles: [{name: team}, {name: joe, login: true}]\nmemberships: [{role: team, members: []}]"
@@ -186,7 +186,7 @@ def test_hidden_admin_option_is_removed(db: Database) -> None:
     assert db.members("team") == set()
 
 
-def test_view_stops_working_with_its_owner(shop: Database) -> None:
+def test_view_breaks_when_its_owner_loses_access(shop: Database) -> None:
     shop.sql("CREATE ROLE rep; GRANT USAGE ON SCHEMA s TO rep; GRANT SELECT ON s.t TO rep")
     shop.sql("CREATE SCHEMA r; CREATE VIEW r.v AS SELECT a FROM s.t; ALTER VIEW r.v OWNER TO rep")
     shop.sql("GRANT USAGE ON SCHEMA r TO old; GRANT SELECT ON r.v TO old")
@@ -195,7 +195,7 @@ def test_view_stops_working_with_its_owner(shop: Database) -> None:
     assert shop.value("SELECT has_table_privilege('old', 'r.v', 'SELECT')")
 
 
-def test_code_of_an_undeclared_role_can_need_its_access(shop: Database) -> None:
+def test_code_owned_by_an_undeclared_role_may_depend_on_its_access(shop: Database) -> None:
     shop.sql("CREATE ROLE api; GRANT USAGE ON SCHEMA s TO api; GRANT SELECT ON s.t TO api; REVOKE ALL ON s.t FROM old")
     shop.sql("REVOKE ALL ON SCHEMA s FROM old")
     result = shop.reconcile(MANIFEST, check=True)
@@ -213,7 +213,7 @@ def test_additive_mode_needs_no_approval(shop: Database) -> None:
     shop.converge(MANIFEST, reconciliation_mode="additive")
 
 
-def test_omitted_login_of_a_connected_role_is_stopped(db: Database) -> None:
+def test_omitting_login_for_a_connected_role_is_guarded(db: Database) -> None:
     db.sql("CREATE ROLE r LOGIN")
     other = db.connect(user="r")
     check_guard_text = "will lose LOGIN"
@@ -256,7 +256,7 @@ def test_admin_login_keeps_attributes_that_it_omits(db: Database) -> None:
 
 
 def test_foreign_keys_need_their_owners_usage(shop: Database) -> None:
-    """An owner keeps its own USAGE, but not that of a group."""
+    """An owner keeps USAGE granted to it directly, but not USAGE inherited from a group."""
     shop.sql(
         "CREATE ROLE o; CREATE ROLE g; GRANT g TO o; GRANT USAGE ON SCHEMA s TO g; CREATE TABLE s.pk (id int PRIMARY KEY)"
     )

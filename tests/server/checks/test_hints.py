@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Follow hints to the letter. They must help, and must not grant more than requested."""
+"""Follow hints literally. They must solve the problem without granting more than was requested."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def test_only_superuser_gets_no_hint_to_create_another(db: Database, retirement:
     assert [problem["hint"] for problem in failed.problems if "superuser" in problem["message"]] == [None]
 
 
-# Missing rights of an admin login without superuser. Each hint is run unchanged.
+# Missing privileges of a non-superuser admin login. Each hint is executed verbatim.
 
 ON_A_TABLE = """
     roles: [{name: r}, {name: o, external: true}]
@@ -100,7 +100,7 @@ def _follow(db: Database, hints: list[str]) -> None:
 
 @pytest.mark.parametrize("attributes", ["", "NOINHERIT"])
 def test_hint_to_join_an_owner_works(db: Database, attributes: str) -> None:
-    """A superuser's GRANT changes the row that PostgreSQL 16 created for the creator, but only the named options."""
+    """A superuser's GRANT updates the creator's automatic membership, but only the options that it specifies."""
     _create_admin(db, attributes=attributes)
     manifest = ON_A_TABLE.partition("    default_privileges")[0]
     _follow(db, _get_hints(db, manifest))
@@ -175,7 +175,7 @@ def test_hint_for_pg_database_owner_names_the_database_owner(db: Database) -> No
 
 @pytest.mark.versions(min=16)
 def test_hints_for_one_membership_do_not_undo_each_other(db: Database) -> None:
-    """The login needs ADMIN OPTION on the retired role, and its privileges."""
+    """The login needs both ADMIN OPTION on the retired role and the privileges of that role."""
     _create_admin(db, "GRANT r TO o WITH ADMIN OPTION; CREATE ROLE m; SET ROLE o; GRANT r TO m; RESET ROLE",
               "REVOKE o FROM adm; ALTER TABLE s.t OWNER TO adm; ALTER SCHEMA s OWNER TO adm")  # fmt: skip
     manifest = "roles: [{name: r}]\nretirements: [{role: o}]"
@@ -195,8 +195,8 @@ def test_hint_for_admin_option_keeps_the_other_options(db: Database) -> None:
 
 @pytest.mark.each_version
 @pytest.mark.parametrize("managed", [True, False])
-def test_hint_for_an_heir_that_may_not_create_in_the_schema_works(db: Database, managed: bool) -> None:
-    """The heir needs CREATE to own a function, and keeps it also in a schema that the manifest manages."""
+def test_hint_works_for_a_new_owner_without_create_on_the_schema(db: Database, managed: bool) -> None:
+    """The new owner needs CREATE to own a function, and keeps it even in a managed schema."""
     _create_admin(db, "CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; ALTER FUNCTION s.f() OWNER TO o",
               "ALTER SCHEMA s OWNER TO adm; GRANT o, r TO adm" + (" WITH INHERIT TRUE, SET TRUE" if db.version >= 16 else ""))  # fmt: skip
     manifest = (
@@ -211,7 +211,7 @@ def test_hint_for_an_heir_that_may_not_create_in_the_schema_works(db: Database, 
 
 
 @pytest.mark.versions(min=16)
-def test_hint_is_left_out_if_the_grantor_is_the_problem(db: Database) -> None:
+def test_hint_is_omitted_if_the_grantor_is_the_problem(db: Database) -> None:
     """ADMIN OPTION alone would not help."""
     db.sql("CREATE ROLE adm LOGIN CREATEROLE", "CREATE ROLE e", "CREATE ROLE b", "GRANT e TO b")
     result = db.fails("roles: [{name: e}]", "insufficient_privilege", 'its grantor "postgres"', login_user="adm")
@@ -227,7 +227,7 @@ def test_no_hint_grants_a_role_to_its_own_member(db: Database) -> None:
 
 
 def test_message_for_many_problems_solves_all_of_them(db: Database) -> None:
-    """Run what its few lines say. Afterwards, nothing is missing, and no granted right is revoked."""
+    """After the hinted statements have run, no privilege is missing and the plan revokes none of them."""
     db.sql("CREATE ROLE adm LOGIN; CREATE ROLE r; CREATE ROLE o; CREATE ROLE p; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO r",
            *(f"CREATE TABLE s.t{n} (); ALTER TABLE s.t{n} OWNER TO {'op'[n % 2]}" for n in range(16)))  # fmt: skip
     manifest: dict[str, Any] = {

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Count how many locks a plan needs before its first statement, and suggest alternatives."""
+"""Estimate the locks that a plan needs before it runs, and suggest alternatives if there are too many."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ WHERE pid = pg_backend_pid() AND locktype IN ('relation', 'object')
   AND (relation IS NULL OR relation >= 16384) AND (classid IS NULL OR classid <> 'pg_database'::regclass OR objid >= 5)
 """
 
-#: The line leaves the view out, so the run cannot use ALL TABLES IN SCHEMA.
+#: The entry excludes the view, so the run cannot use ALL TABLES IN SCHEMA.
 READER = """
 roles: [{name: r}]
 grants: [{role: r, privileges: SELECT, object: {type: base_table, schema: s, name: "*"}}]
@@ -54,9 +54,9 @@ WARNED = "max_locks_per_transaction"
 
 @contextmanager
 def start_small_server(version: int, runner: Runner, each: int = EACH, more: str = "") -> Iterator[Database]:
-    """Create a database on a server with space for about 320 locks.
+    """Create a database on a server with room for about 320 locks.
 
-    The rest of its shared memory goes to whatever needs it first, such as a full buffer cache. Tests cannot rely on it.
+    Spare shared memory goes to whatever claims it first, such as a full buffer cache, so tests cannot rely on it.
     """
     settings = f"max_locks_per_transaction = {each}\nmax_connections = {CONNECTIONS}\n{more}"
     if settings not in _clusters:
@@ -68,7 +68,7 @@ def start_small_server(version: int, runner: Runner, each: int = EACH, more: str
         database.close()
 
 
-#: The running servers by their settings.
+#: The running servers, keyed by their settings.
 _clusters: dict[str, Cluster] = {}
 _open = ExitStack()
 
@@ -116,12 +116,12 @@ def get_lock_warnings(result: Result) -> list[str]:
     return [warning for warning in result.warnings if WARNED in warning]
 
 
-# ---- below half of the limit, in between, and above twice the limit
+# ---- below half the limit, near the limit, and above twice the limit
 
 
 @pytest.mark.each_version
 @pytest.mark.versions(min=18)
-def test_from_18_on_named_objects_are_counted(server: Cluster, runner: Runner) -> None:
+def test_named_objects_are_counted_in_18_and_later(server: Cluster, runner: Runner) -> None:
     with start_small_server(server.version, runner) as db:
         create_tables(db, MADE_FOR // 2 - 1)
         result = db.converge(READER)
@@ -138,7 +138,7 @@ def test_from_18_on_named_objects_are_counted(server: Cluster, runner: Runner) -
 
 @pytest.mark.each_version
 @pytest.mark.versions(max=17)
-def test_before_18_named_objects_are_not_counted(server: Cluster, runner: Runner) -> None:
+def test_named_objects_are_not_counted_before_18(server: Cluster, runner: Runner) -> None:
     with start_small_server(server.version, runner) as db:
         create_tables(db, 2 * MADE_FOR + 1)
         assert not get_lock_warnings(db.converge(READER))
@@ -279,7 +279,7 @@ default_privileges: [{owner: o, schema: s, grant: [{role: n2, privileges: [SELEC
 """
 PARAMETER = "  - {role: r, privileges: [SET], object: {type: parameter, name: work_mem}}"
 
-#: Objects of every kind, for which REASSIGN OWNED or DROP OWNED takes a lock or not.
+#: Objects of every type. REASSIGN OWNED and DROP OWNED lock only some of them.
 OWNED = """
 CREATE ROLE old; CREATE ROLE heir; CREATE ROLE x; CREATE ROLE o; CREATE SCHEMA s AUTHORIZATION o;
 GRANT CREATE, USAGE ON SCHEMA s TO old; CREATE FOREIGN DATA WRAPPER w; CREATE SERVER v FOREIGN DATA WRAPPER w;
@@ -301,7 +301,7 @@ RESET ROLE;
 
 
 @pytest.mark.each_version
-def test_lock_count_equals_the_servers(server: Cluster, runner: Runner) -> None:
+def test_lock_count_matches_the_server(server: Cluster, runner: Runner) -> None:
     manifest = yaml.safe_load(ALL_KINDS.replace("PARAMETER", PARAMETER if server.version >= 15 else ""))
     # With this many roles, the run warns about locks.
     manifest["roles"] += [{"name": f"more{number}", "comment": "x"} for number in range(MADE_FOR // 2)]
@@ -312,7 +312,7 @@ def test_lock_count_equals_the_servers(server: Cluster, runner: Runner) -> None:
 
 @pytest.mark.each_version
 @pytest.mark.parametrize("heir", [True, False], ids=["reassigned", "destroyed"])
-def test_lock_count_for_owned_objects_equals_the_servers(server: Cluster, runner: Runner, heir: bool) -> None:
+def test_lock_count_for_owned_objects_matches_the_server(server: Cluster, runner: Runner, heir: bool) -> None:
     options = {"drop_owned": True, **({"reassign_owned_to": "heir"} if heir else {})}
     with start_small_server(server.version, runner) as db:
         db.sql(OWNED)
@@ -323,7 +323,7 @@ def test_lock_count_for_owned_objects_equals_the_servers(server: Cluster, runner
 
 
 def create_more_tables(db: Database, heir: bool) -> None:
-    """With this many tables, the run warns about locks."""
+    """Create enough tables for the run to warn about locks."""
     db.sql("SET ROLE old", MAKE.format(tables=100 if heir else 30).replace("s.t%s", "s.more%s"), "RESET ROLE")
 
 
@@ -346,7 +346,7 @@ def compare_with_server(db: Database, manifest: Any) -> None:
 
 @pytest.mark.versions(min=18)
 def test_grants_on_whole_schemas_need_no_locks(server: Cluster, runner: Runner) -> None:
-    """Only tables with further privileges are named."""
+    """Only tables with additional privileges are named individually."""
     manifest = """
 roles: [{name: r}]
 schemas: [{name: s}]
@@ -378,7 +378,7 @@ R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 
 
 @pytest.mark.versions(min=18)
-def test_from_18_on_whole_schemas_are_granted_without_locks(db: Database) -> None:
+def test_whole_schemas_are_granted_without_locks_in_18_and_later(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE TABLE s.u (a int); CREATE SEQUENCE s.q")
     tables = '{role: r, privileges: SELECT, object: {type: base_table, schema: s, name: "*"}}'
     result = db.converge(R + f"grants: [{tables}]")
@@ -396,8 +396,8 @@ def test_from_18_on_whole_schemas_are_granted_without_locks(db: Database) -> Non
 
 
 @pytest.mark.each_version
-def test_server_error_about_locks_gets_the_counts(server: Cluster, runner: Runner) -> None:
-    """Other sessions hold most locks, so that a plan with only a warning fails."""
+def test_out_of_locks_error_includes_the_counts(server: Cluster, runner: Runner) -> None:
+    """Other sessions hold most of the locks, so a plan that would only cause a warning fails."""
     with start_small_server(server.version, runner) as db:
         create_owner(db, 60)
         others = db.connect()
@@ -425,7 +425,7 @@ def test_server_error_about_locks_gets_the_counts(server: Cluster, runner: Runne
 
 @pytest.mark.versions(min=18)
 def test_view_created_during_a_run_gets_no_grants(db: Database) -> None:
-    """ALL TABLES IN SCHEMA would include it, but no line does."""
+    """ALL TABLES IN SCHEMA would include the view, but no entry covers it."""
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t1 (a int); CREATE TABLE s.t2 (a int)")
     conninfo = psycopg.conninfo.make_conninfo(**db.cluster.address(db.name))
     meanwhile = partial(patches.run_sql_before_apply, conninfo, "CREATE OR REPLACE VIEW s.salaries AS SELECT 1 AS a")

@@ -2,10 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Use admin logins without superuser, and imitations of managed services on every version.
+"""Test non-superuser admin logins and simulated managed services on every version.
 
-Real services cannot be tested here. An imitation has what matters: an administrator with CREATEROLE and CREATEDB that
-is a member of a provider's role, a superuser of the provider, and no access to ``pg_authid``.
+The real services are not available to the tests. A simulation has their relevant traits: an administrator with
+CREATEROLE and CREATEDB that belongs to a provider role, a superuser owned by the provider, and no access to
+``pg_authid``.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ MEMBER = """
 
 
 @pytest.mark.versions(min=16)
-def test_from_16_on_createrole_needs_admin_option(db: Database) -> None:
+def test_createrole_needs_admin_option_in_16_and_later(db: Database) -> None:
     db.sql("CREATE ROLE cr LOGIN CREATEROLE; CREATE ROLE g; CREATE ROLE m")
     result = db.fails(MEMBER, "insufficient_privilege", login_user="cr")
     assert [(problem["role"], problem["object"], problem["hint"]) for problem in result.problems] == [
@@ -133,7 +134,8 @@ def test_missing_createrole_self_grant_is_reported(db: Database, session_role: s
 @pytest.mark.each_version
 @pytest.mark.parametrize("setting", [False, True])
 def test_declared_membership_replaces_createrole_self_grant(db: Database, setting: bool) -> None:
-    """Before PostgreSQL 16, it is the only way. The module does not grant roles to its own admin login."""
+    """This is the only option before PostgreSQL 16, because the module never grants roles to its admin login implicitly.
+    """
     db.sql(
         f"CREATE ROLE cr LOGIN CREATEROLE; CREATE SCHEMA s AUTHORIZATION cr; GRANT CREATE ON DATABASE {db.name} TO cr"
     )
@@ -157,7 +159,7 @@ def test_schema_privileges_are_queried_by_oid(db: Database) -> None:
     assert not [statement for statement in sent if "has_schema_privilege(nspname" in statement.replace(" ", "")]
 
 
-def test_missing_rights_are_reported_before_the_first_statement(db: Database) -> None:
+def test_missing_privileges_are_reported_before_the_first_statement(db: Database) -> None:
     db.sql("CREATE ROLE cr LOGIN CREATEROLE; CREATE ROLE r")
     result = db.fails(
         "roles: [{name: n1}, {name: n2, superuser: true}]", "insufficient_privilege", "n2", "SUPERUSER", login_user="cr"
@@ -167,7 +169,7 @@ def test_missing_rights_are_reported_before_the_first_statement(db: Database) ->
 
 
 def test_refusal_by_the_provider_is_reported_and_rolled_back(db: Database) -> None:
-    """The provider's rules are unknown, so the run reports its message and rolls everything back."""
+    """The provider's restrictions cannot be predicted, so the run reports the server's message and rolls back."""
     db.sql("CREATE ROLE cr LOGIN CREATEROLE; CREATE SCHEMA s AUTHORIZATION cr")
     db.add_event_trigger("RAISE insufficient_privilege USING MESSAGE = 'not on this service', DETAIL = 'schema s'")
     try:
@@ -227,7 +229,7 @@ def test_superuser_can_come_from_session_role(db: Database) -> None:
     assert db.acl("s.t") == {f"o={db.full}/o", "r=r/o"}
 
 
-# Imitations of services
+# Simulated services
 
 
 class Service(NamedTuple):
@@ -285,7 +287,7 @@ def test_administrator_of_a_service_manages_everything(db: Database, service: Se
 
 
 @pytest.mark.parametrize("service", SERVICES)
-def test_memberships_from_the_provider_stay(db: Database, service: Service) -> None:
+def test_memberships_granted_by_the_provider_are_kept(db: Database, service: Service) -> None:
     """This includes managed groups and groups with the provider's roles as members."""
     imitate_service(db, service)
     db.converge("roles: [{name: app}, {name: dba}]", login_user="master")
@@ -302,7 +304,7 @@ def test_memberships_from_the_provider_stay(db: Database, service: Service) -> N
 
 @pytest.mark.parametrize("service", SERVICES)
 def test_provider_roles_are_not_changed(db: Database, service: Service) -> None:
-    """Even in authoritative mode, they keep their attributes and all privileges that no rule names."""
+    """Even in authoritative mode, they keep their attributes and every privilege that no entry mentions."""
     imitate_service(db, service)
     db.sql(
         f"CREATE SCHEMA shop AUTHORIZATION master; GRANT USAGE ON SCHEMA shop TO {service.administrators}; "

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check code that runs with its owner's rights, and what a new owner changes about it."""
+"""Check code that runs with its owner's privileges, and the effect of transferring it to a new owner."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import pytest
 from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
 
-#: A role to retire, and everything of it that can run with its owner's rights.
+#: A role to retire, with every type of object that can run with its owner's privileges.
 ROLES = """
 CREATE ROLE old; CREATE ROLE web LOGIN; CREATE ROLE heir; CREATE SCHEMA api AUTHORIZATION heir; GRANT USAGE ON SCHEMA api TO web;
 GRANT USAGE, CREATE ON SCHEMA api TO old; CREATE TABLE api.secrets (a int)
@@ -86,14 +86,14 @@ def test_code_that_others_can_run_is_not_transferred_to_a_superuser(db: Database
         ("GRANT postgres TO heir", "has the privileges of postgres"),
     ],
 )
-def test_other_powerful_heirs_are_refused_as_well(db: Database, strength: str, words: str) -> None:
+def test_other_privileged_new_owners_are_refused(db: Database, strength: str, words: str) -> None:
     db.sql(ROLES, strength)
     run_as_old(db, DEFINER)
     db.fails(retire("heir"), "drop_blocked", f'"heir", which {words}' if " " in words else words)
 
 
 @pytest.mark.each_version
-def test_before_16_createrole_counts_as_powerful(db: Database) -> None:
+def test_createrole_counts_as_privileged_before_16(db: Database) -> None:
     db.sql(ROLES, "ALTER ROLE heir CREATEROLE")
     run_as_old(db, DEFINER)
     if db.version < 16:
@@ -110,7 +110,7 @@ def test_before_16_createrole_counts_as_powerful(db: Database) -> None:
         "ALTER ROLE old SUPERUSER",
     ],
 )
-def test_superuser_inherits_code_that_nobody_else_can_use(db: Database, remedy: str) -> None:
+def test_superuser_receives_code_that_no_other_role_can_use(db: Database, remedy: str) -> None:
     db.sql(ROLES)
     run_as_old(db, DEFINER, HARMLESS)
     db.sql(remedy)
@@ -125,7 +125,7 @@ def test_plan_can_revoke_access_to_the_code_first(db: Database) -> None:
     db.converge({**retire("postgres"), "grants": [closed]})
 
 
-def test_approval_covers_inherited_code_and_its_users(db: Database) -> None:
+def test_approval_covers_transferred_code_and_its_users(db: Database) -> None:
     db.sql(ROLES)
     manifest = retire("heir")
     digests = [db.reconcile(manifest, check=True).plan_digest]
@@ -147,8 +147,8 @@ def test_approval_covers_inherited_code_and_its_users(db: Database) -> None:
     assert result.sql[-1] == 'DROP ROLE "old" /* ends the sessions of old */'
 
 
-def test_script_transfers_nothing_to_a_powerful_heir(db: Database, output: OutputFiles) -> None:
-    """It could not check what old creates after the plan."""
+def test_script_transfers_nothing_to_a_privileged_new_owner(db: Database, output: OutputFiles) -> None:
+    """A script cannot check objects that old creates after the plan was made."""
     db.sql(ROLES)
     run_as_old(db, HARMLESS)
     db.reconcile(retire("postgres"), check=True, output_dir=output.output_dir)
@@ -170,7 +170,7 @@ def test_script_transfers_nothing_to_a_powerful_heir(db: Database, output: Outpu
     ],
     ids=["written", "granted"],
 )
-def test_code_that_is_opened_during_the_run_is_not_transferred(db: Database, late: str, named: str) -> None:
+def test_code_that_becomes_accessible_during_the_run_is_not_transferred(db: Database, late: str, named: str) -> None:
     db.sql(ROLES)
     run_as_old(db, DEFINER, "REVOKE ALL ON FUNCTION api.run(text) FROM PUBLIC")
     db.add_event_trigger(late)
@@ -179,7 +179,7 @@ def test_code_that_is_opened_during_the_run_is_not_transferred(db: Database, lat
 
 
 @pytest.mark.parametrize("superuser", [True, False], ids=["superuser", "admin"])
-def test_ordinary_heir_inherits_code_with_a_warning(db: Database, superuser: bool) -> None:
+def test_unprivileged_new_owner_receives_code_with_a_warning(db: Database, superuser: bool) -> None:
     db.sql(ROLES, "CREATE ROLE etl")
     many = "; ".join(f"CREATE VIEW api.v{n} AS SELECT 1 AS a; GRANT SELECT ON api.v{n} TO web, etl" for n in range(12))
     run_as_old(db, DEFINER, HARMLESS, many, "CREATE VIEW api.mine AS SELECT 1 AS a")
@@ -194,7 +194,7 @@ def test_ordinary_heir_inherits_code_with_a_warning(db: Database, superuser: boo
     assert "runs_as_new_owner: [function api.run(text) for PUBLIC, " in result.diff[0]["after"]
 
 
-def test_superuser_is_warned_of_functions_that_its_own_statements_call(db: Database) -> None:
+def test_superuser_is_warned_about_functions_that_its_own_statements_call(db: Database) -> None:
     db.sql(ROLES)
     run_as_old(
         db,
@@ -215,7 +215,7 @@ def test_superuser_is_warned_of_functions_that_its_own_statements_call(db: Datab
 # ---- code that PostgreSQL runs as the owner
 # ---------------------------------------------------------------------------
 
-#: A login with objects that those of old can refer to.
+#: A login whose objects can be referenced by objects of old.
 BOB = """
 CREATE ROLE bob LOGIN; CREATE SCHEMA b AUTHORIZATION bob; GRANT USAGE ON SCHEMA b TO old, PUBLIC; SET ROLE bob;
 CREATE TABLE b.parent (i int PRIMARY KEY, j int UNIQUE); GRANT REFERENCES, SELECT ON b.parent TO old;
@@ -287,7 +287,7 @@ CALLED = "automatically called function"
     ],
     ids=["cascade", "set_null", "check", "default", "domain", "rule", "index", "predicate", "statistics", "range"],
 )
-def test_superuser_does_not_inherit_tables_that_run_code_automatically(
+def test_superuser_does_not_receive_tables_that_run_code_automatically(
     db: Database, code: str, named: str, remedy: str
 ) -> None:
     db.sql(ROLES, BOB)
@@ -299,13 +299,13 @@ def test_superuser_does_not_inherit_tables_that_run_code_automatically(
 
 
 @pytest.mark.each_version
-def test_superuser_does_not_inherit_partitions_of_others(db: Database) -> None:
+def test_superuser_does_not_receive_partitions_of_other_roles(db: Database) -> None:
     db.sql(ROLES, BOB, "CREATE TABLE b.p (a int) PARTITION BY LIST (a); CREATE TABLE b.p1 PARTITION OF b.p DEFAULT")
     db.sql("ALTER TABLE b.p OWNER TO bob; ALTER TABLE b.p1 OWNER TO old")
     db.fails(retire("postgres"), "drop_blocked", "partition b.p1 for bob")
 
 
-def test_superuser_does_not_inherit_keys_with_types_of_others(db: Database) -> None:
+def test_superuser_does_not_receive_keys_that_use_types_of_other_roles(db: Database) -> None:
     db.sql(ROLES, BOB)
     run_as_old(db, "CREATE TABLE api.t (i int PRIMARY KEY); GRANT REFERENCES ON api.t TO bob")
     db.sql(
@@ -321,7 +321,7 @@ def test_superuser_does_not_inherit_keys_with_types_of_others(db: Database) -> N
     ("table", "privilege"),
     [("i int REFERENCES b.parent ON DELETE CASCADE", "TRIGGER"), ("i int PRIMARY KEY", "REFERENCES")],
 )
-def test_superuser_does_not_inherit_tables_that_others_can_add_code_to(
+def test_superuser_does_not_receive_tables_that_other_roles_can_add_code_to(
     db: Database, table: str, privilege: str
 ) -> None:
     db.sql(ROLES, BOB)
@@ -345,7 +345,7 @@ def test_locked_view_does_not_stop_check_mode(db: Database) -> None:
 
 
 @pytest.mark.versions(min=16)
-def test_superuser_does_not_inherit_subscriptions_that_fire_triggers(db: Database) -> None:
+def test_superuser_does_not_receive_subscriptions_that_fire_triggers(db: Database) -> None:
     db.sql(ROLES, BOB, "GRANT pg_create_subscription TO old", f'GRANT CREATE ON DATABASE "{db.name}" TO old')
     run_as_old(
         db,
@@ -363,7 +363,7 @@ def test_superuser_does_not_inherit_subscriptions_that_fire_triggers(db: Databas
 
 
 @pytest.mark.versions(min=17)
-def test_superuser_does_not_inherit_views_that_others_can_refresh(db: Database) -> None:
+def test_superuser_does_not_receive_views_that_other_roles_can_refresh(db: Database) -> None:
     db.sql(ROLES, BOB)
     run_as_old(db, "CREATE MATERIALIZED VIEW api.m AS SELECT b.f(1) AS a; GRANT MAINTAIN ON api.m TO web")
     db.fails(retire("postgres"), "drop_blocked", f"{CALLED} b.f(integer) for bob")
@@ -371,7 +371,7 @@ def test_superuser_does_not_inherit_views_that_others_can_refresh(db: Database) 
 
 @pytest.mark.each_version
 def test_ordinary_tables_do_not_block_a_retirement(db: Database) -> None:
-    """This includes triggers without a cascade, functions of superusers, and a cascade without code."""
+    """This includes triggers without a cascade, superuser-owned functions, and cascades that run no code."""
     db.sql(ROLES, BOB, "CREATE FUNCTION public.own(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 1'")
     run_as_old(
         db,
@@ -395,7 +395,7 @@ def test_ordinary_tables_do_not_block_a_retirement(db: Database) -> None:
     ],
     ids=["aggregate", "trigger"],
 )
-def test_functions_that_run_without_execute_count(db: Database, use: str) -> None:
+def test_functions_that_run_without_execute_privilege_are_detected(db: Database, use: str) -> None:
     db.sql(ROLES)
     run_as_old(
         db,
@@ -420,7 +420,7 @@ def test_functions_that_run_without_execute_count(db: Database, use: str) -> Non
     ],
     ids=["column", "row_security", "column_update", "nested"],
 )
-def test_superuser_does_not_inherit_views_that_would_show_more(db: Database, grants: str, view: str) -> None:
+def test_superuser_does_not_receive_views_that_would_expose_more_data(db: Database, grants: str, view: str) -> None:
     db.sql(ROLES, "CREATE SCHEMA hr; CREATE TABLE hr.t (id int, amount int); GRANT USAGE ON SCHEMA hr TO old", grants)
     run_as_old(db, "CREATE VIEW api.inner AS SELECT * FROM hr.t", f"CREATE VIEW api.v AS {view}")
     db.fails(retire("postgres"), "drop_blocked", "view api.v for web")
@@ -437,7 +437,7 @@ def test_views_of_accessible_tables_do_not_block_a_retirement(db: Database) -> N
     db.converge(retire("postgres"))
 
 
-# ---- views and functions of superusers in managed schemas ------------------------------------------------------------
+# ---- superuser-owned views and functions in managed schemas
 
 READER: dict[str, Any] = {
     "roles": [{"name": "web", "login": True}],
@@ -466,7 +466,7 @@ def test_view_recreated_by_a_superuser_causes_a_warning(db: Database) -> None:
 
 
 def test_schema_of_a_superuser_causes_few_warnings(db: Database) -> None:
-    """Only objects that a wildcard opens are named, and only once."""
+    """Only objects granted through a wildcard are reported, each of them once."""
     db.sql("CREATE SCHEMA api; CREATE TABLE api.t (a int); CREATE VIEW api.v AS SELECT * FROM api.t")
     db.sql("CREATE VIEW api.open AS SELECT rolname FROM pg_roles; CREATE FUNCTION api.f() RETURNS int RETURN 1")
     db.sql("CREATE ROLE other", DEFINER, "GRANT EXECUTE ON FUNCTION api.run(text) TO other")
@@ -475,7 +475,7 @@ def test_schema_of_a_superuser_causes_few_warnings(db: Database) -> None:
     assert get_lent_rights(db.reconcile(READER)) == []
 
 
-def test_object_named_by_a_rule_causes_no_warning(db: Database) -> None:
+def test_object_named_by_an_entry_causes_no_warning(db: Database) -> None:
     db.sql("CREATE SCHEMA api; CREATE TABLE api.t (a int); CREATE VIEW api.v AS SELECT * FROM api.t")
     view = {"role": "web", "privileges": ["SELECT"], "object": {"type": "view", "schema": "api", "name": "v"}}
     assert get_lent_rights(db.converge({**READER, "grants": [*READER["grants"], view]})) == []
@@ -494,7 +494,7 @@ def test_view_causes_a_warning_if_one_column_can_be_read(db: Database) -> None:
     assert get_lent_rights(db.converge({**READER, "grants": [*READER["grants"], column]})) == ["view api.v for web"]
 
 
-def test_superusers_function_in_the_schema_of_another_owner_causes_a_warning(db: Database) -> None:
+def test_superuser_function_in_another_owners_schema_causes_a_warning(db: Database) -> None:
     db.sql(ROLES, DEFINER, "REVOKE CREATE ON SCHEMA api FROM old", "REVOKE ALL ON FUNCTION api.run FROM PUBLIC")
     db.converge(READER)
     assert get_lent_rights(db.reconcile(READER)) == ["function api.run(text) for web"]
@@ -516,7 +516,7 @@ def get_trigger_warnings(result: Any) -> list[str]:
     return [text for text in result.warnings if "TRIGGER" in text]
 
 
-def test_role_that_loses_trigger_but_whose_function_still_runs_causes_a_warning(db: Database) -> None:
+def test_trigger_that_outlives_the_trigger_privilege_causes_a_warning(db: Database) -> None:
     db.sql(EVE)
     eve = {"roles": [{"name": "eve", "login": True}], "schemas": [{"name": "s"}]}
     (warning,) = get_trigger_warnings(db.converge(eve))

@@ -91,7 +91,7 @@ def test_harmless_changes_to_the_login_are_applied(world: Database) -> None:
     world.converge("roles: [{name: su, login: true, superuser: true, connection_limit: 0}]", login_user="su")
 
 
-def test_omitted_attributes_of_the_login_stay(world: Database) -> None:
+def test_omitted_attributes_of_the_login_are_kept(world: Database) -> None:
     manifest = "roles: [{name: adm}, {name: fresh}]"
     result = world.converge(manifest, **CREATOR)
     assert result.sql == ['CREATE ROLE "fresh"']
@@ -169,7 +169,7 @@ def test_last_two_superusers_are_both_reported(last_superuser: Database) -> None
 
 def test_superuser_that_runs_the_module_counts(last_superuser: Database) -> None:
     last_superuser.sql("CREATE ROLE second SUPERUSER LOGIN VALID UNTIL '2020-01-01 UTC'")
-    # It has just logged in, although its password has expired.
+    # The role has just logged in, even though its password has expired.
     last_superuser.converge("roles: [{name: admin}]", approve=True, login_user="second")
 
 
@@ -203,7 +203,7 @@ def test_last_superuser_is_protected_without_the_bootstrap_superuser(last_superu
         ("su", "roles: [{name: g}, {name: su}]\nmemberships: [{role: g, members: [{name: su, admin: false}]}]"),
     ],
 )
-def test_memberships_of_the_login_stay(world: Database, admin_login: str, manifest: str) -> None:
+def test_memberships_of_the_login_are_kept(world: Database, admin_login: str, manifest: str) -> None:
     world.sql("CREATE ROLE su SUPERUSER LOGIN; CREATE ROLE g")
     world.sql(f"GRANT g TO {admin_login} WITH ADMIN OPTION")
     before = world.edges("g")
@@ -220,8 +220,8 @@ def test_memberships_of_the_login_stay(world: Database, admin_login: str, manife
 
 @pytest.mark.versions(min=16)
 @pytest.mark.parametrize("admin_login", ["adm", "postgres"])
-def test_memberships_from_createrole_self_grant_stay(world: Database, admin_login: str) -> None:
-    """The login and the list that omits the creator do not matter."""
+def test_memberships_from_createrole_self_grant_are_kept(world: Database, admin_login: str) -> None:
+    """This holds regardless of the admin login, and even if the member list omits the creator."""
     creator = world.connect(user="adm")
     creator.execute("SET createrole_self_grant = 'set, inherit'")
     creator.execute("CREATE ROLE made")
@@ -234,7 +234,7 @@ def test_memberships_from_createrole_self_grant_stay(world: Database, admin_logi
 
 
 def test_session_role_through_a_group_is_protected(world: Database) -> None:
-    """The login needs the membership of the group, not its own."""
+    """The login depends on a membership held by its group rather than on one of its own."""
     world.sql("CREATE ROLE team; CREATE ROLE dba SUPERUSER; GRANT dba TO team; CREATE ROLE op LOGIN; GRANT team TO op")
     options = {"login_user": "op", "session_role": "dba"}
     manifest = "roles: [{name: dba, superuser: true}]"
@@ -265,7 +265,7 @@ NO_CONNECT = "grants: [{role: PUBLIC, privileges: [CONNECT], object: {type: data
 def test_login_keeps_connect_that_comes_from_public(world: Database) -> None:
     result = world.fails(NO_CONNECT, "self_protection", "lo", "could no longer connect to database", **ROOT)
     assert result.planned_sql == [f'REVOKE CONNECT ON DATABASE "{world.name}" FROM PUBLIC']
-    # The run succeeds if the login gets CONNECT in the same run or has it otherwise.
+    # The run succeeds if it also grants CONNECT to the login, or if the login has CONNECT from another source.
     more = f"roles: [{{name: lo, login: true}}]\n{NO_CONNECT[:-1]}, {{role: lo, privileges: [CONNECT], object: {{type: database}}}}]"
     world.converge(more, approve=True, **ROOT)
 
@@ -275,7 +275,7 @@ def test_login_keeps_connect_that_comes_from_public(world: Database) -> None:
     ["GRANT CONNECT ON DATABASE DB TO op", "GRANT CONNECT ON DATABASE DB TO g", "ALTER DATABASE DB OWNER TO op"],
     ids=["itself", "a group", "the owner"],
 )
-def test_connect_can_be_revoked_from_public_if_the_login_has_it_otherwise(world: Database, source: str) -> None:
+def test_connect_can_be_revoked_from_public_if_the_login_has_another_source(world: Database, source: str) -> None:
     world.sql(
         "CREATE ROLE g; CREATE ROLE op LOGIN; GRANT g TO op", "GRANT root TO op", source.replace("DB", world.name)
     )

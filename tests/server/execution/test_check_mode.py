@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that check mode predicts the run, and that a digest stands for one plan only."""
+"""Check that check mode predicts the apply, and that a digest identifies exactly one plan."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def test_results_are_in_a_stable_order(db: Database) -> None:
 
 @pytest.mark.versions(min=18)
 def test_digest_does_not_depend_on_catalog_order(db: Database) -> None:
-    """An approved plan stays the same after other tables were created or the catalog was rewritten."""
+    """An approved plan remains valid after unrelated tables are created or the catalog is rewritten."""
     db.sql("CREATE ROLE r; CREATE ROLE x; CREATE ROLE o")
     privileges = ("SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER")
     for number, privilege in enumerate(privileges):
@@ -131,4 +131,4 @@ def test_manifest_for_another_database_causes_a_warning(db: Database) -> None:
     db.sql("CREATE TABLE public.another (a int)")
     assert warns()
     db.converge(manifest)
-    assert not warns()  # an application that has not made its tables yet
+    assert not warns()  # an application that has not created its tables yet

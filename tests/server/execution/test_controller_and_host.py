@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run the task on the controller and as an ordinary module, and by the role."""
+"""Run the task on the controller, as an ordinary module, and through the role."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.support.playbooks import play
 
 TASK = "pg_access.reconcile.pg_role_reconcile"
 
-#: By the words of ``-v``: where the engine runs, the keywords of the task, and variables.
+#: Where the engine runs, the task keywords, and the variables, keyed by the text that ``-v`` prints.
 WAYS: dict[str, tuple[dict[str, Any], dict[str, Any]]] = {
     "on the controller": ({}, {}),
     "as a module (async)": (
@@ -29,7 +29,7 @@ WAYS: dict[str, tuple[dict[str, Any], dict[str, Any]]] = {
     "as a module (interpreter /": ({}, {"ansible_python_interpreter": "{{ folder }}/python"}),
 }
 
-#: A template that would create a file where it is evaluated.
+#: A template that creates a file if it is ever evaluated.
 EVIL = """roles: [{name: app, comment: "{{ lookup('ansible.builtin.pipe', 'touch ran; echo hello') }}"}]\n"""
 
 
@@ -109,7 +109,7 @@ def test_role_runs_the_task(db: Database, tmp_path: Path) -> None:
 @pytest.mark.slow
 @pytest.mark.versions(min=18)
 def test_manifest_with_a_template_runs_nothing(db: Database, tmp_path: Path) -> None:
-    """Who can propose changes to a manifest must not be able to run code on the controller."""
+    """Permission to edit a manifest must not allow running code on the controller."""
     (tmp_path / "access.yml").write_text(EVIL, encoding="utf-8")
     write_playbook(tmp_path, {TASK: {"login_db": db.name, "manifest": "access.yml"}})
     run = play(db, tmp_path, "site.yml", "--check")

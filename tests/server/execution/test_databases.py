@@ -18,7 +18,7 @@ KEY = {"fingerprint_key": "a key of this test"}
 
 
 class Pair:
-    """A database and another one of the same cluster."""
+    """Two databases in the same cluster."""
 
     def __init__(self, db: Database) -> None:
         self.db = db
@@ -31,7 +31,7 @@ class Pair:
         return self.db.reconcile(shared, databases=databases, login_db=None, **options)
 
     def converge(self, *manifests: Any, **options: Any) -> Result:
-        """Check that the check run predicts the apply, and that a second run has nothing to do."""
+        """Check that check mode predicts the apply and that a second run changes nothing."""
         predicted = self.run(*manifests, check=True, **options)
         assert not predicted.failed, predicted
         result = self.run(*manifests, **options)
@@ -76,7 +76,7 @@ def test_roles_are_shared_and_privileges_are_not(pair: Pair) -> None:
     assert row is not None and "bill=r/postgres" in row[0] and "app=" not in row[0]
 
 
-def test_exports_of_both_databases_have_nothing_to_do(pair: Pair) -> None:
+def test_applying_the_exports_of_both_databases_changes_nothing(pair: Pair) -> None:
     """They have the same roles and memberships."""
     pair.db.sql(TABLES, "CREATE ROLE g; CREATE ROLE a LOGIN IN ROLE g; GRANT SELECT ON s.t TO g")
     pair.other.execute(f"{TABLES}; GRANT SELECT ON s.t TO g")
@@ -87,7 +87,7 @@ def test_exports_of_both_databases_have_nothing_to_do(pair: Pair) -> None:
         assert not result.failed and result.sql == [], result
 
 
-def test_nothing_is_applied_if_a_later_database_cannot_be(pair: Pair) -> None:
+def test_nothing_is_applied_if_a_later_database_would_fail(pair: Pair) -> None:
     missing = {"grants": [{"role": "app", **READS}]}
     result = pair.run({"roles": [{"name": "app"}]}, {}, missing)
     assert (result.error_code, result.changed) == ("object_missing", False)
@@ -95,7 +95,8 @@ def test_nothing_is_applied_if_a_later_database_cannot_be(pair: Pair) -> None:
 
 
 def test_losses_in_every_database_are_shown_and_guarded(pair: Pair) -> None:
-    """Who leaves a group loses its access everywhere, although only the first run removes the member."""
+    """A removed member loses the group's access in every database, although only the first run revokes the membership.
+    """
     pair.other.execute(f"{TABLES}; CREATE ROLE readers; CREATE ROLE bob LOGIN IN ROLE readers")
     pair.other.execute("GRANT USAGE ON SCHEMA s TO readers; GRANT SELECT ON s.t TO readers")
     manifests: Any = (
@@ -119,7 +120,7 @@ def test_losses_in_every_database_are_shown_and_guarded(pair: Pair) -> None:
     assert pair.db.members("readers") == set()
 
 
-def test_retired_roles_leave_all_databases(pair: Pair) -> None:
+def test_retired_roles_are_removed_from_all_databases(pair: Pair) -> None:
     pair.other.execute(f"{TABLES}; CREATE ROLE old; GRANT SELECT ON s.t TO old; GRANT USAGE ON SCHEMA s TO old")
     pair.db.sql(TABLES, "GRANT SELECT ON s.t TO old")
     retirement = {"role": "old", "drop_owned": True}
@@ -143,6 +144,6 @@ def test_retired_roles_leave_all_databases(pair: Pair) -> None:
         (({}, {}, {"grants": [{"role": "x"}]}), "_billing.grants[0]"),
     ],
 )
-def test_manifests_that_do_not_fit_together(pair: Pair, manifests: Any, message: str) -> None:
+def test_incompatible_manifests_are_refused(pair: Pair, manifests: Any, message: str) -> None:
     result = pair.run(*manifests, check=True)
     assert result.error_code == "manifest_invalid" and message in result.msg, result

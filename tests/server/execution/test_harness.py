@@ -52,7 +52,7 @@ def test_harness_removes_everything_after_a_test(server: Cluster, runner: Runner
         "CREATE SCHEMA s2",
     ],
 )
-def test_snapshot_contains(db: Database, statement: str) -> None:
+def test_snapshot_detects_the_change(db: Database, statement: str) -> None:
     db.sql(
         "CREATE ROLE r; CREATE ROLE r2; CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE TYPE s.e AS ENUM ('a')",
         "CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'",

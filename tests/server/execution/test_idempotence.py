@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that a second run has nothing to do, and that a new object needs only its own grant."""
+"""Check that a second run changes nothing, and that a new object needs only its own grant."""
 
 from __future__ import annotations
 
@@ -141,7 +141,7 @@ def test_order_of_entries_does_not_matter(db: Database) -> None:
     )
 
 
-def test_grants_of_ignored_roles_stay(db: Database) -> None:
+def test_grants_of_ignored_roles_are_kept(db: Database) -> None:
     db.sql(
         "CREATE ROLE r; CREATE ROLE stranger; CREATE SCHEMA s",
         "CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'",
@@ -192,7 +192,7 @@ EVERY_TYPE = {
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", EVERY_TYPE)
 @pytest.mark.parametrize("named", [True, False], ids=["named", "wildcard"])
-def test_grant_on_every_kind_is_reported_as_a_change(db: Database, kind: str, named: bool) -> None:
+def test_grant_on_every_object_type_is_reported_as_a_change(db: Database, kind: str, named: bool) -> None:
     setup, manifest_type, name, privilege = EVERY_TYPE[kind]
     db.sql("CREATE ROLE r; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO r", setup)
     target = f"{{type: {manifest_type}, schema: s, name: {name}}}"
@@ -213,7 +213,7 @@ def test_grant_on_a_schema_or_database_is_reported_as_a_change(db: Database, tar
 
 
 @pytest.mark.parametrize("mode", ["authoritative", "additive"])
-def test_changed_default_privileges_leave_the_others_alone(db: Database, mode: str) -> None:
+def test_changing_one_default_privilege_does_not_affect_the_others(db: Database, mode: str) -> None:
     db.sql(
         "CREATE ROLE r; CREATE ROLE o; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO r",
         "ALTER DEFAULT PRIVILEGES FOR ROLE o IN SCHEMA s GRANT SELECT ON TABLES TO r",

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that databases with many objects and roles need few queries and statements, and give small results."""
+"""Check that databases with many objects and roles need few queries and statements, and produce small results."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def test_number_of_queries_does_not_grow_with_the_database(db: Database) -> None
             result = db.reconcile(format_profiles(size))
         assert result.sql == []
         counts.append(len(sent))
-        # Count neither the lock nor settings.
+        # Exclude the statements for the lock and for settings.
         queries = [
             text
             for text in sent

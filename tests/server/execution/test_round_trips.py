@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Count on the wire how often the module waits for the server."""
+"""Count the network round trips between the module and the server."""
 
 from __future__ import annotations
 

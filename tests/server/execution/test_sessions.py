@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that a run does not depend on settings of its session, and changes none permanently."""
+"""Check that a run neither depends on session settings nor changes them permanently."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def test_settings_are_set_before_the_first_query(db: Database, check: bool) -> N
     assert "READ ONLY" in sent[first].upper()
     modes = "REPEATABLE READ READ ONLY" if check else "READ COMMITTED READ WRITE"
     assert modes in sent[main].upper()
-    # A logged tree contains the text of a statement, including passwords.
+    # A logged parse or plan tree contains the statement text, including passwords.
     trees = [name for (name,) in db.query(r"SELECT name FROM pg_settings WHERE name LIKE 'debug\_print\_%'")]
     expected = {name.lower() for name in [*PINNED, *trees, *(["transaction_timeout"] if db.version >= 17 else [])]}
     for begin in (first, main):

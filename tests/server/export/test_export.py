@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Export databases, and check that the manifest means exactly what was there."""
+"""Export databases, and check that the manifest describes their access exactly."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def test_object_privileges_are_exported(db: Database, tmp_path: Path) -> None:
 
 
 def get_skipped(result: Result, reason: str) -> list[tuple[Any, ...]]:
-    """Return kind, role and object name of everything that was skipped for this reason."""
+    """Return the object type, role and object name of each item that was skipped for this reason."""
     return [
         (entry["kind"], entry["role"], (entry["object"] or {}).get("name"))
         for entry in result["not_exported"]
@@ -89,7 +89,7 @@ def get_skipped(result: Result, reason: str) -> list[tuple[Any, ...]]:
     ]
 
 
-def test_wildcard_needs_equal_default_privileges(db: Database, tmp_path: Path) -> None:
+def test_wildcard_needs_matching_default_privileges(db: Database, tmp_path: Path) -> None:
     db.sql(
         "CREATE ROLE own; CREATE ROLE r; CREATE ROLE w; CREATE SCHEMA s AUTHORIZATION own; GRANT USAGE ON SCHEMA s TO r, w",
         "SET ROLE own; CREATE TABLE s.a (); CREATE TABLE s.b (); CREATE TABLE s.c (); CREATE SEQUENCE s.q",
@@ -115,7 +115,7 @@ def test_wildcard_needs_equal_default_privileges(db: Database, tmp_path: Path) -
 
 
 def test_tables_of_extensions_do_not_prevent_a_wildcard(db: Database, tmp_path: Path) -> None:
-    """A serial column of such a table also has a sequence, on which INSERT brings USAGE."""
+    """A serial column in such a table also has a sequence, on which INSERT implies USAGE."""
     db.sql(
         "CREATE ROLE own; CREATE ROLE r; CREATE SCHEMA s AUTHORIZATION own; GRANT USAGE ON SCHEMA s TO r",
         "SET ROLE own; CREATE TABLE s.a (); GRANT SELECT ON s.a TO r; RESET ROLE; CREATE TABLE s.member (x serial)",
@@ -267,7 +267,7 @@ def test_ignored_roles_appear_only_as_patterns(db: Database, tmp_path: Path) -> 
     assert {"name": "s"} in result["manifest"]["schemas"]
 
 
-def test_roles_that_a_manifest_cannot_name_are_left_alone(db: Database, tmp_path: Path) -> None:
+def test_roles_that_a_manifest_cannot_name_are_skipped(db: Database, tmp_path: Path) -> None:
     """PostgreSQL accepts such names in quotes."""
     db.sql(
         'CREATE ROLE "PUBLIC" LOGIN; CREATE ROLE "None"; CREATE ROLE app; CREATE ROLE "{{ x }}*"',
@@ -278,14 +278,14 @@ def test_roles_that_a_manifest_cannot_name_are_left_alone(db: Database, tmp_path
     assert result["manifest"]["ignore_roles"] == ["None", "PUBLIC", "*{ x }}*"]
     assert get_skipped(result, "name") == [("role", name, None) for name in ("None", "PUBLIC", "{{ x }}*")]
     assert get_rules(result) == [("PUBLIC", "table", "s", "t", "INSERT"), ("app", "table", "s", "t", "INSERT")]
-    # This does not concern PUBLIC itself.
+    # PUBLIC itself is not affected.
     result["manifest"].pop("grants")
     assert any("FROM PUBLIC" in text for text in db.converge(result["manifest"], approve=True).sql)
 
 
 @pytest.mark.parametrize("text", ["{{x}}", "a{#b#}", "{%x%}", "#jinja2:x"])
-def test_templates_for_ansible_are_left_out(db: Database, tmp_path: Path, text: str) -> None:
-    """They are left out of every field, because a playbook that reads the file would run them."""
+def test_ansible_templates_are_omitted(db: Database, tmp_path: Path, text: str) -> None:
+    """They are omitted from every field, because a playbook that reads the file would evaluate them."""
     db.sql(
         f"""
         CREATE ROLE r; CREATE ROLE "{text}"; GRANT r TO "{text}"; COMMENT ON ROLE r IS '{text}'
@@ -309,7 +309,7 @@ def test_templates_for_ansible_are_left_out(db: Database, tmp_path: Path, text: 
     assert refused.problems[0]["path"] == "ignore_roles[0]"
 
 
-def test_names_that_are_not_utf_8_are_left_out(db: Database, tmp_path: Path) -> None:
+def test_names_that_are_not_utf_8_are_omitted(db: Database, tmp_path: Path) -> None:
     other = f"{db.name}_x"
     db.sql(f"CREATE DATABASE {other} ENCODING 'SQL_ASCII' TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C'")
     db.sql("CREATE ROLE app")
@@ -345,7 +345,7 @@ def test_system_roles_are_recognized_by_their_exact_names(db: Database, tmp_path
     assert "pgbouncer" not in get_roles(db.export(tmp_path))
 
 
-# ---- what a manifest cannot contain
+# ---- state that a manifest cannot express
 
 
 def test_everything_that_is_not_exported_is_listed(db: Database, tmp_path: Path) -> None:
@@ -389,7 +389,7 @@ def test_passwords_are_not_mentioned_to_logins_that_cannot_see_them(db: Database
 
 
 def test_roles_with_managed_passwords_keep_them(db: Database, tmp_path: Path) -> None:
-    """Fingerprints are not exported. Without login, a role is external, so that its password stays."""
+    """Fingerprints are not exported. A role without LOGIN is exported as external so that it keeps its password."""
     passwords = {"fingerprint_key": "0123456789abcdef0123456789abcdef"}
     roles_with = "roles: [{name: a, password: of a, comment: Told}, {name: b, password: of b}]"
     assert db.reconcile(roles_with, **passwords).changed
@@ -401,7 +401,7 @@ def test_roles_with_managed_passwords_keep_them(db: Database, tmp_path: Path) ->
     assert "fingerprint" not in result["yaml"]
 
 
-def test_fingerprint_table_is_left_out(db: Database, tmp_path: Path) -> None:
+def test_fingerprint_table_is_omitted(db: Database, tmp_path: Path) -> None:
     key = {"fingerprint_key": "0123456789abcdef0123456789abcdef"}
     assert db.reconcile("roles: [{name: a, password: of a}]", state_db=db.name, **key).changed
     db.sql("CREATE ROLE reader; GRANT SELECT ON ALL TABLES IN SCHEMA role_reconcile TO reader")
@@ -409,8 +409,8 @@ def test_fingerprint_table_is_left_out(db: Database, tmp_path: Path) -> None:
     assert "role_reconcile" not in result["yaml"]
 
 
-def test_column_privilege_on_a_sequence_leaves_out_the_schema(db: Database, tmp_path: Path) -> None:
-    """No rule can declare it, so a run would revoke it."""
+def test_column_privilege_on_a_sequence_excludes_the_schema(db: Database, tmp_path: Path) -> None:
+    """No entry can declare the privilege, so a run would revoke it."""
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE SEQUENCE s.q; CREATE TABLE s.t (); GRANT SELECT ON s.t TO r")
     db.sql("GRANT SELECT (last_value) ON s.q TO r")
     result = db.export(tmp_path)
@@ -491,7 +491,7 @@ def test_privileges_on_toast_tables_are_listed(db: Database, tmp_path: Path) -> 
     assert db.run_export(roles=["n"])["counts"]["not_exported"] == 1
 
 
-def test_temporary_tables_of_other_sessions_are_left_out(db: Database, tmp_path: Path) -> None:
+def test_temporary_tables_of_other_sessions_are_omitted(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE m")
     session = db.connect()
     session.execute("CREATE TEMPORARY TABLE passing (a int); GRANT SELECT ON passing TO m")

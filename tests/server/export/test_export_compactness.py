@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that an export is as short as its owner would have written it."""
+"""Check that an export is as concise as a handwritten manifest."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ SAMPLES = DATA / "export_samples"
 
 
 @pytest.mark.parametrize(("name", "most"), [("django", 8), ("tenants", 10), ("platform", 14), ("warehouse", 16)])
-def test_export_takes_few_lines(db: Database, tmp_path: Path, name: str, most: int) -> None:
-    """Count the lines about schemas, privileges and default privileges, with the names of these sections."""
+def test_export_is_concise(db: Database, tmp_path: Path, name: str, most: int) -> None:
+    """Count the lines for schemas, privileges and default privileges, including the section headings."""
     db.sql((SAMPLES / f"{name}.sql").read_text(), "RESET ROLE")
     text = db.export(tmp_path)["yaml"]
     section, lines = "", []

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Export well-known databases, apply the manifests to servers with only their structure, and compare the access.
+"""Export well-known databases, apply the manifests to schema-only copies, and compare the access.
 
-They can only differ in what the export says it left out.
+The two may differ only in items that the export reports as not exported.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class NotExported:
 
     @property
     def leaves_no_difference(self) -> bool:
-        """Whether the entry is about something that facts do not contain."""
+        """Whether the entry concerns something that the facts do not cover."""
         return bool(self.kind == "password")
 
     def explains(self, fact: Fact) -> bool:
@@ -146,7 +146,8 @@ def test_export_creates_the_same_access_on_another_server(
 
 
 def drop_doubles(facts: set[Fact]) -> set[Fact]:
-    """Leave out what a role has in another way, too: USAGE on a schema by PUBLIC, and rights on its own new objects."""
+    """Omit redundant privileges: schema USAGE that PUBLIC also has, and a role's privileges on its own future objects.
+    """
     return {
         fact
         for fact in facts
@@ -179,7 +180,7 @@ def test_login_with_catalog_access_exports_the_same(db: Database, name: str) -> 
     ["{{", "{% x %}", "*{{*", "a*", "PUBLIC", "None"],
     ids=["braces", "block", "stars", "star", "public", "none"],
 )
-def test_roles_that_a_manifest_cannot_name_are_left_alone(db: Database, name: str, tmp_path: Path) -> None:
+def test_roles_that_a_manifest_cannot_name_are_skipped(db: Database, name: str, tmp_path: Path) -> None:
     db.sql(
         "CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE ROLE reader; CREATE ROLE almost; GRANT SELECT ON s.t TO reader",
         f'CREATE ROLE "{name}"; GRANT INSERT ON s.t TO "{name}"; GRANT reader TO "{name}"; GRANT "{name}" TO almost',

@@ -78,7 +78,7 @@ def test_schema_of_an_extension_is_not_declared(db: Database, tmp_path: Path) ->
     db.sql("ALTER EXTENSION plpgsql ADD TABLE ext.member; ALTER EXTENSION plpgsql ADD VIEW ext.other")
     try:
         assert get_rules(db.export(tmp_path)) == []
-        # Objects of others in the schema make it managed, so all of its privileges must be exported.
+        # Objects from outside the extension make the schema managed, so all of its privileges must be exported.
         db.sql("GRANT USAGE ON SCHEMA ext TO x; CREATE TABLE ext.own (); GRANT SELECT ON ext.own TO r")
         found = [("r", "table", "ext", "own", "SELECT"), ("x", "schema", None, "ext", "USAGE")]
         assert get_rules(db.export(tmp_path)) == found

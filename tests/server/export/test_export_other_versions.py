@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Apply an export to a server of another PostgreSQL version. The access must be the same, or the run must fail."""
+"""Apply an export to a server with a different PostgreSQL version. The access must match, or the run must fail."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ import pytest
 from tests.support import servers
 from tests.support.harness import Cluster, Database, Runner, start_another_server
 
-#: The oldest and the newest version, with all changes of PostgreSQL in between.
+#: The oldest and newest versions, which span every relevant change in PostgreSQL.
 ENDS = (servers.SUPPORTED[0], servers.list_available()[-1])
 
 

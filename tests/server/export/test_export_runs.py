@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check the file, the failures and the result of pg_role_export, and that it leaves out secrets."""
+"""Check the output file, failures and return values of pg_role_export, and that it omits secrets."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def get_mode(file: Path) -> str:
 # ---- the file
 
 
-def test_file_is_written_once_and_only_for_its_owner(db: Database, tmp_path: Path) -> None:
+def test_file_is_written_once_and_readable_only_by_its_owner(db: Database, tmp_path: Path) -> None:
     db.sql(SETUP)
     file = tmp_path / "access.yml"
     old = os.umask(0)
@@ -98,7 +98,7 @@ def test_previous_content_that_could_be_a_password_is_not_shown(db: Database, tm
         ("{link}", "link"),
     ],
 )
-def test_impossible_destination_is_refused(db: Database, tmp_path: Path, path: str, word: str) -> None:
+def test_invalid_destination_is_refused(db: Database, tmp_path: Path, path: str, word: str) -> None:
     link = tmp_path / "link"
     link.symlink_to(tmp_path / "target")
     result = db.run_export(dest=path.format(folder=tmp_path, link=link))
@@ -223,7 +223,7 @@ def test_password_that_equals_a_role_name_does_not_mask_the_manifest(db: Databas
     assert "{name: app, login: true}" in result["yaml"]
 
 
-def test_comments_with_a_secret_of_the_run_are_left_out(db: Database) -> None:
+def test_comments_with_a_secret_of_the_run_are_omitted(db: Database) -> None:
     db.sql(SETUP)
     db.sql("COMMENT ON ROLE app IS 'it is hush-hush-hush'; ALTER ROLE app SET my.own = 'hush-hush-hush'")
     result = db.run_export(login_password="hush-hush-hush")
@@ -242,7 +242,7 @@ def test_comments_with_a_secret_of_the_run_are_left_out(db: Database) -> None:
         ("app.url", "postgres://app:hunter2@db/erp"), ("app.cfg", '{"password": "x"}'), ("app.dsn", "host=db"),
     ],
 )  # fmt: skip
-def test_settings_that_look_like_a_secret_are_left_out(db: Database, name: str, value: str) -> None:
+def test_settings_that_look_like_a_secret_are_omitted(db: Database, name: str, value: str) -> None:
     db.sql(SETUP)
     db.sql(f"ALTER ROLE app SET {name} = '{value}'; ALTER ROLE app SET app.colour = 'red'")
     result = db.run_export()
@@ -261,7 +261,7 @@ def test_settings_about_a_secret_are_exported(db: Database) -> None:
 @pytest.mark.parametrize(
     "comment", ["SCRAM-SHA-256$4096:c2FsdA==$a:b", "was md5" + "0" * 32, "see postgres://u:pw@h/db"]
 )
-def test_comments_that_look_like_a_secret_are_left_out(db: Database, comment: str) -> None:
+def test_comments_that_look_like_a_secret_are_omitted(db: Database, comment: str) -> None:
     db.sql(SETUP)
     db.sql(f"COMMENT ON ROLE app IS '{comment}'")
     result = db.run_export()
@@ -331,7 +331,7 @@ def test_ten_thousand_tables_are_exported_quickly(db: Database, tmp_path: Path) 
     print(f"10,000 tables: {seconds:.2f} s")
 
 
-def test_ansible_does_not_take_the_result_for_a_skipped_task(db: Database) -> None:
+def test_ansible_does_not_mistake_the_result_for_a_skipped_task(db: Database) -> None:
     db.sql("CREATE ROLE app LOGIN PASSWORD 'x'")
     result = db.run_export()
     assert len(result["not_exported"]) == 1

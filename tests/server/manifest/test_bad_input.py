@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Plan and apply random bad manifests on a real server.
+"""Plan and apply random invalid manifests on a real server.
 
-``tests/fuzz`` provides the inputs and tests what needs no server. ``FUZZ=long`` tries more of them, and others each
-time.
+``tests/fuzz`` provides the inputs and covers everything that needs no server. ``FUZZ=long`` tries more inputs, and
+different ones each time.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from tests.support.fuzz.generators import (
 )
 from tests.support.harness import Database, Result, Runner
 
-#: Creates most of what the inputs name.
+#: Creates most of the objects that the inputs refer to.
 SETUP = """
 CREATE ROLE legacy; CREATE ROLE app_owner; CREATE ROLE app LOGIN; CREATE ROLE elsewhere; CREATE ROLE stranger;
 CREATE ROLE gone; CREATE ROLE old_one;
@@ -43,7 +43,7 @@ GRANT SELECT, INSERT ON inv.t TO stranger, legacy, gone; GRANT SELECT (a) ON inv
 ALTER DEFAULT PRIVILEGES FOR ROLE app_owner IN SCHEMA inv GRANT SELECT ON TABLES TO stranger;
 """
 
-#: Fits SETUP, so that many changed versions of it are still valid.
+#: Matches SETUP, so that many of its mutations are still valid.
 FITTING: dict[str, Any] = {
     "profiles": {
         "editor": {
@@ -79,7 +79,7 @@ FITTING: dict[str, Any] = {
     "approve": True,
 }  # fmt: skip
 
-#: Names that exist, some of the wrong kind, and other texts.
+#: Existing names, some of the wrong object type, and arbitrary strings.
 _VALUES = st.one_of(
     st.sampled_from(("app", "legacy", "app_owner", "inv", "new", "t", "v", "m", "q", "f", "*", "SELECT", "ALL", "USAGE", "postgres", "public")),
     st.sampled_from(ODD_TEXTS),
@@ -148,7 +148,7 @@ def count_outcome(result: Result, outcomes: Counter[str]) -> str:
 
 
 def run_reconcile(db: Database, whole: dict[str, Any], check: bool) -> Result:
-    # Leave out options that the harness would take for its own.
+    # Omit options that the harness would interpret itself.
     clash = {name: whole[name] for name in ("process", "environment", "blocked", "prelude", "timeout", "check", "diff")
              if name in whole}  # fmt: skip
     return db.reconcile({key: value for key, value in whole.items() if key not in clash}, check=check, diff=True)

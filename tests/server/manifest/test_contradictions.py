@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Refuse entries that contradict each other, with their paths, and accept repeated ones."""
+"""Reject contradictory entries, reporting their paths, and accept duplicates."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ GRANTED = f"privileges: [SELECT], {TARGET}"
 
 OF_PROFILE = "profiles: {p: {grants: [{privileges: [SELECT], object: {type: table, name: t}}]}}"
 
-#: Contradictions with words of the message: both paths and the object.
+#: Contradictions and the expected message fragments: both paths and the object.
 CONTRADICTIONS: dict[str, tuple[str, list[str]]] = {
     "grant option of what is taken": (
         f"roles: [{{name: r}}]\ngrants: [{{role: r, {GRANTED}, state: absent, with_grant_option: true}}]",
@@ -77,7 +77,7 @@ def test_contradictions_are_refused_with_both_paths(db: Database, manifest: str,
 
 
 def test_contradictions_are_refused_before_connecting(db: Database) -> None:
-    # Use a server that would answer.
+    # Use a server that would accept the connection.
     with db.statements() as sent:
         for manifest, _words in CONTRADICTIONS.values():
             assert db.reconcile(manifest).error_code == "manifest_invalid"
@@ -88,7 +88,7 @@ def test_contradictions_are_refused_before_connecting(db: Database) -> None:
 
 
 @pytest.mark.parametrize("second", ["role: r", "role: r, with_grant_option: true"])
-def test_grant_option_of_one_of_two_equal_rules_applies(db: Database, second: str) -> None:
+def test_grant_option_on_one_of_two_duplicate_entries_applies(db: Database, second: str) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int)")
     result = db.converge(
         f"roles: [{{name: r}}]\ngrants: [{{role: r, {GRANTED}, with_grant_option: true}}, {{{second}, {GRANTED}}}]"
@@ -98,7 +98,7 @@ def test_grant_option_of_one_of_two_equal_rules_applies(db: Database, second: st
 
 
 @UNCONNECTED
-def test_all_mistakes_are_reported_at_once(db: Database) -> None:
+def test_all_errors_are_reported_at_once(db: Database) -> None:
     result = db.rejects(
         """
         roles: [{name: none}, {name: r, nope: 1}]

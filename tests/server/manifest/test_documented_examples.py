@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run every YAML block of the documentation unchanged, except for server addresses, database names and folders.
+"""Run every YAML block in the documentation, changing only server addresses, database names and directories.
 
 documented_examples.yml lists the blocks that are not run here.
 """
@@ -40,7 +40,7 @@ def _parametrize(kinds: set[str]) -> list[Any]:
     return [pytest.param(example, id=f"{example.page}:{example.line}") for example in RUN_HERE if example.kind in kinds]
 
 
-#: Variables that playbooks on the pages expect.
+#: Variables that the documented playbooks expect.
 VARIABLES = {name: f"{name} that is long enough for a key" for name in ("app_password", "vaulted_password")}
 
 SHOP = "schemas: [{name: inventory}]\nroles: [{name: app, login: true}, {name: dashboard, login: true}]\n"
@@ -56,7 +56,7 @@ def _prepare_database(db: Database, example: Example) -> None:
 
 
 def _adapt(db: Database, folder: Path, text: str) -> str:
-    """Replace the server, database and folders in a block with the test's."""
+    """Replace the server, database and directories in a block with those of the test."""
     text = adapt_to_database(db, text)
     text = re.sub(r"(?<=type: database, name: )shop\b", db.name, text)
     text = text.replace("db.example.com", str(db.server.socket_directory))
@@ -69,7 +69,7 @@ def _adapt(db: Database, folder: Path, text: str) -> str:
     return re.sub(r"^( *)hosts: db$", r"\1hosts: localhost", text, flags=re.M)
 
 
-#: Creates the role that the files on the controller name.
+#: Creates the role that the files on the controller refer to.
 LEGACY_LOGIN = "DO $$ BEGIN IF to_regrole('pgloader_pg') IS NULL THEN CREATE ROLE pgloader_pg; END IF; END $$"
 
 
@@ -85,7 +85,7 @@ def _prepare_folder(db: Database, folder: Path) -> None:
 def _play_twice(db: Database, folder: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Played, Played]:
     monkeypatch.setenv("APP_PASSWORD", "a password for the application")
     words = ("example.yml", "-i", "inventory", "-e", f"ansible_python_interpreter={sys.executable}")
-    # Some tasks only apply what a check run has shown.
+    # Some tasks apply only a plan that was saved in check mode.
     planned = play(db, folder, *words, "--check")
     assert planned.status == 0, planned.output
     runs = play(db, folder, *words), play(db, folder, *words)
@@ -142,12 +142,12 @@ def test_documented_playbooks_run(
 
 
 def test_every_block_is_run_or_registered() -> None:
-    """The register names the test that runs a block, or the reason why none does."""
+    """The registry names the test that runs each block, or the reason why none does."""
     assert [f"{example.page}:{example.line}: {example.first}" for example in RUN_HERE if example.kind == "other"] == []
     assert len(RUN_HERE) > 20
 
 
-def test_register_has_no_outdated_entries() -> None:
+def test_registry_has_no_outdated_entries() -> None:
     for page, entries in read_register().items():
         firsts = {example.first for example in EXAMPLES if example.page == page}
         assert firsts, f"{page} has no YAML"
@@ -160,7 +160,7 @@ def test_register_has_no_outdated_entries() -> None:
 
 
 def test_registered_tests_contain_their_blocks() -> None:
-    """The other test reads the page or contains the same text."""
+    """The registered test either reads the document or contains the same text."""
     count = 0
     for example in EXAMPLES:
         entry = find_entry(example)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Follow pages from top to bottom, as a reader does: write their files, run their commands, and compare the output."""
+"""Follow each guide as a reader would: write its files, run its commands, and compare the output."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import pytest
 from tests.support.harness import Database
 from tests.support.playbooks import SHOP, Played, adapt_to_database, play, read_fences
 
-#: Each page with the database that its reader has.
+#: Each guide, with the database that it assumes.
 PAGES = {
     "get-started.md": """
         CREATE SCHEMA inventory; CREATE TABLE inventory.products (id int); CREATE TABLE inventory.stock (id int);
@@ -45,7 +45,7 @@ def test_readme_shows_real_output(db: Database, tmp_path: Path) -> None:
 @pytest.mark.slow
 @pytest.mark.versions(min=18)
 @pytest.mark.parametrize("page", PAGES)
-def test_page_shows_real_output(db: Database, tmp_path: Path, page: str) -> None:
+def test_guide_shows_real_output(db: Database, tmp_path: Path, page: str) -> None:
     if PAGES[page]:
         db.sql(PAGES[page])
     played: Played | None = None

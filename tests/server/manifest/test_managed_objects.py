@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check what a manifest manages, and what it leaves alone."""
+"""Check which objects and roles a manifest manages."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def test_only_managed_schemas_are_changed(db: Database) -> None:
     assert [key for key in result.counts["managed"] if key.endswith("s")]
 
 
-def test_listed_schemas_are_managed_without_a_line(db: Database) -> None:
+def test_listed_schemas_are_managed_without_any_grant_entry(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA app_a; CREATE SCHEMA app_b; CREATE SCHEMA other")
     db.sql("GRANT USAGE ON SCHEMA app_a, app_b, other TO r")
     result = db.converge("roles: [{name: r}]\nschemas: [{name: 'app_*'}]")
@@ -41,7 +41,7 @@ def test_listed_schemas_are_managed_without_a_line(db: Database) -> None:
     db.changes_nothing("roles: [{name: r}]\nschemas: [{name: 'nothing_*'}]")
 
 
-def test_lines_manage_nothing(db: Database) -> None:
+def test_grant_entries_do_not_make_a_schema_managed(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE ROLE x; CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE TABLE s.u (a int)")
     db.sql("GRANT SELECT ON s.t, s.u TO r, x; GRANT INSERT ON s.t TO PUBLIC; GRANT USAGE ON SCHEMA s TO x")
     result = db.converge(
@@ -91,7 +91,7 @@ def test_predefined_role_gets_declared_privileges(db: Database) -> None:
     assert "pg_monitor=r/postgres" in (db.acl("s.t") or ())
 
 
-def test_absent_rule_revokes_from_a_predefined_role_despite_keep(db: Database) -> None:
+def test_absent_entry_revokes_from_a_predefined_role_despite_keep(db: Database) -> None:
     db.sql("CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO pg_monitor")
     rule = "schemas: [{name: s}]\ngrants: [{role: pg_monitor, privileges: [USAGE], object: {type: schema, name: s}, state: absent}]"
     result = db.converge(rule, ignore_roles="*")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check what each mode adds, revokes and leaves alone."""
+"""Check what each mode grants, revokes and skips."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_additive_mode_never_revokes(db: Database) -> None:
 
 
 def test_additive_mode_sends_only_additions(db: Database) -> None:
-    """Check this in the server's log, with everything that the other modes would revoke."""
+    """Verified in the server log, on a database with every kind of drift that the other modes would revoke."""
     db.sql(surplus.SURPLUS.replace("@DB", db.name))
     more = """
         roles: [{name: fresh, login: true, comment: new, config: {work_mem: 1MB}, password: some-new-secret}]
@@ -65,8 +65,8 @@ def test_additive_mode_sends_only_additions(db: Database) -> None:
         assert [line for line in statements if re.search(r"\bREVOKE\b", line)] == []
         altered = [line for line in statements if re.search(r"(ALTER|COMMENT ON) ROLE", line)]
         assert altered and all('"fresh"' in line for line in altered)
-    # The skipped changes are exactly those that the strictest mode would make. A second run changes nothing and lists
-    # the same.
+    # The skipped changes are exactly those that the strictest mode would make. A second run changes nothing and reports
+    # them again.
     again = db.changes_nothing(sections, reconciliation_mode="additive", **surplus.KEY)
     assert again.skipped_changes == result.skipped_changes
     assert {change["change"] for change in result.find_skipped(reason="mode")} == {

@@ -232,7 +232,7 @@ def test_file_with_all_resources_is_applied(db: Database, tmp_path: Path) -> Non
     )
     assert comments == {"app_owner": "Owns what the application makes", "readers": None}
     assert db.comment("app") is None
-    # The membership that was granted by hand is revoked.
+    # The manually granted membership is revoked.
     assert (db.members("readers"), db.members("by_hand")) == ({"app"}, set())
     owner = "SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = %s"
     assert [db.value(owner, name) for name in ("sales", "archive")] == ["app_owner", "app_owner"]
@@ -366,7 +366,7 @@ def test_connected_role_keeps_its_login_if_a_secret_reference_is_missing(db: Dat
     session = db.connect(user="app")
     db.fails([file], "unsafe_plan", "app", "Give it a passwordSecretRef", check_too=False)
     session.close()
-    # The server can take a moment to end the session.
+    # The server can take a moment to close the session.
     for _attempt in range(50):
         if not db.value("SELECT count(*) FROM pg_stat_activity WHERE usename = 'app'"):
             break

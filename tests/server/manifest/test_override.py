@@ -2,10 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Let a legacy login keep its manual grants (`privilege_reconciliation: additive`) while all other roles are
-reconciled.
+"""Let a legacy login keep its manual grants (`privilege_reconciliation: additive`) while other roles are reconciled.
 
-This runs in all three modes, with and without the option, and with and without `external`.
+The tests cover all three modes, with and without the override, and with and without `external`.
 """
 
 from __future__ import annotations
@@ -35,7 +34,7 @@ SETUP = (
     "ALTER DEFAULT PRIVILEGES FOR ROLE app_owner IN SCHEMA inventory GRANT SELECT ON TABLES TO batch",
 )
 
-#: What pgloader_pg keeps, as lines for the manifest.
+#: The privileges that pgloader_pg keeps, as manifest entries.
 BACKLOG: list[dict[str, Any]] = [
     {"role": "pgloader_pg", "privileges": ["CREATE"], "object": {"type": "schema", "name": "inventory"}},
     {"role": "pgloader_pg", "privileges": ["INSERT", "UPDATE"],
@@ -109,7 +108,7 @@ def test_override_keeps_and_counts_legacy_grants(brownfield: Database, mode: str
     db = brownfield
     before = list_privileges(db, "pgloader_pg")
     result = db.converge(format_manifest(external, override=True), reconciliation_mode=mode)
-    # Undeclared privileges stay. Declared privileges and memberships are reconciled.
+    # Undeclared privileges are kept. Declared privileges and memberships are reconciled.
     assert list_privileges(db, "pgloader_pg") == (before - {"relation inventory.items arw"}) | {
         "relation inventory.items arwd"
     }
@@ -117,7 +116,7 @@ def test_override_keeps_and_counts_legacy_grants(brownfield: Database, mode: str
     assert not [statement for statement in result.find_statements("REVOKE") if "pgloader_pg" in statement]
     # Other roles are reconciled in the same run.
     assert list_privileges(db, "batch") == {"schema inventory U", "relation inventory.stock r"}
-    # The result lists the kept privileges everywhere.
+    # Every part of the result reports the suppressed revokes.
     assert result.suppressed_revokes == [dict(line, usage=LATER if "grant" in line else UNKNOWN) for line in BACKLOG]
     assert result.suppressed_revoke_count == COUNT
     assert result.counts["suppressed_revokes"] == {"pgloader_pg": COUNT}
@@ -145,8 +144,8 @@ def test_additive_mode_does_not_count_kept_grants(brownfield: Database, override
     assert {"pgloader_pg", "batch"} <= skipped
 
 
-def test_override_leaves_out_only_undeclared_revokes(brownfield: Database) -> None:
-    """It never changes what is granted."""
+def test_override_suppresses_only_revokes_of_undeclared_privileges(brownfield: Database) -> None:
+    """The override never affects grants."""
     db = brownfield
     kept = db.reconcile(format_manifest(external=True, override=True), check=True)
     strict = db.reconcile(format_manifest(external=True, override=False), check=True)
@@ -155,7 +154,7 @@ def test_override_leaves_out_only_undeclared_revokes(brownfield: Database) -> No
     revoked = sum(result.counts[key]["revoked"] for result in (strict,) for key in ("grants", "default_privileges"))
     remaining = sum(result.counts[key]["revoked"] for result in (kept,) for key in ("grants", "default_privileges"))
     assert revoked - remaining == COUNT
-    # The lines that it lists can be pasted: with state: absent, they revoke the rest.
+    # The reported entries can be pasted into the manifest, where state: absent revokes the remaining privileges.
     manifest = yaml.safe_load(format_manifest(external=True, override=True))
     refused = refuse_kept(kept)
     result = db.converge({**manifest, **refused, "grants": [*manifest["grants"], *refused["grants"]]})
@@ -163,7 +162,7 @@ def test_override_leaves_out_only_undeclared_revokes(brownfield: Database) -> No
     db.changes_nothing(format_manifest(external=True, override=False))
 
 
-def test_kept_privileges_are_one_line_of_the_summary(brownfield: Database) -> None:
+def test_suppressed_revokes_take_one_line_of_the_summary(brownfield: Database) -> None:
     manifest = format_manifest(external=True, override=True)
     for check in (True, False, True):
         result = brownfield.reconcile(manifest, check=check, diff=True)
@@ -190,7 +189,7 @@ def test_declaring_legacy_grants_reduces_the_count(brownfield: Database) -> None
         counts.append(result.suppressed_revoke_count)
         assert not [text for text in result.warnings if "remove" in text.lower() and "pgloader_pg" in text]
     assert counts == [9, 8, 5, 4, 3, 2]
-    # An explicit absent applies despite the override.
+    # An explicit state: absent applies despite the override.
     step += (
         "default_privileges:\n  - {owner: app_owner, schema: inventory, grant: [{role: pgloader_pg,"
         " privileges: [SELECT, INSERT], on_type: table, state: absent}]}\n"
@@ -199,12 +198,12 @@ def test_declaring_legacy_grants_reduces_the_count(brownfield: Database) -> None
     assert result.suppressed_revoke_count == 0
     assert ("app_owner", "inventory", "r") in db.defaults()
     assert not [entry for entry in db.defaults()["app_owner", "inventory", "r"] if entry.startswith("pgloader_pg=")]
-    # At 0, the override can be removed.
+    # Once the count is zero, the override can be removed.
     again = db.changes_nothing(step)
     assert [text for text in again.warnings if "pgloader_pg" in text and "privilege_reconciliation" in text]
 
 
-def test_absent_rule_applies_despite_the_override(brownfield: Database) -> None:
+def test_absent_entry_applies_despite_the_override(brownfield: Database) -> None:
     db = brownfield
     absent = "  - {role: pgloader_pg, privileges: [INSERT], object: {type: table, schema: inventory, name: items}, state: absent}\n"
     result = db.converge(format_manifest(external=True, override=True) + absent)
@@ -248,7 +247,7 @@ def test_wildcard_for_a_legacy_login_needs_one_run(brownfield: Database) -> None
     db = brownfield
     wildcard = "  - {role: pgloader_pg, privileges: [SELECT], object: {type: table, schema: inventory, name: '*'}}\n"
     result = db.converge(format_manifest(external=True, override=True) + wildcard)
-    # It covers SELECT on another table, on the view and on later tables.
+    # The wildcard covers SELECT on another table, on the view and on future tables.
     assert result.suppressed_revoke_count == COUNT - 3
     db.sql("SET ROLE app_owner; CREATE TABLE inventory.more (a int); RESET ROLE")
     db.changes_nothing(format_manifest(external=True, override=True) + wildcard)
@@ -260,7 +259,7 @@ def test_kept_privilege_with_grant_option_is_counted_once(brownfield: Database) 
     result = db.converge(format_manifest(external=True, override=True))
     assert result.suppressed_revoke_count == COUNT + 1
     assert {kept[3:] for kept in list_kept(result) if kept.option} == {("stock", "DELETE", None, True, None)}
-    # So a pasted line changes nothing.
+    # Pasting the entry into the manifest therefore changes nothing.
     manifest = yaml.safe_load(format_manifest(external=True, override=True))
     manifest["grants"] += [line for line in result.suppressed_revokes if "object" in line]
     assert db.changes_nothing(manifest).suppressed_revoke_count == 2

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Apply files of pgroles. The catalog must end as pgroles would leave it, and stay so."""
+"""Apply pgroles files. The catalog must match what pgroles would produce, and a second run must not change it."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ MANIFEST = """
       - {role: gone}
 """
 
-#: The same as a native manifest.
+#: The equivalent native manifest.
 NATIVE = """
     role_pattern: "{schema}-{profile}"
     profiles:
@@ -121,7 +121,7 @@ NATIVE = """
 """
 
 
-#: The files say that the role has a password. The task gives it.
+#: The files declare that the role has a password, and the task supplies it.
 PASSWORDS = {"passwords": {"app": "un-guess-able-7"}}
 
 
@@ -144,7 +144,7 @@ def check_shop(db: Database) -> None:
         "migrator=arwdDxtm/migrator" if db.version >= 17 else "migrator=arwdDxt/migrator",
         '"inventory-editor"=arwd/migrator',
         '"inventory-viewer"=r/migrator',
-        # The privileges of the legacy login are not declared, and stay.
+        # The legacy login keeps its undeclared privileges.
         "legacy=rd/migrator",
     }
     assert db.acl("inventory.items") is None
@@ -167,7 +167,7 @@ def check_shop(db: Database) -> None:
     assert db.attribute("analyst", "rolconnlimit") == 3
     assert db.comment("analyst") == "Makes reports"
     assert db.attribute("app", "rolconfig") == ["statement_timeout=5000"]
-    # Settings that the manifest does not have are reset.
+    # Undeclared settings are reset.
     assert db.attribute("migrator", "rolconfig") is None
     assert db.logs_in("app", "un-guess-able-7")
 
@@ -180,7 +180,7 @@ def test_pgroles_manifest_is_applied(db: Database, tmp_path: Path) -> None:
     assert "un-guess-able-7" not in result.text
 
 
-def test_equal_native_manifest_has_the_same_plan(db: Database, tmp_path: Path) -> None:
+def test_equivalent_native_manifest_has_the_same_plan(db: Database, tmp_path: Path) -> None:
     db.sql(SHOP)
     converted, native = write_file(tmp_path, "pgroles.yaml", MANIFEST), write_file(tmp_path, "access.yml", NATIVE)
     options = {"check": True, **PASSWORDS, **K}
@@ -205,7 +205,7 @@ def test_omitted_inherit_option_counts_as_true(db: Database, tmp_path: Path) -> 
     converge(db, path)
     assert db.members("team") == {"app", "other"}
     if db.version >= 16:
-        # This is the default of pgroles.
+        # This is the pgroles default.
         assert {edge[4] for edge in db.memberships("team")} == {True}
     else:
         explicit = write_file(

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Apply files of pgroles, and compare the catalog with the one that pgroles itself produced."""
+"""Apply pgroles files, and compare the catalog with one recorded from pgroles itself."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def test_file_has_the_same_effect_as_in_pgroles(db: Database, tmp_path: Path, ca
     otherwise = case.get("ours", {"catalog": {}})["catalog"]
     otherwise = {key: before[key] if value == "unchanged" else value for key, value in otherwise.items()}
     expected = {**before, **adapt_to_version({**case["catalog"], **otherwise}, db.version)}
-    # Unlike in pgroles, a wildcard skips the constructors of ranges, which belong to PostgreSQL.
+    # Unlike in pgroles, a wildcard skips range constructors, which PostgreSQL creates internally.
     made = {
         key: value for key, value in expected.items() if value != before.get(key) and "routine shop.span" not in key
     }

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Grant equal privileges in several schemas with profiles."""
+"""Use profiles to grant the same privileges in several schemas."""
 
 from __future__ import annotations
 
@@ -46,6 +46,6 @@ def test_new_schemas_and_their_profiles_need_one_run(db: Database) -> None:
     db.converge(manifest)
     assert {key[:2] for key in db.defaults()} == {("o", "s"), ("p", "t"), ("u", None)}
     assert db.members("s_rw") == {"u", "t_rw"}
-    # Afterwards, no mode finds anything to do.
+    # Afterward, a run in any mode changes nothing.
     for mode in ("adopt", "additive"):
         db.changes_nothing(manifest, reconciliation_mode=mode)

@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check what the lines of a manifest mean: for the schemas under `schemas` it is complete, elsewhere it only adds."""
+"""Check the meaning of manifest entries.
+
+In managed schemas, undeclared privileges are revoked. Outside them, grants are additive.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,7 @@ RESET ROLE;
 
 
 def can(db: Database, role: str, privilege: str, table: str) -> bool:
-    """Return whether a role can really use a table, which takes USAGE on its schema, too."""
+    """Return whether a role has effective access to a table, which also requires USAGE on its schema."""
     schema = table.partition(".")[0]
     return bool(
         db.value(
@@ -35,8 +38,8 @@ def can(db: Database, role: str, privilege: str, table: str) -> bool:
     )  # fmt: skip
 
 
-def test_what_a_listed_schema_does_not_give_is_revoked(db: Database) -> None:
-    """Owners keep USAGE and CREATE if they own something there: without, foreign keys fail for everybody."""
+def test_undeclared_privileges_in_a_managed_schema_are_revoked(db: Database) -> None:
+    """Roles that own objects in the schema keep USAGE and CREATE, or foreign key checks would fail for all users."""
     db.sql(
         SHOP,
         """
@@ -59,8 +62,8 @@ def test_what_a_listed_schema_does_not_give_is_revoked(db: Database) -> None:
     assert db.acl("shop.f()", "function") is None, "PostgreSQL itself gives EXECUTE to PUBLIC"
 
 
-def test_elsewhere_a_line_only_adds(db: Database) -> None:
-    """So a first line about CONNECT locks nobody out, and `state: absent` takes."""
+def test_grants_outside_managed_schemas_are_additive(db: Database) -> None:
+    """Adding the first CONNECT entry therefore locks no role out. Revoking requires `state: absent`."""
     db.sql(SHOP, "GRANT USAGE ON SCHEMA shop TO old; GRANT SELECT, DELETE ON shop.orders TO old, bi")
     db.converge(
         """
@@ -74,8 +77,8 @@ def test_elsewhere_a_line_only_adds(db: Database) -> None:
     assert "=Tc/postgres" in (db.acl(db.name, "database") or ())
 
 
-def test_usage_comes_with_what_is_in_a_schema(db: Database) -> None:
-    """Also where nothing matches yet, and with INSERT on the sequences of serial columns."""
+def test_grant_on_an_object_implies_usage_on_its_schema(db: Database) -> None:
+    """This applies even if no object matches yet. INSERT also implies USAGE on the sequences of serial columns."""
     db.sql(SHOP, "CREATE SCHEMA fresh AUTHORIZATION boss")
     db.converge(
         """
@@ -89,8 +92,8 @@ def test_usage_comes_with_what_is_in_a_schema(db: Database) -> None:
     db.connect("web").execute("INSERT INTO fresh.later (a) VALUES (1)")
 
 
-def test_a_role_keeps_no_usage_that_public_has(db: Database) -> None:
-    """An own one is neither added nor taken."""
+def test_implied_usage_is_skipped_if_public_has_it(db: Database) -> None:
+    """A direct grant of USAGE is then neither added nor revoked."""
     db.sql("CREATE ROLE a; CREATE ROLE b; CREATE TABLE t (a int); GRANT USAGE ON SCHEMA public TO b")
     db.sql("GRANT SELECT ON t TO a, b")
     db.changes_nothing(
@@ -99,7 +102,7 @@ def test_a_role_keeps_no_usage_that_public_has(db: Database) -> None:
     )
 
 
-def test_table_means_what_all_tables_means(db: Database) -> None:
+def test_type_table_covers_the_same_relations_as_all_tables(db: Database) -> None:
     db.sql(SHOP)
     db.converge(
         """
@@ -118,8 +121,8 @@ def test_table_means_what_all_tables_means(db: Database) -> None:
         assert {name for name in ("orders", "customer", "sales") if can(db, role, "SELECT", f"shop.{name}")} == tables
 
 
-def test_a_star_also_means_later_objects_of_everybody_who_creates_there(db: Database) -> None:
-    """An object belongs to the person who made it, not to the group that owns the schema."""
+def test_wildcard_covers_future_objects_of_every_role_that_can_create_them(db: Database) -> None:
+    """An object is owned by the role that created it, not by the group that owns the schema."""
     db.sql(
         SHOP,
         "CREATE ROLE ann LOGIN IN ROLE boss; CREATE ROLE loader LOGIN; GRANT USAGE, CREATE ON SCHEMA shop TO loader",
@@ -145,7 +148,7 @@ def test_a_star_also_means_later_objects_of_everybody_who_creates_there(db: Data
     )
 
 
-def test_except_leaves_out_and_future_says_what_becomes_of_later_tables(db: Database) -> None:
+def test_except_excludes_objects_and_future_controls_future_tables(db: Database) -> None:
     line = '{role: bi, privileges: SELECT, object: {type: table, schema: shop, name: "*", except: cust*}'
     db.sql(SHOP, "GRANT SELECT ON shop.customer TO bi")
     db.fails(
@@ -163,7 +166,7 @@ def test_except_leaves_out_and_future_says_what_becomes_of_later_tables(db: Data
     assert not can(db, "bi", "SELECT", "shop.customer_2")
 
 
-def test_absent_wins_over_all_lines(db: Database) -> None:
+def test_absent_overrides_all_other_entries(db: Database) -> None:
     db.sql(SHOP, "GRANT SELECT ON shop.orders TO bi")
     result = db.converge(
         """
@@ -181,8 +184,11 @@ def test_absent_wins_over_all_lines(db: Database) -> None:
     )
 
 
-def test_patterns_for_schemas(db: Database) -> None:
-    """They match schemas under `schemas`, create none and change no owner. A profile makes a role for each schema."""
+def test_schema_patterns(db: Database) -> None:
+    """Patterns match managed schemas, but never create one or change its owner.
+
+    A profile creates one role per schema.
+    """
     db.sql("CREATE ROLE t_owner; CREATE ROLE app LOGIN; CREATE SCHEMA other; CREATE TABLE other.t (a int)")
     for name in ("tenant_1", "tenant_2"):
         db.sql(
@@ -214,7 +220,7 @@ def test_patterns_for_schemas(db: Database) -> None:
     db.fails(manifest, "object_missing", "gone")
 
 
-def test_who_is_only_named_has_to_exist(db: Database) -> None:
+def test_referenced_role_must_exist(db: Database) -> None:
     db.sql(SHOP)
     line = "grants: [{role: %s, privileges: SELECT, object: {type: table, schema: shop, name: orders}}]"
     db.converge(line % "web")
@@ -222,8 +228,8 @@ def test_who_is_only_named_has_to_exist(db: Database) -> None:
     db.fails(line % '"we*"', "manifest_invalid", "is a pattern, which is not allowed for roles")
 
 
-def test_ignored_roles_keep_what_they_have(db: Database) -> None:
-    """No pattern matches a role that the manifest names, or PUBLIC."""
+def test_ignored_roles_keep_their_privileges(db: Database) -> None:
+    """A pattern never matches PUBLIC or a role that the manifest names."""
     db.sql(
         SHOP, "GRANT USAGE ON SCHEMA shop TO old, web, PUBLIC; GRANT SELECT, DELETE ON shop.orders TO old, web, PUBLIC"
     )
@@ -237,8 +243,8 @@ def test_ignored_roles_keep_what_they_have(db: Database) -> None:
     assert db.acl("shop.orders") == {f"boss={db.full}/boss", "old=rd/boss", "web=r/boss"}
 
 
-def test_exclusive_means_nobody_else(db: Database) -> None:
-    """PUBLIC included, also on columns. Owners keep theirs, and so does whoever has it by another line."""
+def test_exclusive_revokes_from_all_other_roles(db: Database) -> None:
+    """This includes PUBLIC and column privileges. Owners and the grantees of other entries keep the privilege."""
     db.sql(SHOP, "CREATE ROLE other LOGIN; GRANT SELECT (card), INSERT ON shop.customer TO other, PUBLIC")
     db.sql("GRANT SELECT ON shop.customer TO old, bi")
     result = db.converge(
@@ -257,8 +263,8 @@ def test_exclusive_means_nobody_else(db: Database) -> None:
     assert any(change["lost"] and "CONNECT" in change["privileges"] for change in result.access_changes)
 
 
-def test_what_stays_open_by_another_way_is_said(db: Database) -> None:
-    """Also if the line really closes another table, and before a line with an end is over."""
+def test_access_that_remains_through_another_source_is_reported(db: Database) -> None:
+    """This applies even if the entry does revoke access to another table, and before an expiring entry has expired."""
     db.sql(
         SHOP, "CREATE ROLE inner_team; CREATE ROLE outer_team; GRANT inner_team TO outer_team; GRANT outer_team TO bi"
     )
@@ -272,7 +278,7 @@ def test_what_stays_open_by_another_way_is_said(db: Database) -> None:
         assert f"grants[0] {words}: bi has it through outer_team > inner_team" in warning
 
 
-def test_a_privilege_that_no_role_has(db: Database) -> None:
+def test_privilege_revoked_from_every_role(db: Database) -> None:
     db.sql(SHOP, "GRANT DELETE ON shop.orders TO web; GRANT DELETE, SELECT ON shop.orders TO PUBLIC")
     db.sql("GRANT CREATE ON SCHEMA shop TO web; CREATE TABLE shop.own (a int); ALTER TABLE shop.own OWNER TO web")
     line = "grants: [{role: [], privileges: DELETE, object: {type: table, schema: shop, name: '*'}%s}]"
@@ -287,8 +293,8 @@ def test_a_privilege_that_no_role_has(db: Database) -> None:
     assert not db.value("SELECT has_schema_privilege('web', 'shop', 'CREATE')"), "owners of tables are no exception"
 
 
-def test_access_ends(db: Database) -> None:
-    """The first run after that moment takes it, in every mode. A line without an end keeps what it gives."""
+def test_access_expires(db: Database) -> None:
+    """The first run after the expiry revokes it, in every mode. Access granted by a permanent entry is kept."""
     db.sql(SHOP, "CREATE ROLE editor; GRANT DELETE ON shop.orders TO editor; CREATE ROLE guest LOGIN")
     lines = """
         schemas: [{name: new}]
@@ -326,7 +332,7 @@ def test_access_ends(db: Database) -> None:
 
 
 def test_losses_of_roles_without_login_are_shown(db: Database) -> None:
-    """They can own views, or be what a job sets."""
+    """Such roles can own views, or be the target of SET ROLE in a job."""
     db.sql(SHOP, "CREATE ROLE report_owner; GRANT USAGE ON SCHEMA shop TO bi, report_owner")
     db.sql("GRANT SELECT ON shop.orders TO bi, report_owner; GRANT pg_read_all_data TO bi")
     bi = {"name": "bi", "login": True, "member_of": []}
@@ -337,7 +343,7 @@ def test_losses_of_roles_without_login_are_shown(db: Database) -> None:
 
 
 def test_losses_of_a_group_are_shown_if_its_login_keeps_access(db: Database) -> None:
-    """Functions of the group break, and sessions that set it."""
+    """The loss breaks functions owned by the group and sessions that switch to it."""
     db.sql(SHOP, "CREATE ROLE team; GRANT team TO bi; GRANT USAGE ON SCHEMA shop TO bi, team")
     db.sql("GRANT SELECT ON shop.orders TO bi, team WITH GRANT OPTION; REVOKE USAGE ON LANGUAGE sql FROM PUBLIC")
     db.sql("GRANT USAGE ON LANGUAGE sql TO team")
@@ -352,13 +358,13 @@ def test_losses_of_a_group_are_shown_if_its_login_keeps_access(db: Database) -> 
         assert f"  - {line}" in result.summary, result.summary
 
 
-def test_owners_get_nothing_if_the_mode_leaves_public_alone(db: Database) -> None:
-    """They need USAGE of their own only if PUBLIC loses it."""
+def test_owners_get_no_grant_if_the_mode_does_not_revoke_from_public(db: Database) -> None:
+    """Owners need a direct grant of USAGE only if PUBLIC loses it."""
     db.sql(SHOP, "GRANT USAGE ON SCHEMA shop TO PUBLIC; CREATE TABLE shop.own (); ALTER TABLE shop.own OWNER TO old")
     assert db.reconcile("schemas: [{name: shop}]", reconciliation_mode="additive").sql == []
 
 
-def test_an_end_also_takes_later_objects(db: Database) -> None:
+def test_expiry_also_revokes_privileges_on_future_objects(db: Database) -> None:
     db.sql(SHOP)
     line = "grants: [{role: web, privileges: SELECT, object: {type: table, schema: shop, name: '*'}%s}]"
     db.converge(line % "")
@@ -370,7 +376,7 @@ def test_an_end_also_takes_later_objects(db: Database) -> None:
     assert db.defaults() == {}
 
 
-def test_an_end_in_the_future_needs_no_second_inspection(db: Database) -> None:
+def test_future_expiry_needs_no_second_inspection(db: Database) -> None:
     db.sql(SHOP)
     line = "{role: web, privileges: SELECT, object: {type: table, schema: shop, name: orders}"
     counts = []
@@ -382,14 +388,14 @@ def test_an_end_in_the_future_needs_no_second_inspection(db: Database) -> None:
     assert counts[0] == counts[1] > 0
 
 
-def test_lines_that_do_nothing_are_counted_as_such(db: Database) -> None:
+def test_entries_without_effect_are_counted(db: Database) -> None:
     db.sql(*(f"CREATE ROLE r{number}" for number in range(25)))
     lines = [f"{{role: r{number}, privileges: CONNECT, object: {{type: database}}}}" for number in range(25)]
     warnings = db.reconcile(f"grants: [{', '.join(lines)}]", check=True).warnings
     assert len(warnings) == 21 and warnings[-1].endswith("5 more lines do nothing")
 
 
-def test_ends_that_make_no_sense(db: Database) -> None:
+def test_invalid_expiries_are_refused(db: Database) -> None:
     line = "grants: [{role: web, privileges: CONNECT, object: {type: database}, until: %s}]"
     db.fails(line % "4h", "manifest_invalid", "grants[0].until", "2026-12-22T18:00+01:00")
     db.fails(line % "'2027-01-31', exclusive: true", "manifest_invalid", "exclusive", "cannot be combined with until")
@@ -397,7 +403,7 @@ def test_ends_that_make_no_sense(db: Database) -> None:
     db.fails(member, "manifest_invalid", "inherit", "cannot be false with until")
 
 
-def test_lines_that_do_not_do_what_they_seem_to(db: Database) -> None:
+def test_misleading_entries_are_reported(db: Database) -> None:
     db.sql(SHOP, "CREATE ROLE team; GRANT team TO bi; GRANT SELECT ON shop.orders TO team, bi")
     result = db.converge(
         """
@@ -412,15 +418,15 @@ def test_lines_that_do_not_do_what_they_seem_to(db: Database) -> None:
 
 
 @pytest.mark.parametrize("line", ["{role: web, exclusive: true,", "{role: PUBLIC, state: absent,"])
-def test_new_functions_stay_open_until_the_next_run(db: Database, line: str) -> None:
-    """PostgreSQL cannot take EXECUTE from PUBLIC by a schema's default privileges."""
+def test_public_can_execute_new_functions_until_the_next_run(db: Database, line: str) -> None:
+    """Per-schema default privileges cannot revoke EXECUTE from PUBLIC."""
     db.sql(SHOP)
     manifest = f"grants: [{line} privileges: EXECUTE, object: {{type: function, schema: shop, name: '*'}}}}]"
     (warning,) = db.converge(manifest).warnings
     assert "new functions in shop are open to PUBLIC until the next run" in warning
 
 
-def test_errors_name_the_file_the_line_and_the_word_to_write(db: Database, tmp_path: Path) -> None:
+def test_errors_name_the_file_the_line_and_the_correct_keyword(db: Database, tmp_path: Path) -> None:
     db.sql(SHOP)
     file = tmp_path / "access.yml"
     for text, words in (
@@ -463,8 +469,8 @@ def test_errors_name_the_file_the_line_and_the_word_to_write(db: Database, tmp_p
             assert word in result.msg, (word, result.msg)
 
 
-def test_owners_keep_what_they_had_through_public(db: Database) -> None:
-    """The server checks a foreign key with the rights of the referenced table's owner."""
+def test_owners_keep_the_privileges_they_had_through_public(db: Database) -> None:
+    """The server checks a foreign key with the privileges of the referenced table's owner."""
     db.sql(
         "CREATE ROLE o; CREATE ROLE boss; CREATE SCHEMA s AUTHORIZATION boss; GRANT USAGE ON SCHEMA s TO PUBLIC;"
         "CREATE TABLE s.pk (a int PRIMARY KEY); INSERT INTO s.pk VALUES (1); ALTER TABLE s.pk OWNER TO o;"
@@ -475,7 +481,7 @@ def test_owners_keep_what_they_had_through_public(db: Database) -> None:
     db.sql("INSERT INTO fk VALUES (1)")
 
 
-def test_later_objects_of_ignored_roles_are_open_too(db: Database) -> None:
+def test_future_objects_of_ignored_roles_are_covered(db: Database) -> None:
     db.sql(SHOP)
     db.converge(
         """
@@ -492,8 +498,8 @@ def test_later_objects_of_ignored_roles_are_open_too(db: Database) -> None:
     assert "web=U/boss" not in (db.acl("shop", "schema") or ()), "a line that gives nothing brings nothing"
 
 
-def test_deleted_line_still_ends(db: Database) -> None:
-    """What has an end stays where the manifest only adds, so the run remembers it."""
+def test_deleted_entry_still_expires(db: Database) -> None:
+    """Outside managed schemas, deleting an entry revokes nothing, so the run records the expiry."""
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (id int); CREATE ROLE g; CREATE ROLE a LOGIN; CREATE ROLE b LOGIN")
     soon = db.value("SELECT to_char(now() + interval '1 hour', 'YYYY-MM-DD\"T\"HH24:MI:SSOF')")
     manifest = f"""
@@ -515,11 +521,11 @@ grants:
     assert db.reconcile(rest).sql == []
 
 
-def test_ends_of_deleted_lines_hold_up_nothing(db: Database) -> None:
+def test_expiries_of_deleted_entries_block_nothing(db: Database) -> None:
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (id int); CREATE ROLE g; CREATE ROLE a LOGIN")
     line = "  - {role: a, privileges: %s, object: {type: table, schema: s, name: t}, until: '2030-01-01'}"
     assert not db.reconcile("grants:\n" + line % "[SELECT, UPDATE]").failed
-    # One privilege has no end any more.
+    # One of the privileges no longer expires.
     assert not db.reconcile("grants:\n" + (line % "SELECT").replace(", until: '2030-01-01'", "")).failed
     pass_expiries(db)
     session = db.connect("a")
@@ -533,8 +539,8 @@ def test_ends_of_deleted_lines_hold_up_nothing(db: Database) -> None:
 
 
 @pytest.mark.parametrize("ignored", ["", 'ignore_roles: "*"'])
-def test_deleted_line_with_patterns_still_ends(db: Database, ignored: str) -> None:
-    """What the patterns matched counts, and not what is left in the manifest."""
+def test_deleted_entry_with_patterns_still_expires(db: Database, ignored: str) -> None:
+    """The expiry applies to the objects that the patterns matched, regardless of what remains in the manifest."""
     other = f"{db.name}_crm"
     db.sql("CREATE SCHEMA s1; CREATE SCHEMA s2; CREATE TABLE s1.t (); CREATE TABLE s2.t ()", f"CREATE DATABASE {other}")
     db.sql("CREATE ROLE a; CREATE ROLE b; GRANT SELECT ON s1.t TO b; GRANT TRUNCATE ON s1.t TO a")
@@ -555,13 +561,13 @@ grants:
     assert not result.failed, result
     assert not db.value("SELECT has_table_privilege('a', 's1.t', 'SELECT')")
     assert not db.value(f"SELECT has_database_privilege('a', '{other}', 'CREATE')")
-    # Nothing else of an ignored role changes.
+    # The ignored role is otherwise unchanged.
     assert db.value("SELECT has_table_privilege('a', 's1.t', 'TRUNCATE')")
     assert db.reconcile(rest).sql == []
 
 
 @pytest.mark.versions(min=16)
-def test_end_that_a_login_cannot_take_is_not_forgotten(db: Database) -> None:
+def test_expiry_that_the_login_cannot_enforce_stays_recorded(db: Database) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE a LOGIN; CREATE ROLE x")
     assert not db.reconcile("memberships: [{role: g, members: [{name: a, until: '2030-01-01'}]}]").failed
     pass_expiries(db)
@@ -580,8 +586,8 @@ def test_end_that_a_login_cannot_take_is_not_forgotten(db: Database) -> None:
 
 
 @pytest.mark.parametrize("between", [False, True])
-def test_role_whose_end_is_over_gets_nothing_back(db: Database, between: bool) -> None:
-    """``between``: another run ends it before somebody deletes the line."""
+def test_expired_role_regains_nothing(db: Database, between: bool) -> None:
+    """With ``between``, another run enforces the expiry before the entry is deleted."""
     member = "memberships: [{role: g, members: [a]}]"
     line = "roles: [{name: g}, {name: a, login: true, until: '%s'}]\n" + member
     assert not db.reconcile(line % "2030-01-01").failed
@@ -593,7 +599,7 @@ def test_role_whose_end_is_over_gets_nothing_back(db: Database, between: bool) -
     assert db.reconcile(member).sql == db.reconcile(member).sql == []
 
 
-def test_role_whose_line_was_deleted_can_be_retired(db: Database) -> None:
+def test_role_whose_entry_was_deleted_can_be_retired(db: Database) -> None:
     assert not db.reconcile("roles: [{name: a, login: true, until: '2030-01-01'}]").failed
     pass_expiries(db)
     for _run in range(2):
@@ -601,7 +607,7 @@ def test_role_whose_line_was_deleted_can_be_retired(db: Database) -> None:
     assert db.value("SELECT to_regrole('a')") is None
 
 
-def test_note_is_about_a_role_and_not_its_name(db: Database) -> None:
+def test_expiry_record_follows_the_role_rather_than_its_name(db: Database) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE a LOGIN; CREATE ROLE b LOGIN")
     members = "[{name: a, until: '2030-01-01'}, {name: b, until: '2030-01-01'}]"
     assert not db.reconcile(f"memberships: [{{role: g, members: {members}}}]").failed
@@ -611,8 +617,8 @@ def test_note_is_about_a_role_and_not_its_name(db: Database) -> None:
     assert db.query("SELECT member::regrole::text FROM pg_auth_members WHERE roleid = 'g'::regrole") == [("b",)]
 
 
-def test_approval_holds_if_something_ends_in_the_same_run(db: Database) -> None:
-    """The apply takes that first, so the check run has to judge the rest without it."""
+def test_approval_stays_valid_if_access_expires_in_the_same_run(db: Database) -> None:
+    """The apply revokes expired access first, so check mode must assess the rest of the plan without that access."""
     db.sql("CREATE SCHEMA sales; CREATE TABLE sales.orders (id int)")
     manifest = """
 roles: [{name: batch, login: true}]

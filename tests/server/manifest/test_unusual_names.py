@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Use names that need quotes, are long, look like keywords or patterns, or come from other encodings."""
+"""Test names that need quoting, are long, resemble keywords or patterns, or come from other encodings."""
 
 from __future__ import annotations
 
@@ -170,7 +170,7 @@ def test_names_of_63_bytes_work(db: Database) -> None:
     assert db.roles() == {LONG, accented}
 
 
-def test_names_with_percent_signs_and_stars_work(db: Database) -> None:
+def test_names_with_percent_signs_and_asterisks_work(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s")
     connection = db.connection
     for name in ("*", "100%", "%s", "a b", "%(x)s"):
@@ -189,12 +189,12 @@ def test_names_with_percent_signs_and_stars_work(db: Database) -> None:
 
 @UNCONNECTED
 @pytest.mark.parametrize("name", ["none", "public", "pg_mine", "", "a\0b", "Public", "NONE", "pg_monitor"])
-def test_impossible_role_names_are_refused(db: Database, name: str) -> None:
+def test_invalid_role_names_are_refused(db: Database, name: str) -> None:
     result = db.rejects({"roles": [{"name": name}]})
     assert any("roles[0]" in (problem["path"] or "") for problem in result.problems)
 
 
-def test_only_lower_case_pg_is_reserved(db: Database) -> None:
+def test_only_the_lowercase_pg_prefix_is_reserved(db: Database) -> None:
     db.converge("roles: [{name: PG_mine}, {name: pgloader_pg}, {name: PUBLICITY}]")
     assert db.roles() == {"PG_mine", "pgloader_pg", "PUBLICITY"}
 
@@ -335,7 +335,7 @@ def test_names_that_are_not_utf_8_do_not_stop_a_run(db: Database) -> None:
         db.sql(f"DROP DATABASE {other}")
 
 
-def test_characters_that_the_database_lacks_are_reported_before_changes(db: Database) -> None:
+def test_characters_missing_from_the_database_encoding_are_reported_before_changes(db: Database) -> None:
     other = f"{db.name}_latin"
     db.sql(f"CREATE DATABASE {other} ENCODING 'LATIN1' TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C'")
     roles = [{"name": "łucja"}, {"name": "r", "comment": "10 €"}]

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Keep fingerprints of passwords in the state store, refuse hostile tables, and manage the key."""
+"""Store password fingerprints in the state store, reject untrusted tables, and validate the key."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_table_is_created_once_and_only_for_the_admin_login(db: Database, admin_
     assert len(db.records()) == 1
 
 
-def test_default_privileges_do_not_open_the_table(db: Database, admin_login: AdminLogin) -> None:
+def test_default_privileges_grant_no_access_to_the_table(db: Database, admin_login: AdminLogin) -> None:
     options = {**admin_login(), **K}
     user = options.get("login_user", "postgres")
     db.sql(
@@ -91,7 +91,7 @@ def test_another_admin_login_gets_the_missing_grants_as_a_hint(db: Database) -> 
     assert db.state.execute("SELECT has_schema_privilege('second', 'role_reconcile', 'CREATE')").fetchone() == (False,)
     db.converge(changed, **other)
     assert db.logs_in("r", "new")
-    # Both logins know what was sent, and the first one's own store is unchanged.
+    # Both logins see which password was sent, and the first login's own store is unchanged.
     db.changes_nothing(changed, **K)
 
 
@@ -117,7 +117,7 @@ def test_existing_schema_is_used(db: Database) -> None:
     assert db.logs_in("r", "s3cret")
 
 
-#: Changes to the table by another login. Each is a reason to refuse it.
+#: Ways in which another login can tamper with the table. Each one must cause the table to be rejected.
 HOSTILE = {
     "schema of another": "ALTER SCHEMA role_reconcile OWNER TO evil",
     "table of another": f"ALTER TABLE {TABLE} OWNER TO evil",
@@ -189,7 +189,7 @@ def test_traps_notice_a_read_only_query(db: Database) -> None:
 
 @pytest.mark.parametrize("how", HOSTILE)
 def test_unsafe_table_is_refused(db: Database, how: str) -> None:
-    """The run refuses it before it uses it, so that no foreign function runs as the admin login."""
+    """The table is rejected before it is used, so no untrusted function runs as the admin login."""
     create_traps(db)
     options = {**K, "state_db": db.name}
     assert db.reconcile(R, **options).changed
@@ -246,7 +246,7 @@ def test_fingerprint_is_deleted_with_its_role(db: Database, admin_login: AdminLo
     assert list(db.records()) == [db.value("SELECT oid FROM pg_roles WHERE rolname = 'r2'")]
 
 
-def test_orphaned_row_is_deleted_without_the_row_of_its_namesake(db: Database) -> None:
+def test_orphaned_row_is_deleted_but_a_row_with_the_same_role_name_is_kept(db: Database) -> None:
     """Interrupted runs that create a role can leave both rows."""
     assert db.reconcile(R, **K).changed
     record = db.record("r")
@@ -265,7 +265,7 @@ def test_key_can_come_from_the_environment(db: Database, admin_login: AdminLogin
     options = admin_login()
     variable: dict[str, Any] = {"environment": {"PG_ROLE_RECONCILE_FINGERPRINT_KEY": KEY}}
     db.converge(R, **options, **variable)
-    # Both ways provide the same key, and the option has priority.
+    # Both sources provide the same key, and the option takes precedence.
     db.changes_nothing(R, **options, **K)
     result = db.reconcile(R, update_password="on_change", **options, **ANOTHER, **variable)
     assert len(find_password_statements(result)) == 1

@@ -86,7 +86,7 @@ def test_additive_mode_keeps_login_and_password(db: Database) -> None:
     assert db.logs_in("r", SECRET)
 
 
-def test_undo_restores_login_and_says_that_the_password_is_gone(db: Database, output: OutputFiles) -> None:
+def test_undo_restores_login_and_reports_the_lost_password(db: Database, output: OutputFiles) -> None:
     db.sql(f"CREATE ROLE r LOGIN PASSWORD '{SECRET}'")
     db.reconcile(DISABLED, output_dir=output.output_dir)
     assert "role r has no password" in output.undo.read_text()

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Recognize stored passwords that equal the declared one, and limit who reads them."""
+"""Detect whether the stored password matches the declared one, and read stored passwords only when necessary."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def test_unchanged_password_is_sent_once(db: Database, admin_login: AdminLogin, 
     assert stored.startswith("SCRAM-SHA-256$4096:")
     assert db.logs_in("r", "s3cret")
     assert not db.logs_in("r", "s3creT")
-    # converge() has repeated it twice. Compare the stored verifier again.
+    # converge() has already repeated the run twice. Compare the stored verifier once more.
     db.changes_nothing(R, update_password=how, **options, **K)
     assert db.verifier("r") == stored
 
@@ -91,7 +91,7 @@ def test_password_is_scram_with_any_server_setting(db: Database, setting: str) -
     assert str(db.verifier("r")).startswith("SCRAM-SHA-256$")
 
 
-#: Imitates a Python whose OpenSSL has no MD5.
+#: Simulates a Python build whose OpenSSL lacks MD5.
 
 
 @pytest.mark.parametrize("how", ["on_change", "on_drift"])
@@ -131,7 +131,7 @@ def test_superuser_does_not_read_stored_passwords_on_change(db: Database) -> Non
     assert not [text for text in statements if re.search(r"(FROM|JOIN) (pg_catalog\.)?pg_(authid|shadow|user)\b", text)]
 
 
-def test_on_drift_corrects_a_password_changed_by_hand(db: Database) -> None:
+def test_on_drift_corrects_a_manually_changed_password(db: Database) -> None:
     db.converge(R, update_password="on_drift", **K)
     db.sql("ALTER ROLE r PASSWORD 'other'")
     result = db.converge(R, update_password="on_drift", **K)
@@ -149,7 +149,7 @@ def test_on_drift_needs_access_to_stored_passwords(db: Database) -> None:
     # A change in the manifest is still applied.
     assert len(find_password_statements(db.converge(declare_password("new s3cret"), **options))) == 1
     assert db.logs_in("r", "new s3cret")
-    # Another key sends the password once.
+    # Changing the key sends the password once.
     rotated = {**options, "fingerprint_key": "a completely different key"}
     assert len(find_password_statements(db.converge(declare_password("new s3cret"), **rotated))) == 1
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Distinguish verifiers from clear text, and let the server hash passwords on request."""
+"""Distinguish verifiers from cleartext passwords, and let the server hash passwords on request."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ LOOK_ALIKES = {
 @pytest.mark.slow
 @pytest.mark.parametrize("name", LOOK_ALIKES)
 def test_invalid_verifier_is_refused(db: Database, name: str) -> None:
-    """PostgreSQL would treat it as clear text, so that nobody could log in."""
+    """PostgreSQL would treat it as a cleartext password, and the role could not log in."""
     value = LOOK_ALIKES[name]
     for more in ({}, {"password_encryption": "server"}):
         result = db.rejects(declare_password(value, **more), "passwords.r", **K)
@@ -83,7 +83,7 @@ def test_invalid_verifier_is_refused(db: Database, name: str) -> None:
 @pytest.mark.parametrize(
     "value", ["md5" + "a" * 31, "md5" + "a" * 33, "md5" + "g" * 32, "SCRAM-SHA-256", "SCRAM-SHA-1$4096:x", "md5", "xmd5" + "a" * 32]
 )  # fmt: skip
-def test_text_that_is_not_a_verifier_is_a_password(db: Database, value: str) -> None:
+def test_string_that_is_not_a_verifier_is_a_password(db: Database, value: str) -> None:
     db.converge(declare_password(value), **K)
     assert db.logs_in("r", value)
 
@@ -108,7 +108,7 @@ def test_verifier_of_512_bytes_is_accepted(db: Database) -> None:
 
 @UNCONNECTED
 @pytest.mark.parametrize("field", ["password_encryption: md5", "password_encryption: plain"])
-def test_impossible_encryption_is_refused(db: Database, field: str) -> None:
+def test_invalid_encryption_is_refused(db: Database, field: str) -> None:
     db.rejects(f"roles: [{{name: r, password: s3cret, {field}}}]", f"roles[0].{field.split(':')[0]}", **K)
 
 
@@ -235,7 +235,7 @@ def test_clear_text_is_refused_over_an_insecure_network(networked: tuple[Databas
     # Verifiers are always allowed.
     db.converge({"roles": [{"name": "hashed", "password": "s3cret"}]}, **remote)
     assert db.logs_in("hashed", "s3cret")
-    # Without certificate verification, an attacker in between could read it.
+    # Without certificate verification, a man in the middle could read the password.
     db.fails(manifest, "manifest_invalid", "verify-full", **{**remote, "ssl_mode": "require"})
     db.converge(manifest, **{**remote, "ssl_mode": "verify-ca", "ca_cert": db.value("SHOW ssl_cert_file")})
     assert db.logs_in("r", "un-guess-able")

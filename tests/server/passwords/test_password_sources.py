@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Take passwords from the option, and refuse invalid ones before connecting."""
+"""Read passwords from the `passwords` option, and reject invalid ones before connecting."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def test_template_as_a_key_of_passwords_gets_a_hint(db: Database) -> None:
 
 
 def test_passwords_option_accepts_a_json_string(db: Database) -> None:
-    """Templates produce it from a dictionary, unless they keep native types."""
+    """Templates render a dictionary as a JSON string unless native types are enabled."""
     result = db.converge(PASSWORDS_R, passwords=json.dumps({"r": "s3cret"}), **K)
     assert len(find_password_statements(result)) == 1
     assert db.logs_in("r", "s3cret")
@@ -92,7 +92,7 @@ def test_passwords_option_must_be_a_dictionary(db: Database) -> None:
 
 @UNCONNECTED
 @pytest.mark.parametrize("password", ["a\0b", "\0", "", "a\ud800b"])
-def test_impossible_passwords_are_refused(db: Database, password: str) -> None:
+def test_invalid_passwords_are_refused(db: Database, password: str) -> None:
     db.rejects(PASSWORDS_R, "passwords", "r", passwords={"r": password}, **K)
 
 

@@ -58,7 +58,7 @@ def test_password_is_cleared_with_every_update_password(db: Database, how: str) 
 
 
 @pytest.mark.parametrize("login", ["LOGIN", "NOLOGIN"])
-def test_password_set_by_hand_stays(db: Database, admin_login: AdminLogin, login: str) -> None:
+def test_manually_set_password_is_kept(db: Database, admin_login: AdminLogin, login: str) -> None:
     db.sql(f"CREATE ROLE r {login} PASSWORD 'by hand'")
     stored = db.verifier("r")
     options = {**admin_login("r"), **K, "update_password": "on_change"}
@@ -67,13 +67,13 @@ def test_password_set_by_hand_stays(db: Database, admin_login: AdminLogin, login
     assert not result.find_statements("PASSWORD")
     assert db.attribute("r", "rolcanlogin") is False
     assert db.verifier("r") == stored
-    # on_change does not check whether there is a password. It assumes one for each role with LOGIN.
+    # on_change does not check whether a password exists. It assumes that every role with LOGIN has one.
     assert [change["role"] for change in result.find_skipped(reason="unmanaged_password")] == ["r"] * len(result.sql)
 
 
 @pytest.mark.parametrize("password", ["PASSWORD 'by hand'", ""])
 @pytest.mark.parametrize("login", ["LOGIN", "NOLOGIN"])
-def test_password_set_by_hand_is_reported_only_if_it_exists(db: Database, login: str, password: str) -> None:
+def test_manually_set_password_is_reported_only_if_it_exists(db: Database, login: str, password: str) -> None:
     db.sql(f"CREATE ROLE r {login} {password}")
     stored = db.verifier("r")
     result = db.converge("roles: [{name: r}]", approve=True, update_password="on_drift", **K)
@@ -83,7 +83,7 @@ def test_password_set_by_hand_is_reported_only_if_it_exists(db: Database, login:
     assert db.verifier("r") == stored
 
 
-def test_password_stays_if_only_login_is_declared(db: Database, admin_login: AdminLogin) -> None:
+def test_password_is_kept_if_only_login_is_declared(db: Database, admin_login: AdminLogin) -> None:
     options = {**admin_login(), **K}
     db.converge(R, **options)
     stored = db.verifier("r")
@@ -175,7 +175,7 @@ def test_login_can_change_its_own_password(db: Database, attributes: str) -> Non
 
 
 def test_passwords_work_without_plpgsql_with_a_warning(db: Database) -> None:
-    """Without it, the log can contain the statements."""
+    """Without PL/pgSQL, the statements can appear in the server log."""
     options = db.create_admin()
     db.sql("REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC")
     result = db.converge(R, **options, **K)
@@ -266,7 +266,7 @@ def test_passwords_with_special_characters_work(db: Database, admin_login: Admin
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", ["authoritative", "adopt", "additive"])
 @pytest.mark.parametrize("login", [True, False, None])
-def test_undeclared_password_stays(db: Database, admin_login: AdminLogin, mode: str, login: bool | None) -> None:
+def test_undeclared_password_is_kept(db: Database, admin_login: AdminLogin, mode: str, login: bool | None) -> None:
     db.sql(f"CREATE ROLE r {'NOLOGIN' if login is False else 'LOGIN'} PASSWORD 'by hand'")
     stored = db.verifier("r")
     role = {"name": "r", **({} if login is None else {"login": login})}

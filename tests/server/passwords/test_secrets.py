@@ -4,8 +4,8 @@
 
 """Check that passwords, verifiers, keys and fingerprints never appear in output, logs, statistics or files.
 
-All output of module and server is searched for each secret, as JSON, Python, SQL, hexadecimal and base64 would write
-it. Runs use verbosity 3 and ``--diff``, succeed and fail in many ways.
+All module and server output is searched for each secret in its JSON, Python, SQL, hexadecimal and base64 forms. The
+runs use verbosity 3 and ``--diff``, and cover success as well as many kinds of failure.
 """
 
 from __future__ import annotations
@@ -53,12 +53,12 @@ PASSWORDS = {
     "json": '{"un": "guess-able"}',
 }
 
-#: The server makes no difference for these tests.
+#: These tests do not depend on the server version.
 one_version = pytest.mark.versions(min=18)
 
 
 def spellings(secret: str) -> set[str]:
-    """Return all forms in which the output can contain a text."""
+    """Return every form in which a string can appear in the output."""
     raw = secret.encode("utf-8", "surrogateescape")
     forms = {
         secret,
@@ -117,7 +117,7 @@ LOGGING = {
 
 
 class Watch:
-    """Collect all output of runs: from the module, the server's log and its statistics."""
+    """Collects everything that runs emit: module output, the server log and statement statistics."""
 
     def __init__(self, db: Database) -> None:
         self.db = db
@@ -129,7 +129,7 @@ class Watch:
         self.add_stored_secrets()
 
     def add_stored_secrets(self) -> None:
-        """Add everything that is currently stored to the secrets."""
+        """Add all currently stored secrets to the search list."""
         for (verifier,) in self.db.query(
             "SELECT rolpassword FROM pg_authid WHERE rolpassword IS NOT NULL AND oid <> 10"
         ):
@@ -139,7 +139,7 @@ class Watch:
     def run(
         self, manifest: Any = None, *, check: bool = False, verbosity: int = 3, diff: bool = True, **options: Any
     ) -> dict[str, Any]:
-        # The store belongs in the watched database, so that its statements are logged, too.
+        # Keep the state store in the watched database so that its statements are logged too.
         options = {"fingerprint_key": KEY, "state_db": self.db.name, **options}
         stdout, stderr, code = self.db.run_module(manifest, check=check, diff=diff, verbosity=verbosity, **options)
         self.output += [stdout, stderr]
@@ -158,7 +158,7 @@ class Watch:
             return stream.read().decode(errors="replace")
 
     def check_hidden_everywhere(self, *secrets: str) -> None:
-        """Check that neither these secrets nor stored ones appeared anywhere."""
+        """Check that neither these secrets nor the stored ones appeared anywhere."""
         log = self.log
         assert re.search(rf"@{self.db.name} ", log), "the log was watched"
         for text in (*self.output, log):
@@ -186,7 +186,7 @@ def check_failure(result: dict[str, Any], *codes: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", PASSWORDS)
-def test_password_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, kind: str) -> None:
+def test_password_is_never_exposed(watch: Watch, admin_login: AdminLogin, kind: str) -> None:
     password = PASSWORDS[kind]
     options = admin_login()
     for how in ("on_change", "always", "on_drift"):
@@ -199,7 +199,7 @@ def test_password_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, kind: 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", PASSWORDS)
-def test_clear_text_for_the_server_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, kind: str) -> None:
+def test_cleartext_password_for_the_server_is_never_exposed(watch: Watch, admin_login: AdminLogin, kind: str) -> None:
     """The server does not log it either."""
     password = PASSWORDS[kind]
     check_success(watch.run_both(declare_password(password, password_encryption="server"), **admin_login()))
@@ -208,7 +208,7 @@ def test_clear_text_for_the_server_is_shown_nowhere(watch: Watch, admin_login: A
 
 
 @pytest.mark.parametrize("encryption", ["scram-sha-256", "server"])
-def test_verifier_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, encryption: str) -> None:
+def test_verifier_is_never_exposed(watch: Watch, admin_login: AdminLogin, encryption: str) -> None:
     verifier = make_scram_verifier(SECRET)
     check_success(watch.run_both(declare_password(verifier, password_encryption=encryption), **admin_login()))
     watch.check_hidden_everywhere(SECRET, *split_verifier(verifier))
@@ -218,7 +218,7 @@ def test_verifier_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, encryp
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", PASSWORDS)
 @pytest.mark.parametrize("form", ["dict", "json"])
-def test_passwords_option_is_shown_nowhere(watch: Watch, form: str, kind: str) -> None:
+def test_passwords_option_is_never_exposed(watch: Watch, form: str, kind: str) -> None:
     """If it is a JSON string, Ansible would only recognize the whole string as a secret."""
     password = PASSWORDS[kind]
     passwords: Any = {"r": password, "r2": password + "2"}
@@ -231,7 +231,7 @@ def test_passwords_option_is_shown_nowhere(watch: Watch, form: str, kind: str) -
     watch.check_hidden_everywhere(password)
 
 
-def test_secrets_from_the_environment_are_shown_nowhere(watch: Watch) -> None:
+def test_secrets_from_the_environment_are_never_exposed(watch: Watch) -> None:
     environment = {"PG_ROLE_RECONCILE_FINGERPRINT_KEY": KEY, "PGPASSWORD": "login-un-guess-able"}
     options = {"environment": environment, "fingerprint_key": None}
     check_success(watch.run_both(declare_password(SECRET), **options))
@@ -239,7 +239,7 @@ def test_secrets_from_the_environment_are_shown_nowhere(watch: Watch) -> None:
     watch.check_hidden_everywhere(SECRET, "login-un-guess-able")
 
 
-def test_password_in_a_broken_manifest_file_is_shown_nowhere(watch: Watch, tmp_path: Path) -> None:
+def test_password_in_a_malformed_manifest_file_is_never_exposed(watch: Watch, tmp_path: Path) -> None:
     path = tmp_path / "access.yml"
     for number, text in enumerate(
         [
@@ -298,7 +298,7 @@ WRONG: dict[str, dict[str, Any]] = {
 @one_version
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", WRONG)
-def test_mistakes_in_a_manifest_show_no_secret(watch: Watch, kind: str) -> None:
+def test_manifest_errors_show_no_secret(watch: Watch, kind: str) -> None:
     check_failure(watch.run_both({"roles": [{"name": "r", **WRONG[kind]}]}), "manifest_invalid")
     for text in watch.output:
         check_hidden(text, KEY, SECRET, "4711081547110815", "47110815.4711")
@@ -337,7 +337,7 @@ def test_mistakes_in_a_manifest_show_no_secret(watch: Watch, kind: str) -> None:
         {"connect_params": "password=" + SECRET},
     ],
 )
-def test_wrong_options_show_no_secret(watch: Watch, options: dict[str, Any]) -> None:
+def test_invalid_options_show_no_secret(watch: Watch, options: dict[str, Any]) -> None:
     values = {"roles": [{"name": "r", "login": True, "comment": "x"}], **options}
     result = watch.run_both(**values)
     # An unused login password is accepted, whatever its value.
@@ -425,8 +425,8 @@ def test_terminated_session_shows_no_password(watch: Watch) -> None:
 
 
 @pytest.mark.parametrize("password", ["un-'a", "unguessable", "un-guess-able-by-r"])
-def test_password_refused_by_the_server_is_shown_nowhere(watch: Watch, admin_login: AdminLogin, password: str) -> None:
-    """The reasons of passwordcheck are length, missing digits or symbols, and the name of the role."""
+def test_password_refused_by_the_server_is_never_exposed(watch: Watch, admin_login: AdminLogin, password: str) -> None:
+    """passwordcheck rejects passwords that are too short, lack digits or symbols, or contain the role name."""
     db = watch.db
     db.sql(f"ALTER DATABASE {db.name} SET session_preload_libraries = 'passwordcheck'")
     result = watch.run_both(declare_password(password, password_encryption="server"), **admin_login())
@@ -441,7 +441,7 @@ def test_password_refused_by_the_server_is_shown_nowhere(watch: Watch, admin_log
         assert password not in text
 
 
-def test_verifier_refused_by_the_server_is_shown_nowhere(watch: Watch) -> None:
+def test_verifier_refused_by_the_server_is_never_exposed(watch: Watch) -> None:
     """For a verifier, passwordcheck can only recognize that the password equals the role's name."""
     db = watch.db
     db.sql(f"ALTER DATABASE {db.name} SET session_preload_libraries = 'passwordcheck'")
@@ -470,7 +470,7 @@ def test_failure_after_the_password_does_not_show_it(watch: Watch, admin_login: 
 
 
 @pytest.mark.each_version
-def test_missing_rights_show_no_password(watch: Watch) -> None:
+def test_missing_privileges_show_no_password(watch: Watch) -> None:
     db = watch.db
     db.sql("CREATE ROLE r LOGIN; CREATE ROLE boss SUPERUSER; CREATE ROLE plain LOGIN")
     for options in (db.create_admin(), {"login_user": "plain"}):
@@ -479,7 +479,7 @@ def test_missing_rights_show_no_password(watch: Watch) -> None:
                 {"roles": [{"name": role, "password": SECRET, "superuser": role == "boss"}]}, **options
             )
             assert result.get("failed") or db.version <= 15
-    # Before 16, the admin has created the state store by now, which another login does not trust.
+    # Before PostgreSQL 16, the admin has already created the state store, which another login does not trust.
     check_failure(
         watch.run_both(declare_password(SECRET), login_user="plain"),
         "insufficient_privilege" if db.version >= 16 else "state_store_unusable",
@@ -487,7 +487,7 @@ def test_missing_rights_show_no_password(watch: Watch) -> None:
     watch.check_hidden_everywhere(SECRET)
 
 
-def test_timeout_of_the_server_shows_no_password(watch: Watch) -> None:
+def test_server_timeout_shows_no_password(watch: Watch) -> None:
     db = watch.db
     db.sql("CREATE ROLE r LOGIN")
     with lock_role(db):
@@ -510,7 +510,7 @@ def test_internal_error_shows_no_secret(watch: Watch, step: str, exception: type
         assert "Traceback" not in text
 
 
-#: Settings that make PostgreSQL also log statements inside of blocks.
+#: Settings that make PostgreSQL log statements nested in DO blocks.
 MORE = {
     "trees": {},
     "statistics": {"log_parser_stats": "on", "log_planner_stats": "on", "log_executor_stats": "on"},
@@ -524,7 +524,7 @@ MORE = {
 
 @pytest.mark.parametrize("kind", MORE)
 def test_verbose_server_log_contains_no_password(watch: Watch, kind: str) -> None:
-    """Any login can disable logging of trees, but only superusers can disable the rest."""
+    """Any login can disable the logging of parse and plan trees, but only superusers can disable the rest."""
     # Include every kind of tree that this version can log.
     trees = watch.db.query(r"SELECT name, 'on' FROM pg_settings WHERE name LIKE 'debug\_print\_%'")
     for name, value in MORE[kind].items() or trees:
@@ -548,7 +548,7 @@ def test_password_anywhere_in_the_result_is_masked(db: Database) -> None:
 
 @pytest.fixture(scope="module")
 def start_server_with_statistics(server: Cluster, runner: Runner) -> Iterator[Cluster]:
-    """Start a server with statistics of statements."""
+    """Start a server with pg_stat_statements loaded."""
     with start_another_server(server.version, "shared_preload_libraries = 'pg_stat_statements'\n") as cluster:
         yield cluster
 
@@ -592,7 +592,7 @@ def test_pg_stat_statements_contains_no_password(
         db.close()
 
 
-# Files, and the log of the machine
+# Files and the system log
 
 
 @pytest.mark.parametrize("manifest", ["options", "files"])
@@ -614,7 +614,7 @@ def test_run_writes_no_file(watch: Watch, tmp_path: Path, manifest: str) -> None
         check_success(watch.run(source, check=check, prelude=prelude, **options))
     wrong = {**declare_password(SECRET), "nope": 1} if manifest == "options" else {**source, "nope": 1}
     check_failure(watch.run(wrong, prelude=prelude, **options))
-    # A number means an open file.
+    # An integer is a file descriptor.
     written = [line for line in seen.read_text().splitlines() if not re.fullmatch(r"open (/dev/null|\d+)", line)]
     assert written == []
     assert list(folder.iterdir()) == []
@@ -622,7 +622,7 @@ def test_run_writes_no_file(watch: Watch, tmp_path: Path, manifest: str) -> None
 
 
 def test_ansible_does_not_warn_about_missing_no_log(db: Database) -> None:
-    """It does so for options with names like those of secrets, unless they are marked."""
+    """Ansible warns about options whose names suggest a secret unless they set no_log explicitly."""
     result = db.reconcile(declare_password(SECRET), check=True, update_password="always", fingerprint_key=KEY)
     assert not [text for text in result.warnings if "no_log" in text]
 
@@ -723,7 +723,7 @@ def test_password_that_is_an_ordinary_word_does_not_reveal_others(watch: Watch) 
 
 @pytest.mark.parametrize("words", ['ALTER ROLE "eve" SUPERUSER', "superuser: true", "in a comment", "in a setting"])
 def test_secret_in_the_plan_is_an_error(db: Database, output: OutputFiles, words: str) -> None:
-    """If it was masked, the person who approves the plan could not see the statement."""
+    """If the secret were masked, the approver could not read the statement."""
     db.sql("CREATE ROLE eve LOGIN")
     eve = {
         "name": "eve",
@@ -750,7 +750,7 @@ def test_secret_in_the_plan_is_an_error(db: Database, output: OutputFiles, words
 
 @pytest.mark.parametrize("how", ["option", "file", "wrong"])
 def test_result_does_not_confirm_a_guess_at_the_logins_password(db: Database, tmp_path: Path, how: str) -> None:
-    """The author of a manifest does not have to know it, but could try thousands in comments."""
+    """A manifest author need not know the password, but could test thousands of guesses in comments."""
     results = []
     for password in ("Sommer!2026-x", "Winter!2026-x"):
         role: dict[str, Any] = {"name": "r", "comment": "Frühling! Sommer!2026-x Herbst!"}
@@ -829,7 +829,7 @@ schemas: [{name: inventory, owner: shop_app}]
 
 @one_version
 def test_encrypted_manifest_file_leaves_the_plan_readable(db: Database, tmp_path: Path) -> None:
-    """From ansible-core 2.22 on, all texts of such a file are secrets if Ansible reads it as variables."""
+    """In ansible-core 2.22 and later, every string in such a file is a secret if Ansible loads it as variables."""
     vault = VaultLib([("default", VaultSecret(b"vault password"))])
     (tmp_path / "access.yml").write_bytes(vault.encrypt(VAULTED))
     (tmp_path / "vault-password").write_text("vault password")

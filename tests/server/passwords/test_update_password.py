@@ -33,7 +33,7 @@ def imitate_restore(db: Database) -> None:
 
 
 def set_password(db: Database, **options: Any) -> None:
-    """Let the module set the password and store a fingerprint."""
+    """Have the module set the password and store a fingerprint."""
     result = db.reconcile(R, **{**options, **K, "update_password": "on_change"})
     assert not result.failed, result
     assert db.logs_in("r", "s3cret")
@@ -114,8 +114,8 @@ def _restore(db: Database, options: dict[str, Any]) -> None:
     imitate_restore(db)
 
 
-#: The preparation, how often each `update_password` then sends the password, and how often `on_drift` does for an admin
-#: login that cannot read pg_authid.
+#: The setup, how many times each `update_password` value then sends the password, and how many times `on_drift` does
+#: for an admin login that cannot read pg_authid.
 SITUATIONS: dict[str, tuple[Callable[[Database, dict[str, Any]], None], tuple[int, int, int, int], int]] = {
     "fresh": (_do_nothing, (1, 1, 1, 1), 1),
     "without a password": (_create_role, (1, 1, 0, 1), 1),
@@ -136,7 +136,7 @@ SITUATIONS: dict[str, tuple[Callable[[Database, dict[str, Any]], None], tuple[in
 
 
 def run(db: Database, manifest: dict[str, Any], expected: int, **options: Any) -> Result:
-    """Check that a check run and a run send the password this often. A second run only sends it with `always`."""
+    """Check how many times check mode and the apply send the password. A second run sends it only with `always`."""
     before = db.snapshot()
     predicted = db.reconcile(manifest, check=True, **options)
     assert db.snapshot() == before, "the check run wrote something"
@@ -182,7 +182,7 @@ def test_update_password_decides_when_a_password_is_sent(
 
 
 def test_missing_system_identifier_causes_a_warning(db: Database) -> None:
-    """If the login cannot call `pg_control_system()`, the identifier is empty."""
+    """The identifier is empty if the login lacks EXECUTE on `pg_control_system()`."""
     options = db.create_admin()
     db.sql("REVOKE EXECUTE ON FUNCTION pg_control_system() FROM PUBLIC")
     for expected in (1, 0):

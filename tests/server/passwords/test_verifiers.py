@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare `verifiers.py` with servers and libpq: what is a verifier, and what SASLprep does."""
+"""Compare verifier recognition and SASLprep in `verifiers.py` with the server and libpq."""
 
 from __future__ import annotations
 
@@ -32,7 +32,10 @@ PASSWORD = "pénçil Ⅸ"
 
 @contextmanager
 def create_role(server: Cluster) -> Iterator[None]:
-    """Create a login. The server hashes with MD5, which is fast, and matters only for text that is no verifier."""
+    """Create a login.
+
+    The server hashes with MD5, which is fast and affects only strings that are not verifiers.
+    """
     name = sql.Identifier(ROLE)
     connection = server.connection
     connection.execute(sql.SQL("CREATE ROLE {} LOGIN").format(name))
@@ -45,7 +48,7 @@ def create_role(server: Cluster) -> Iterator[None]:
 
 
 def store_password(server: Cluster, text: str) -> str | None:
-    """Let the server store this text as a password, and return what it stored."""
+    """Set this string as a password and return the value that the server stored."""
     server.connection.execute(sql.SQL("ALTER ROLE {} PASSWORD {}").format(sql.Identifier(ROLE), sql.Literal(text)))
     row = server.connection.execute("SELECT rolpassword FROM pg_authid WHERE rolname = %s", [ROLE]).fetchone()
     assert row is not None
@@ -73,7 +76,7 @@ def format_verifier(count: str = "1", salt: str = SALT, stored: str = STORED, se
 
 MD5 = "md5" + "0123456789abcdef" * 2
 
-#: Texts that resemble a verifier. Each differs in another way.
+#: Strings that resemble a verifier, each with a different deviation.
 NEAR = [
     *(format_verifier(count) for count in ("4096", "+1", "-1", "0", "001", " 1", "\t\n\v\f\r 1", "1 ", "\x1c1", "\u00a01", "", "+", "--1")),
     *(format_verifier(count) for count in ("0x1", "1_0", "1.", "1e1", "\u0661", ":1", "::1", "$1", "4294967297", "-9223372036854775808")),
@@ -96,13 +99,13 @@ NEAR = [
 
 
 def split_field(text: str, delimiter: str, version: int) -> tuple[str, str]:
-    """Return a field and the rest, as strtok (before 18) or strsep (from 18 on) splits them."""
+    """Return a field and the remainder, as split by strtok (before PostgreSQL 18) or strsep (18 and later)."""
     field, _delimiter, rest = (text.lstrip(delimiter) if version < 18 else text).partition(delimiter)
     return field, rest
 
 
 def is_stored(text: str, version: int) -> bool:
-    """Return whether this version accepts the text as a verifier. Versions only differ in how they split fields."""
+    """Return whether this version accepts the string as a verifier. Versions differ only in how they split fields."""
     if verifiers.detect_verifier_kind(text) == "md5":
         return True
     scheme, rest = split_field(text, "$", version)
@@ -115,7 +118,7 @@ def is_stored(text: str, version: int) -> bool:
 
 
 def compare_with_server(server: Cluster, text: str) -> bool:
-    """Check that module and server agree. Return whether the server stores the text unchanged."""
+    """Check that the module and the server agree, and return whether the server stores the string unchanged."""
     kind = verifiers.detect_verifier_kind(text)
     if server.version >= 18 and is_stored(text, 18) and len(text) > 512:
         with pytest.raises(psycopg.errors.ProgramLimitExceeded):
@@ -131,12 +134,12 @@ def compare_with_server(server: Cluster, text: str) -> bool:
     return stored
 
 
-def test_similar_texts_are_classified_like_on_the_server(server: Cluster) -> None:
+def test_near_verifiers_are_classified_as_on_the_server(server: Cluster) -> None:
     with create_role(server):
         stored = [text for text in NEAR if compare_with_server(server, text)]
     agreed = {text for text in NEAR if verifiers.detect_verifier_kind(text)}
     assert len(agreed) > 20 and len(NEAR) - len(agreed) > 90
-    # Each version accepts some texts that others refuse.
+    # Each version accepts some strings that others reject.
     assert agreed < set(stored)
 
 
@@ -231,10 +234,10 @@ TABLES: list[Any] = [getattr(stringprep, name) for name in dir(stringprep) if na
 
 @functools.cache
 def list_special_characters() -> list[str]:
-    """Return characters where these tables start or end, and those that normalization changes."""
+    """Return the characters at the range boundaries of these tables, and those that normalization changes."""
     characters: list[str] = []
     before: Any = None
-    # Beyond these, only tags and characters for private use are assigned.
+    # Beyond these, only tag and private-use characters are assigned.
     for code in [
         *range(1, 0xD800),
         *range(0xE000, 0x30010),

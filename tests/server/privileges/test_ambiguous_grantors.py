@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Use an admin login that inherits the owner and another role with a grant option, but can act as neither."""
+"""Test an admin login that inherits from both the owner and a grant option holder, but can SET ROLE to neither."""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Manage columns whose privileges were granted by other grantees, while the table's privilege is revoked."""
+"""Manage column privileges granted by non-owners while the table-level privilege is revoked."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def test_undeclared_column_grants_of_grantees_are_revoked(db: Database) -> None:
 
 
 @pytest.mark.parametrize("option", ["", "with_grant_option: true, "])
-def test_declared_column_grants_of_grantees_stay(db: Database, option: str) -> None:
+def test_declared_column_grants_of_grantees_are_kept(db: Database, option: str) -> None:
     db.sql(SETUP, "GRANT USAGE ON SCHEMA s TO b")
     result = db.converge(
         f"roles: [{{name: a}}, {{name: b}}]\nschemas: [{{name: s}}]\n"

@@ -57,13 +57,13 @@ def test_all_grants_every_column_privilege(db: Database) -> None:
 
 @UNCONNECTED
 @pytest.mark.parametrize("privilege", ["DELETE", "TRUNCATE", "TRIGGER", "MAINTAIN", "USAGE"])
-def test_privileges_that_columns_do_not_have_are_refused(db: Database, privilege: str) -> None:
+def test_privileges_that_do_not_apply_to_columns_are_refused(db: Database, privilege: str) -> None:
     db.rejects(R + format_grants(format_rule(privilege, "a")), privilege, "grants[0].privileges[0]")
 
 
 @UNCONNECTED
 @pytest.mark.parametrize("kind", ["sequence", "function", "schema", "database", "type"])
-def test_columns_of_other_kinds_are_refused(db: Database, kind: str) -> None:
+def test_columns_of_other_object_types_are_refused(db: Database, kind: str) -> None:
     words = {"sequence": "SELECT", "function": "EXECUTE", "schema": "USAGE", "database": "CONNECT", "type": "USAGE"}
     text = format_rule(words[kind], "a", kind=kind, name="t()" if kind == "function" else "t")
     if kind in ("schema", "database"):
@@ -127,7 +127,7 @@ def test_revoke_on_a_table_keeps_new_columns(db: Database) -> None:
 
 
 def test_revoke_on_a_table_from_public_includes_its_columns(db: Database) -> None:
-    """It keeps privileges that no line names."""
+    """Privileges that no entry mentions are kept."""
     setup(db)
     db.sql("GRANT SELECT ON s.t TO PUBLIC; GRANT SELECT (a), UPDATE (b) ON s.t TO PUBLIC")
     db.converge(format_grants(format_rule("SELECT", None, "PUBLIC", ", state: absent")))
@@ -135,7 +135,7 @@ def test_revoke_on_a_table_from_public_includes_its_columns(db: Database) -> Non
     assert read_column_acls(db) == {"b": {"=w/postgres"}}
 
 
-def test_absent_table_rule_also_takes_columns_of_other_lines(db: Database) -> None:
+def test_absent_table_entry_also_revokes_columns_of_other_entries(db: Database) -> None:
     setup(db)
     granted = "GRANT SELECT ON s.t TO r; GRANT SELECT (a, b), UPDATE (c) ON s.t TO r; GRANT SELECT (a) ON s.t TO x"
     absent = format_rule("SELECT", None, more=", state: absent")
@@ -148,7 +148,7 @@ def test_absent_table_rule_also_takes_columns_of_other_lines(db: Database) -> No
     assert not result.counts["managed"]
 
 
-def test_absent_column_rule_revokes_only_that_column(db: Database) -> None:
+def test_absent_column_entry_revokes_only_that_column(db: Database) -> None:
     setup(db)
     db.sql("GRANT SELECT (a, b) ON s.t TO r; GRANT SELECT (a) ON s.t TO x")
     db.converge("roles: [{name: r}]\n" + format_grants(format_rule("SELECT", "a", more=", state: absent")))
@@ -206,7 +206,7 @@ def test_wildcard_grants_a_column_of_every_table(db: Database) -> None:
     db.changes_nothing(R + format_grants(format_rule("SELECT", "a", name="*"), format_rule("SELECT", "a")))
 
 
-def test_absent_column_beats_a_wildcard(db: Database) -> None:
+def test_absent_column_overrides_a_wildcard(db: Database) -> None:
     setup(db)
     db.sql("CREATE TABLE s.u (a int)")
     db.converge(
@@ -292,7 +292,7 @@ def test_table_owner_needs_no_column_grants(db: Database) -> None:
     assert read_column_acls(db) == {"a": {"o=r/o"}}
 
 
-def test_column_entries_of_the_owner_stay(db: Database) -> None:
+def test_column_acl_entries_of_the_owner_are_kept(db: Database) -> None:
     setup(db)
     db.sql("ALTER TABLE s.t OWNER TO o; GRANT SELECT (a) ON s.t TO o")
     assert read_column_acls(db) == {"a": {"o=r/o"}}
@@ -315,7 +315,7 @@ def test_kept_column_privileges_are_counted(db: Database, privileges: tuple[str,
     db.changes_nothing(R)
 
 
-def test_absent_table_rule_applies_despite_additive_override(db: Database) -> None:
+def test_absent_table_entry_applies_despite_additive_override(db: Database) -> None:
     """The override keeps the rest."""
     setup(db)
     db.sql("GRANT SELECT ON s.t TO x; GRANT SELECT (a), UPDATE (b) ON s.t TO x")
@@ -339,14 +339,14 @@ def test_undeclared_table_and_column_privileges_are_revoked(db: Database) -> Non
     setup(db)
     db.sql("GRANT SELECT ON s.t TO o; GRANT SELECT (a) ON s.t TO o")
     manifest = "roles: [{name: r}, {name: o}]\nschemas: [{name: s}]\n"
-    # The role is declared, but none of its privileges.
+    # The role is declared, but none of its privileges are.
     db.converge(manifest)
     assert read_column_acls(db) == {}
     assert db.acl("s.t") == {f"postgres={db.full}/postgres"}
 
 
 def test_columns_of_many_tables_need_few_statements(db: Database) -> None:
-    """Equal column grants share a statement, whatever the number of tables."""
+    """Identical column grants share one statement, regardless of the number of tables."""
     db.sql("CREATE ROLE r; CREATE ROLE x; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO r")
     wide = ", ".join(f"c{n} int" for n in range(40))
     db.sql(*(f"CREATE TABLE s.t{n} ({wide})" for n in range(30)))
@@ -361,7 +361,7 @@ def test_columns_of_many_tables_need_few_statements(db: Database) -> None:
 
 
 def test_system_catalog_columns_change_only_by_name(db: Database) -> None:
-    """PUBLIC keeps its columns of pg_subscription, which no line names."""
+    """PUBLIC keeps its column privileges on pg_subscription, which no entry mentions."""
     db.sql("CREATE ROLE r")
     before = read_column_acls(db, "pg_subscription")
     assert before

@@ -121,7 +121,7 @@ def test_default_grant_options_are_granted_and_revoked(db: Database, schema: str
     assert not result.find_statements("REVOKE")
     entries = {key[2]: {e for e in acl if e.startswith("r=")} for key, acl in db.defaults().items()}
     assert entries == {letter: {f"r={letters.get(kind, 'r')}*/o"} for kind, letter in kinds.items()}
-    # Without the option in the manifest, only the option is revoked, and only in a listed schema.
+    # If the manifest omits the grant option, only the option is revoked, and only in a managed schema.
     result = db.converge(SO + KEEP + plain)
     assert bool(result.sql) is bool(schema)
     assert all("REVOKE GRANT OPTION FOR" in statement for statement in result.sql)
@@ -162,7 +162,7 @@ def test_default_privileges_on_large_objects_are_global_only(db: Database) -> No
     )
 
 
-def test_undeclared_global_defaults_are_reported_and_stay(db: Database) -> None:
+def test_undeclared_global_defaults_are_reported_and_kept(db: Database) -> None:
     setup(db)
     db.sql("ALTER DEFAULT PRIVILEGES FOR ROLE o GRANT SELECT ON TABLES TO r")
     manifest = SO + KEEP + format_default(format_grant("SELECT", "table"))
@@ -173,7 +173,7 @@ def test_undeclared_global_defaults_are_reported_and_stay(db: Database) -> None:
         ("o", None, "r"): {f"o={db.full}/o", "r=r/o"},
     }
     assert [change["role"] for change in result.find_skipped(reason="unmanaged_default")] == ["r"]
-    # A line about the global ones only adds.
+    # An entry for global default privileges is additive.
     db.converge(
         SO
         + KEEP
@@ -187,7 +187,7 @@ def test_undeclared_global_defaults_are_reported_and_stay(db: Database) -> None:
     }
 
 
-def test_global_defaults_for_the_owner_itself_stay(db: Database) -> None:
+def test_global_defaults_for_the_owner_itself_are_kept(db: Database) -> None:
     setup(db)
     db.sql("ALTER DEFAULT PRIVILEGES FOR ROLE o REVOKE TRUNCATE ON TABLES FROM o")
     before = db.defaults()
@@ -224,8 +224,8 @@ def test_defaults_of_undeclared_owners_are_revoked(db: Database) -> None:
     assert db.defaults() == {}
 
 
-def test_privileges_from_declared_defaults_stay(db: Database) -> None:
-    """They stay on objects of that owner. Other privileges are revoked."""
+def test_privileges_from_declared_defaults_are_kept(db: Database) -> None:
+    """They are kept on that owner's objects. Other privileges are revoked."""
     setup(db)
     db.sql(
         "SET ROLE o; CREATE TABLE s.t (a int); CREATE TABLE s.u (a int); CREATE VIEW s.v AS SELECT 1 AS a; RESET ROLE",
@@ -261,7 +261,7 @@ def test_default_privileges_in_a_missing_schema_fail(db: Database) -> None:
     )
 
 
-def test_public_keeps_defaults_outside_of_listed_schemas(db: Database) -> None:
+def test_public_keeps_defaults_outside_managed_schemas(db: Database) -> None:
     db.sql("CREATE ROLE o; CREATE ROLE r; CREATE SCHEMA s AUTHORIZATION o")
     db.sql("ALTER DEFAULT PRIVILEGES FOR ROLE o IN SCHEMA s GRANT SELECT ON TABLES TO PUBLIC")
     db.sql("ALTER DEFAULT PRIVILEGES FOR ROLE o REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
@@ -297,7 +297,7 @@ default_privileges: [{owner: o, grant: [{role: r, privileges: [SELECT], on_type:
     assert "r=r/o" in (db.acl("s.t") or set())
 
 
-def test_global_line_only_adds_without_listed_schemas(db: Database) -> None:
+def test_global_entry_is_additive_without_managed_schemas(db: Database) -> None:
     db.sql("CREATE ROLE o; CREATE ROLE r; ALTER DEFAULT PRIVILEGES FOR ROLE o GRANT TRUNCATE ON TABLES TO r",
            "ALTER DEFAULT PRIVILEGES FOR ROLE o GRANT USAGE ON SEQUENCES TO r",
            "CREATE ROLE p; ALTER DEFAULT PRIVILEGES FOR ROLE p GRANT USAGE ON SEQUENCES TO r")  # fmt: skip
@@ -308,6 +308,6 @@ default_privileges: [{owner: o, grant: [{role: r, privileges: [SELECT], on_type:
 """
     )
     assert "r=rD/o" in db.defaults()["o", None, "r"]
-    # The role's other default privileges are reported, whoever their owner is.
+    # The role's other default privileges are reported, regardless of their owner.
     skipped = result.find_skipped(reason="unmanaged_default")
     assert sorted(change["privileges"] for change in skipped) == [["TRUNCATE"], ["USAGE"], ["USAGE"]]

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Manage default privileges of every kind, globally and in schemas."""
+"""Manage default privileges for every object type, globally and per schema."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ import pytest
 
 from tests.support.harness import UNCONNECTED, Database, list_kept
 
-#: on_type: letter in pg_default_acl, a privilege and its letter, the letters of the owner, and those of PUBLIC by
-#: default.
+#: For each on_type: its code in pg_default_acl, a privilege and its ACL abbreviation, the owner's privileges, and the
+#: default privileges of PUBLIC.
 KINDS = {
     "table": ("r", "SELECT", "r", "full", ""),
     "sequence": ("S", "USAGE", "U", "rwU", ""),
@@ -26,7 +26,7 @@ HEAD = "roles: [{name: r}, {name: x}, {name: o}]\n"
 
 
 def list_kinds(db: Database, schema: str | None = None) -> dict[str, tuple[str, ...]]:
-    """Return the kinds that can have default privileges globally or in schemas of this server."""
+    """Return the object types for which this server supports global or per-schema default privileges."""
     unsupported = {"schema", "large_object"} if schema else set() if db.version >= 18 else {"large_object"}
     return {
         name: tuple(db.full if word == "full" else word for word in words)
@@ -63,7 +63,7 @@ def alter_defaults(db: Database, text: str, kind: str, schema: str | None) -> No
 
 
 def read_other_entries(db: Database) -> dict[tuple[str | None, str], set[str]]:
-    """Return entries by schema and letter, without those of the owner and PUBLIC."""
+    """Return the ACL entries by schema and type code, excluding those of the owner and PUBLIC."""
     return {
         (schema, letter): entries
         for (_owner, schema, letter), acl in db.defaults().items()
@@ -72,7 +72,7 @@ def read_other_entries(db: Database) -> dict[tuple[str | None, str], set[str]]:
 
 
 @pytest.mark.parametrize("schema", [None, "s"], ids=["global", "schema"])
-def test_undeclared_defaults_are_revoked_only_in_listed_schemas(db: Database, schema: str | None) -> None:
+def test_undeclared_defaults_are_revoked_only_in_managed_schemas(db: Database, schema: str | None) -> None:
     setup(db)
     kinds_ = list_kinds(db, schema)
     for kind, (_letter, privilege, *_rest) in kinds_.items():
@@ -114,7 +114,7 @@ def test_kept_defaults_are_counted(db: Database) -> None:
     )
     assert options.suppressed_revoke_count == len(kinds_)
     assert all(kept.option for kept in list_kept(options))
-    # An explicit absent applies.
+    # An explicit state: absent still applies.
     absent = "".join(format_grant("x", w[1], kind, ", state: absent") for kind, w in kinds_.items())
     gone = db.converge(format_manifest(format_defaults(rules + absent, schema), head=keep))
     assert gone.suppressed_revoke_count == 0
@@ -149,7 +149,7 @@ def test_public_can_get_more_than_its_built_in_defaults(db: Database, schema: st
         "r": ["=r/o"],
         "S": ["=U/o"],
     }
-    # PUBLIC keeps privileges that no line names any more. A line with state: absent revokes them.
+    # PUBLIC keeps privileges that are no longer declared. An entry with state: absent revokes them.
     db.changes_nothing(
         format_manifest(format_defaults(format_grant("PUBLIC", "SELECT", "table"), schema), schema=False)
     )
@@ -187,7 +187,10 @@ def test_revoking_all_defaults_removes_the_row(db: Database) -> None:
 
 
 def test_default_with_grant_option_permits_the_option(db: Database) -> None:
-    """A table created with the option stays as it is. Without the option in the default, only the option is revoked."""
+    """A table created with the grant option is unchanged.
+
+    If the default omits the option, only the option is revoked.
+    """
     setup(db)
     text = format_manifest(
         format_defaults(
@@ -220,7 +223,7 @@ def test_new_objects_with_declared_defaults_are_not_drift(db: Database) -> None:
     )
     assert db.acl("s.e", "type") == {"=U/o", "o=U/o", "r=U/o"}
     db.changes_nothing(text)
-    # Without the rule, the entries are revoked.
+    # Once the manifest entry is removed, the privileges are revoked.
     db.converge(format_manifest())
     assert db.acl("s.e", "type") == {"=U/o", "o=U/o"}
     assert db.acl("s.f()", "function") == {"=X/o", "o=X/o"}
@@ -254,7 +257,7 @@ def test_defaults_for_undeclared_roles_are_revoked_unless_kept(db: Database) -> 
     assert db.defaults() == {}
 
 
-def test_defaults_for_a_missing_role_are_reported_and_left_alone(db: Database) -> None:
+def test_defaults_for_a_missing_role_are_reported_and_skipped(db: Database) -> None:
     setup(db)
     db.sql("CREATE ROLE ghost; ALTER DEFAULT PRIVILEGES FOR ROLE o IN SCHEMA s GRANT SELECT ON TABLES TO ghost, r")
     db.sql("GRANT USAGE ON SCHEMA s TO r")
@@ -269,7 +272,10 @@ def test_defaults_for_a_missing_role_are_reported_and_left_alone(db: Database) -
 @pytest.mark.each_version
 @pytest.mark.parametrize("inherits", [True, False])
 def test_member_of_the_owner_changes_its_defaults(db: Database, inherits: bool) -> None:
-    """FOR ROLE needs membership, from 16 on with INHERIT. Otherwise, the run fails before the first statement."""
+    """FOR ROLE requires membership, with INHERIT in PostgreSQL 16 and later.
+
+    Without it, the run fails before any change.
+    """
     setup(db)
     db.sql(f"CREATE ROLE ex LOGIN {'' if inherits else 'NOINHERIT'}; GRANT o TO ex")
     text = format_manifest(format_defaults(format_grant("r", "SELECT", "table"), "s"), head="")

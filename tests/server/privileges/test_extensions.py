@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Change privileges on objects of extensions only if a rule names them."""
+"""Change privileges on extension objects only if an entry names them."""
 
 from __future__ import annotations
 
@@ -35,15 +35,15 @@ def test_extension_objects_change_only_by_name(db: Database, named: bool) -> Non
     result = db.converge(R + grants)
     after = {key: value for key, value in db.snapshot().items() if key.startswith("routine ")}
     changed = {key.removeprefix("routine ") for key in after if after[key] != before[key]}
-    # Wildcards and revokes skip the extension's objects unless a rule names them.
+    # Wildcards and revokes skip the extension's objects unless an entry names them.
     assert changed == ({"s.own()", signature} if named else {"s.own()"})
     assert "x=X/" not in after["routine s.own()"]
     if not named:
         assert result.find_skipped(reason="extension")
 
 
-def test_extension_objects_of_every_kind_are_skipped(db: Database) -> None:
-    """Wildcards do not grant on them, and undeclared privileges stay. Both are reported."""
+def test_extension_objects_of_every_type_are_skipped(db: Database) -> None:
+    """Wildcards grant nothing on them, and their undeclared privileges are kept. Both facts are reported."""
     db.sql(
         "CREATE ROLE r; CREATE ROLE x; CREATE SCHEMA s; CREATE EXTENSION pg_trgm SCHEMA s; CREATE TYPE s.own AS ENUM ()"
     )

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Manage tables with almost more grantees than PostgreSQL can store. It refuses the next one with `row is too big`."""
+"""Manage tables whose ACLs are close to the size limit, beyond which PostgreSQL reports `row is too big`."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def add_readers(count: int) -> dict[str, Any]:
     }
 
 
-def test_revokes_make_space_for_grants(db: Database) -> None:
+def test_revokes_make_room_for_grants(db: Database) -> None:
     fill(db, 2430)
     result = db.converge(add_readers(30))
     assert not [text for text in result.warnings if "grantees" in text]

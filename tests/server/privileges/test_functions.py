@@ -16,7 +16,7 @@ OWN = "postgres=X/postgres"
 
 
 def grant_execute(*names: str, role: str = "r", schema: str = "s") -> str:
-    """Return lines that grant EXECUTE on these routines, but not on later ones."""
+    """Return entries that grant EXECUTE on these routines, but not on future ones."""
     lines = [
         f"  - {{role: {role}, privileges: EXECUTE, {'future: false, ' if name == '*' else ''}"
         f'object: {{type: function, schema: {schema}, name: "{name}"}}}}'
@@ -121,13 +121,13 @@ def test_ambiguous_function_name_lists_the_signatures(db: Database) -> None:
     db.fails(R + grant_execute("f"), ("object_missing", "manifest_invalid"), "f(integer)", "f(text, date)")
 
 
-def test_execute_of_public_is_not_the_roles_own(db: Database) -> None:
+def test_execute_through_public_does_not_count_as_a_direct_grant(db: Database) -> None:
     db.sql(
         f"CREATE ROLE r; CREATE ROLE o; CREATE SCHEMA s; CREATE FUNCTION s.f() {SQL}; ALTER FUNCTION s.f() OWNER TO o"
     )
     db.changes_nothing(R)
     assert db.acl("s.f()", "function") is None
-    # An absent rule for the role also finds nothing to do.
+    # An absent entry for the role changes nothing either.
     db.changes_nothing(R + grant_execute("f()").replace("}}", "}, state: absent}"))
     assert db.acl("s.f()", "function") is None
     result = db.converge(R + grant_execute("f()", role="PUBLIC").replace("}}", "}, state: absent}"))
@@ -159,7 +159,7 @@ def test_argument_types_that_need_quotes_are_recognized(db: Database, path: str)
     assert "r2=X/postgres" in db.value("SELECT proacl::text[] FROM pg_proc WHERE proname = 'Odd Name'")
 
 
-def test_grant_on_a_system_function_leaves_the_others_alone(db: Database) -> None:
+def test_grant_on_a_system_function_does_not_affect_the_others(db: Database) -> None:
     before = db.query(
         "SELECT oid, proacl::text FROM pg_proc WHERE proacl IS NOT NULL AND proname <> 'pg_ls_dir' ORDER BY 1"
     )
@@ -173,12 +173,12 @@ def test_grant_on_a_system_function_leaves_the_others_alone(db: Database) -> Non
         "SELECT oid, proacl::text FROM pg_proc WHERE proacl IS NOT NULL AND proname <> 'pg_ls_dir' ORDER BY 1"
     )
     assert after == before
-    # System schemas are not managed, so other privileges stay.
+    # System schemas are not managed, so other privileges are kept.
     db.changes_nothing("roles: [{name: rewind}]")
     assert not result.counts["managed"]
 
 
-def test_invalid_argument_types_are_reported_with_their_rule(db: Database) -> None:
+def test_invalid_argument_types_are_reported_with_their_entry(db: Database) -> None:
     db.sql("CREATE SCHEMA s; CREATE FUNCTION s.f(int) RETURNS int LANGUAGE sql AS 'SELECT 1'")
     rule = "{role: r, privileges: [EXECUTE], object: {type: function, schema: s, name: 'f(%s)'}}"
     manifest = f"roles: [{{name: r}}]\ngrants: [{rule % 'int'}, {rule % 'ty, s.T y[]'}]"
@@ -235,7 +235,7 @@ def test_routine_in_an_inaccessible_schema_is_recognized(db: Database) -> None:
     db.fails(f"grants: [{rule.format('g')}]", "insufficient_privilege", "g(integer)", login_user="plain")
 
 
-#: Routines with the same name. Without modes, the input arguments of one equal all arguments of another.
+#: Overloaded routines. Ignoring argument modes, the input arguments of one match all arguments of another.
 OVERLOADS = {
     "out": f"CREATE FUNCTION s.f(int, text) {SQL}; CREATE FUNCTION s.f(int, OUT text) LANGUAGE sql AS 'SELECT $$a$$'",
     "table": f"CREATE FUNCTION s.f(int, text) {SQL};"
@@ -261,8 +261,8 @@ def test_overloads_with_result_columns_are_granted_and_revoked(db: Database, ove
         assert granted == {signature}
 
 
-def test_wildcards_skip_constructors_of_ranges(db: Database) -> None:
-    """PostgreSQL gives them to the bootstrap superuser, so the owner of the type cannot grant on them."""
+def test_wildcards_skip_range_constructors(db: Database) -> None:
+    """They are owned by the bootstrap superuser, so the owner of the type cannot grant privileges on them."""
     db.sql("CREATE ROLE adm LOGIN CREATEROLE; CREATE SCHEMA s AUTHORIZATION adm; SET ROLE adm",
            f"CREATE TYPE s.span AS RANGE (SUBTYPE = date); CREATE FUNCTION s.f() {SQL}; CREATE FUNCTION s.g() {SQL}",
            "RESET ROLE")  # fmt: skip
@@ -277,7 +277,8 @@ def test_wildcards_skip_constructors_of_ranges(db: Database) -> None:
 
 
 def test_functions_with_inaccessible_argument_types_are_granted(db: Database) -> None:
-    """Naming such a type needs USAGE on its schema, so the run only names the function if its name is unique."""
+    """Naming such a type requires USAGE on its schema, so the run omits the arguments if the function name is unique.
+    """
     db.sql("CREATE ROLE adm LOGIN CREATEROLE; CREATE SCHEMA s AUTHORIZATION adm; CREATE SCHEMA hidden",
            f"CREATE TYPE hidden.t AS ENUM ('a'); CREATE FUNCTION s.f(hidden.t) {SQL}; ALTER ROUTINE s.f OWNER TO adm",
            f"CREATE FUNCTION s.g() {SQL}; ALTER ROUTINE s.g OWNER TO adm")  # fmt: skip
@@ -286,7 +287,7 @@ def test_functions_with_inaccessible_argument_types_are_granted(db: Database) ->
     db.sql(f"CREATE FUNCTION s.f(int) {SQL}; REVOKE ALL ON FUNCTION s.f(hidden.t) FROM r")
     db.fails(R + grant_execute("f(hidden.t)"), ("insufficient_privilege", "object_missing"), "hidden", login_user="adm")
     db.sql("ALTER ROUTINE s.f(int) OWNER TO adm")
-    if db.version < 18:  # from 18 on, the run uses ALL ROUTINES IN SCHEMA
+    if db.version < 18:  # in PostgreSQL 18 and later, the run uses ALL ROUTINES IN SCHEMA
         result = db.reconcile(R + grant_execute("*"), login_user="adm")
         assert result.problems[0]["hint"] == 'GRANT USAGE ON SCHEMA "hidden" TO "adm"'
         db.sql("GRANT USAGE ON SCHEMA hidden TO adm")

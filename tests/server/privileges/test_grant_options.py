@@ -17,7 +17,7 @@ SELECT_T = "grants: [{role: r, privileges: [SELECT], object: {type: table, schem
 
 
 def create_dependent_grant(db: Database) -> None:
-    """Let the owner o grant SELECT to d with grant option, and d grant it to r."""
+    """Have the owner o grant SELECT to d with grant option, and d grant it to r."""
     db.sql("CREATE ROLE o; CREATE ROLE d; CREATE ROLE r; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO PUBLIC")
     db.sql("CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO o; GRANT SELECT ON s.t TO d WITH GRANT OPTION")
     db.sql("SET ROLE d; GRANT SELECT ON s.t TO r; RESET ROLE")
@@ -28,7 +28,7 @@ def test_access_continues_while_its_grantor_is_revoked(db: Database) -> None:
     create_dependent_grant(db)
     result = db.converge("roles: [{name: r}, {name: d}, {name: o}]\nschemas: [{name: s}]\n" + SELECT_T)
     assert db.acl("s.t") == {f"o={db.full}/o", "r=r/o"}
-    # r always has access.
+    # r never loses access.
     first = next(n for n, statement in enumerate(result.sql) if "REVOKE" in statement)
     assert any(re.match(r"GRANT SELECT ON .*r", statement) for statement in result.sql[:first])
 
@@ -47,7 +47,7 @@ def test_revoke_fails_if_undeclared_access_depends_on_it(db: Database) -> None:
     absent = SELECT_T.replace("role: r", "role: d").replace("}}]", "}, state: absent}]")
     result = db.fails("roles: [{name: d}]\n" + absent, "dependent_privileges", "d", "r", "t")
     assert result.problems
-    # With a line for r, the owner grants it again.
+    # Once r has an entry, the owner grants the privilege again.
     both = SELECT_T.removesuffix("]\n") + ", " + absent.removeprefix("grants: [")
     db.converge("roles: [{name: d}, {name: r}]\n" + both)
     assert db.acl("s.t") == {f"o={db.full}/o", "r=r/o"}
@@ -64,7 +64,8 @@ def test_undeclared_grant_is_revoked_as_its_grantor(db: Database) -> None:
     db.changes_nothing(manifest, reconciliation_mode="additive")
     result = db.converge(manifest)
     assert db.acl("s.t") == {f"postgres={db.full}/postgres", "d=r*/postgres"}
-    # The run acts as the grantor, and then sets the former role by name, because RESET ROLE would return to the login.
+    # The run acts as the grantor and then restores the previous role by name, because RESET ROLE would return to the
+    # login role.
     assert result.sql[0].replace('"', "") == "SET LOCAL ROLE d"
     assert not result.find_statements("RESET")
 
@@ -81,13 +82,13 @@ def test_grants_by_other_roles_count(db: Database) -> None:
         """
     db.changes_nothing(manifest)
     assert db.acl("s.t") == {f"postgres={db.full}/postgres", "d=r*/postgres", "r=r/d"}
-    # Without the option in the manifest, it is revoked, and the owner grants what depended on it.
+    # If the manifest omits the grant option, it is revoked, and the owner regrants the dependent privileges.
     db.converge(manifest.replace(", with_grant_option: true", ""))
     assert db.acl("s.t") == {f"postgres={db.full}/postgres", "d=r/postgres", "r=r/postgres"}
 
 
 @pytest.mark.parametrize("mode", ["authoritative", "adopt", "additive"])
-def test_undeclared_grant_option_is_revoked_alone(db: Database, mode: str) -> None:
+def test_only_the_undeclared_grant_option_is_revoked(db: Database, mode: str) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int); GRANT SELECT ON s.t TO r WITH GRANT OPTION")
     db.sql("GRANT USAGE ON SCHEMA s TO r")
     result = db.converge(R + SELECT_T, reconciliation_mode=mode)
@@ -130,7 +131,7 @@ def test_ignored_role_that_depends_on_a_revoke_stops_the_run(db: Database) -> No
     )
 
 
-def test_declared_grant_without_a_valid_grantor_stays(db: Database) -> None:
+def test_declared_grant_without_a_valid_grantor_is_kept(db: Database) -> None:
     """The grantor d has lost its grant option and is now a superuser."""
     db.sql(
         "CREATE ROLE o; CREATE ROLE d; CREATE ROLE r; CREATE ROLE x; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO PUBLIC"

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Revoke grants that other roles than the owner made: in one run, and each as its grantor."""
+"""Revoke grants made by roles other than the owner, in a single run and acting as each grantor."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def test_privilege_from_several_grantors_is_revoked_in_one_run(db: Database) -> 
     assert result.counts["grants"] == {"granted": 0, "revoked": 3}
 
 
-def test_chain_of_grants_is_revoked_from_its_end(db: Database) -> None:
+def test_chain_of_grants_is_revoked_last_to_first(db: Database) -> None:
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO e WITH GRANT OPTION")
@@ -116,7 +116,7 @@ def test_declared_middle_of_a_chain_is_granted_by_the_owner(db: Database) -> Non
     grant_as(db, "d", "SELECT ON s.t TO e WITH GRANT OPTION")
     grant_as(db, "e", "SELECT ON s.t TO r")
     db.converge(format_manifest(format_rule("e", more=OPTION), format_rule("r")))
-    # The owner grants it to e. What e granted can stay or also come from the owner.
+    # The owner grants the privilege to e. The grants made by e can either remain or be reissued by the owner.
     assert db.acl("s.t") in (get_owner_entry(db) | {"e=r*/o", "r=r/e"}, get_owner_entry(db) | {"e=r*/o", "r=r/o"})
 
 
@@ -211,7 +211,7 @@ def test_grants_of_others_to_public_are_revoked_by_name(db: Database) -> None:
     option, absent = format_rule("d", "SELECT, INSERT", OPTION), format_rule("PUBLIC", "SELECT", ", state: absent")
     db.converge("grants:\n" + option + absent)
     assert db.acl("s.t") == get_owner_entry(db) | {"d=a*r*/o", "=a/d"}
-    # In a listed schema, PUBLIC loses the rest, too.
+    # In a managed schema, PUBLIC also loses its remaining privileges.
     db.converge(format_manifest(option))
     assert db.acl("s.t") == get_owner_entry(db) | {"d=a*r*/o"}
 
@@ -225,7 +225,7 @@ def test_declared_privilege_of_public_is_granted_by_the_owner(db: Database) -> N
 
 
 def test_additive_override_keeps_grants_of_other_grantors(db: Database) -> None:
-    """The privilege counts for each grantor. If one loses its option, the owner grants it again."""
+    """The privilege is counted once per grantor. If a grantor loses its grant option, the owner grants it again."""
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO x")
@@ -241,7 +241,7 @@ def test_additive_override_keeps_grants_of_other_grantors(db: Database) -> None:
 
 
 def test_additive_override_keeps_the_option_but_not_its_grants(db: Database) -> None:
-    """The role keeps its grant option. What it granted to others is revoked."""
+    """The role keeps its grant option, but the privileges that it granted to others are revoked."""
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r")
@@ -274,7 +274,7 @@ def test_column_grant_through_a_table_option_is_revoked(db: Database) -> None:
     assert list_revokes(result) == [("d", "r")]
 
 
-def test_declared_column_grant_through_a_table_option_stays(db: Database) -> None:
+def test_declared_column_grant_through_a_table_option_is_kept(db: Database) -> None:
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT (a, b) ON s.t TO r")
@@ -308,7 +308,7 @@ def test_column_grants_of_several_grantors_are_corrected(db: Database) -> None:
     assert db.column_acl("s.t", "b") == {"e=w*/o", "r=w/e"}
 
 
-# All kinds of objects
+# All object types
 
 
 @pytest.mark.parametrize(
@@ -346,7 +346,7 @@ def test_column_grants_of_several_grantors_are_corrected(db: Database) -> None:
     ],
     ids=["sequence", "function", "procedure", "type", "schema"],
 )  # fmt: skip
-def test_grants_by_others_are_corrected_on_every_kind(
+def test_grants_by_non_owners_are_corrected_on_every_object_type(
     db: Database, setup_sql: str, on: str, target: str, word: str, query: str
 ) -> None:
     setup(db)
@@ -364,7 +364,7 @@ def test_grants_by_others_are_corrected_on_every_kind(
     assert {entry for entry in entries if not entry.startswith("o=")} == {f"r={letter}/o", f"f={letter}/o"}
 
 
-# Admin logins without superuser
+# Non-superuser admin logins
 
 
 def create_plain_login(db: Database, *, joins: str = "") -> None:
@@ -397,7 +397,7 @@ def test_member_that_does_not_inherit_acts_as_the_owner(db: Database) -> None:
 
 
 def test_owner_revokes_with_cascade_if_it_cannot_act_as_the_grantor(db: Database) -> None:
-    """It sends REVOKE GRANT OPTION FOR ... CASCADE, and grants again what must stay."""
+    """The owner sends REVOKE GRANT OPTION FOR ... CASCADE and then regrants the privileges that must remain."""
     create_plain_login(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r, x")
@@ -426,7 +426,10 @@ def test_run_acts_as_the_grantor_if_it_can(db: Database) -> None:
 
 
 def test_owner_revokes_grants_with_several_grantors(db: Database) -> None:
-    """While r has the option from e, a CASCADE does not include x. To keep r's privilege, the owner grants it."""
+    """As long as r has the grant option from e, CASCADE does not reach x.
+
+    The owner regrants the privilege that r keeps.
+    """
     create_plain_login(db)
     grant_as(db, "o", "SELECT ON s.t TO d, e WITH GRANT OPTION")
     grant_as(db, "e", "SELECT ON s.t TO d")
@@ -506,7 +509,7 @@ def test_owner_revokes_column_grants_through_a_table_option(db: Database) -> Non
 @pytest.mark.parametrize("other", ["d", "new"])
 def test_owner_grants_although_the_login_has_another_grant_option(db: Database, other: str) -> None:
     """PostgreSQL chooses the first of these roles as grantor, so the run explicitly acts as the owner."""
-    # The owner is further away than d, which PostgreSQL therefore finds first.
+    # The membership chain to the owner is longer than the one to d, so PostgreSQL finds d first.
     setup(db)
     db.sql("CREATE ROLE middle; GRANT o TO middle; CREATE ROLE ex LOGIN; GRANT middle, d TO ex")
     if other == "d":
@@ -529,7 +532,7 @@ def test_owner_revokes_a_grant_whose_grantor_lost_the_option(db: Database) -> No
 
 
 def test_grantor_that_is_a_member_of_the_owner_stops_the_run(db: Database) -> None:
-    """CASCADE does not include what an inheriting member of the owner granted before it became one."""
+    """CASCADE does not reach grants that an inheriting member of the owner made before it became a member."""
     create_plain_login(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r")
@@ -537,7 +540,7 @@ def test_grantor_that_is_a_member_of_the_owner_stops_the_run(db: Database) -> No
     before = db.acl("s.t")
     assert "r=r/d" in (before or ())
     db.fails(format_assumed(format_rule("d", more=OPTION)), "dependent_privileges", "d", "r", "s.t", login_user="ex")
-    # A superuser can revoke it as the grantor, or reports the same.
+    # A superuser either revokes it as the grantor or reports the same problem.
     text = format_manifest(format_rule("d", more=OPTION)) + "memberships: [{role: o, members: [d, ex]}]\n"
     text = text.replace("{name: x}", "{name: x}, {name: ex, login: true}")
     result = db.reconcile(text)
@@ -571,7 +574,7 @@ def test_login_with_a_grant_option_grants_and_revokes_its_own(db: Database) -> N
     text = format_assumed(keep, format_rule("r")).replace("[o,", "[ex, o,")
     db.converge(text, login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db) | {"ex=r*/o", "r=r/ex"}
-    # It can revoke what it granted.
+    # The login can revoke its own grants.
     db.converge(text.replace(format_rule("r"), ""), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db) | {"ex=r*/o"}
     # It can neither grant more nor revoke the owner's grants. The problem names the owner.
@@ -587,7 +590,7 @@ def test_login_with_a_grant_option_grants_and_revokes_its_own(db: Database) -> N
 
 
 def test_grant_by_a_dropped_role_is_reported(db: Database) -> None:
-    """The ACL contains its OID. The run must report it or fail properly."""
+    """The ACL still contains the role's OID. The run must report it or fail cleanly."""
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r")

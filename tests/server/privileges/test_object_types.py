@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Grant and revoke on every kind of object.
+"""Grant and revoke privileges on every object type.
 
-One manifest declares privileges on one object of each kind, and each ACL is checked.
+A single manifest declares privileges on one object of each type, and every ACL is checked.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from tests.support.harness import Database, list_kept, refuse_kept
 
 @dataclass(frozen=True)
 class Kind:
-    """A kind of object, with one object that belongs to postgres. `$s` is its schema, `$db` the database."""
+    """An object type, with a sample object owned by postgres. `$s` stands for its schema and `$db` for the database."""
 
     setup: str
     #: The `object` in the manifest, and the name in GRANT.
@@ -26,13 +26,13 @@ class Kind:
     on: str
     letters: str
     acl: str
-    #: Privileges of PUBLIC by default.
+    #: The default privileges of PUBLIC.
     public: str = ""
     since: int = 14
 
     @property
     def listed(self) -> bool:
-        """Return whether the object is in a schema that the manifest lists. Elsewhere a line only adds."""
+        """Return whether the object is in a managed schema. Outside managed schemas, grants are additive."""
         return "$s" in self.target
 
 
@@ -159,13 +159,13 @@ X_KEEPS = "{name: x, privilege_reconciliation: additive}"
 
 
 class ObjectSet:
-    """A database with one object of each kind, and the roles r and x."""
+    """A database with one object of each type, and the roles r and x."""
 
     def __init__(self, db: Database) -> None:
         self.db = db
         self.kinds = {name: kind for name, kind in KINDS.items() if db.version >= kind.since}
         self.letters = {name: db.full if kind.letters == TABLE else kind.letters for name, kind in self.kinds.items()}
-        #: One privilege for each kind.
+        #: One privilege for each object type.
         self.letter = {name: letters[0] for name, letters in self.letters.items()}
         self.word = {name: WORDS[letter] for name, letter in self.letter.items()}
         self.listed = [name for name, kind in self.kinds.items() if kind.listed]
@@ -173,7 +173,7 @@ class ObjectSet:
         for name, kind in self.kinds.items():
             for statement in (f"CREATE SCHEMA s_{name}", *filter(None, kind.setup.split("; "))):
                 db.sql(self.fill_in(name, statement))
-        # So nobody needs USAGE of their own.
+        # This way, no role needs a direct grant of USAGE.
         self.open = ", ".join(f"s_{name}" for name in self.listed if name != "schema")
         db.sql(f"GRANT USAGE ON SCHEMA {self.open} TO PUBLIC")
 
@@ -192,9 +192,9 @@ class ObjectSet:
         return {name: self.read_acl(name) for name in self.kinds}
 
     def expect_acls(self, *more: str, public: bool = True, elsewhere: tuple[str, ...] = ()) -> dict[str, set[str]]:
-        """Return all ACLs with built-in entries and these, such as `r=1` (one privilege) or `r=all`.
+        """Return all ACLs, with their built-in entries plus the given ones, such as `r=1` (one privilege) or `r=all`.
 
-        `elsewhere`: the entries outside of the listed schemas, if they differ.
+        `elsewhere` gives the entries outside managed schemas, if they differ.
         """
         acls = {}
         for name, kind in self.kinds.items():
@@ -213,7 +213,7 @@ class ObjectSet:
         return text
 
     def format_rules(self, role: str = "r", more: str = "", *, every: bool = False) -> str:
-        """Return a rule for each kind, with one of its privileges or all."""
+        """Return a manifest entry for each object type, with either one privilege or all of them."""
         return "".join(
             self.fill_in(
                 name,
@@ -228,14 +228,14 @@ def objects(db: Database) -> ObjectSet:
     return ObjectSet(db)
 
 
-def test_all_grants_every_privilege_of_the_kind(objects: ObjectSet) -> None:
+def test_all_grants_every_privilege_of_the_object_type(objects: ObjectSet) -> None:
     result = objects.db.converge(objects.format_manifest(objects.format_rules(every=True)))
     assert objects.read_acls() == objects.expect_acls("r=all")
     assert result.counts["grants"] == {"granted": sum(map(len, objects.letters.values())), "revoked": 0}
 
 
 def test_declared_privilege_is_granted_and_others_are_revoked(objects: ObjectSet) -> None:
-    """Outside of the listed schemas, nothing is revoked."""
+    """Outside managed schemas, nothing is revoked."""
     objects.sql("GRANT", "TO x")
     result = objects.db.converge(objects.format_manifest(objects.format_rules()))
     assert objects.read_acls() == objects.expect_acls("r=1", elsewhere=("r=1", "x=1"))
@@ -249,7 +249,7 @@ def test_undeclared_grantees_are_kept_on_request(objects: ObjectSet) -> None:
 
 
 @pytest.mark.parametrize("mode", ["authoritative", "adopt", "additive"])
-def test_undeclared_grant_option_is_revoked_on_every_kind(objects: ObjectSet, mode: str) -> None:
+def test_undeclared_grant_option_is_revoked_on_every_object_type(objects: ObjectSet, mode: str) -> None:
     objects.sql("GRANT", "TO r WITH GRANT OPTION")
     result = objects.db.converge(objects.format_manifest(objects.format_rules()), reconciliation_mode=mode)
     if mode == "additive":
@@ -261,10 +261,10 @@ def test_undeclared_grant_option_is_revoked_on_every_kind(objects: ObjectSet, mo
     assert objects.read_acls() == objects.expect_acls("r=1", elsewhere=("r=1*",))
 
 
-def test_declared_grant_option_is_granted_on_every_kind(objects: ObjectSet) -> None:
+def test_declared_grant_option_is_granted_on_every_object_type(objects: ObjectSet) -> None:
     objects.sql("GRANT", "TO r")
     option = ", with_grant_option: true"
-    # One rule with the option is enough.
+    # One entry with the grant option is enough.
     result = objects.db.converge(
         objects.format_manifest(
             objects.format_rules(), objects.format_rules(more=option), objects.format_rules("x", option)
@@ -281,21 +281,21 @@ def test_undeclared_privilege_and_its_grant_option_need_one_statement(objects: O
     assert not result.find_statements("GRANT OPTION")
 
 
-def test_absent_rule_revokes_but_manages_nothing(objects: ObjectSet) -> None:
+def test_absent_entry_revokes_but_manages_nothing(objects: ObjectSet) -> None:
     objects.sql("GRANT", "TO r, x")
     result = objects.db.converge(objects.format_manifest(objects.format_rules(more=", state: absent"), schemas=False))
     assert objects.read_acls() == objects.expect_acls("x=1")
     assert not result.counts["managed"]
 
 
-def test_absent_rule_leaves_an_empty_acl_alone(objects: ObjectSet) -> None:
+def test_absent_entry_does_not_change_an_empty_acl(objects: ObjectSet) -> None:
     objects.db.changes_nothing(
         objects.format_manifest(objects.format_rules(more=", state: absent", every=True), schemas=False)
     )
     assert set(map(str, objects.read_acls().values())) == {"None"}
 
 
-def test_grants_to_public_are_revoked_and_restored_on_every_kind(objects: ObjectSet) -> None:
+def test_grants_to_public_are_revoked_and_restored_on_every_object_type(objects: ObjectSet) -> None:
     absent = objects.format_manifest(objects.format_rules("PUBLIC", ", state: absent", every=True), schemas=False)
     result = objects.db.converge(absent)
     without = objects.expect_acls(public=False)
@@ -309,12 +309,12 @@ def test_grants_to_public_are_revoked_and_restored_on_every_kind(objects: Object
     assert objects.read_acls() == objects.expect_acls("=all", public=False)
     assert not result.counts["managed"]
     objects.db.converge(absent)
-    # PostgreSQL deletes the row of a parameter with its last entry.
+    # PostgreSQL deletes a parameter's row when its last ACL entry is revoked.
     gone = {"parameter": None} if "parameter" in objects.kinds else {}
     assert objects.read_acls() == {**without, **gone}
 
 
-def test_public_keeps_privileges_without_a_listed_schema(objects: ObjectSet) -> None:
+def test_public_keeps_privileges_without_a_managed_schema(objects: ObjectSet) -> None:
     objects.sql("GRANT", "TO PUBLIC")
     before = objects.read_acls()
     objects.db.converge(objects.format_manifest(objects.format_rules(), schemas=False))
@@ -325,7 +325,7 @@ def test_public_keeps_privileges_without_a_listed_schema(objects: ObjectSet) -> 
 
 
 @pytest.mark.parametrize("external", [False, True], ids=["managed", "external"])
-def test_additive_override_keeps_grants_on_every_kind(objects: ObjectSet, external: bool) -> None:
+def test_additive_override_keeps_grants_on_every_object_type(objects: ObjectSet, external: bool) -> None:
     objects.sql("GRANT", "TO x WITH GRANT OPTION")
     role = X_KEEPS.replace("}", f", external: {str(external).lower()}}}")
     result = objects.db.converge(objects.format_manifest(objects.format_rules(), roles="{name: r}, " + role))
@@ -335,7 +335,7 @@ def test_additive_override_keeps_grants_on_every_kind(objects: ObjectSet, extern
     assert sorted(one.privilege for one in kept) == sorted(objects.word[name] for name in objects.listed)
     assert result.suppressed_revoke_count == len(kept) == len(objects.listed)
     assert result.counts["suppressed_revokes"] == {"x": len(objects.listed)}
-    # The lines can be pasted, with state: absent if nobody needs the privilege.
+    # The entries can be pasted into the manifest, with state: absent if the privilege is not needed.
     objects.db.converge(refuse_kept(result))
     assert objects.read_acls() == objects.expect_acls("r=1", elsewhere=("r=1", "x=1*"))
 
@@ -350,7 +350,7 @@ def test_additive_override_keeps_grant_options(objects: ObjectSet) -> None:
     assert result.suppressed_revoke_count == len(objects.listed)
 
 
-def test_absent_rule_applies_despite_additive_override(objects: ObjectSet) -> None:
+def test_absent_entry_applies_despite_additive_override(objects: ObjectSet) -> None:
     objects.sql("GRANT", "TO x WITH GRANT OPTION")
     result = objects.db.converge(
         objects.format_manifest(
@@ -361,7 +361,7 @@ def test_absent_rule_applies_despite_additive_override(objects: ObjectSet) -> No
     assert result.suppressed_revoke_count == 0
 
 
-def test_owner_regains_a_declared_privilege_on_every_kind(objects: ObjectSet) -> None:
+def test_owner_regains_a_declared_privilege_on_every_object_type(objects: ObjectSet) -> None:
     """An empty ACL ({}) also has no entry for the owner."""
     objects.kinds.pop("parameter", None)
     objects.sql("REVOKE", "FROM postgres")
@@ -373,7 +373,7 @@ def test_owner_regains_a_declared_privilege_on_every_kind(objects: ObjectSet) ->
     assert objects.read_acls() == objects.expect_acls()
 
 
-def test_missing_object_of_any_kind_is_reported(objects: ObjectSet) -> None:
+def test_missing_object_of_any_type_is_reported(objects: ObjectSet) -> None:
     words = {
         "'o'": "'nope'", "'o(int)'": "'nope(int)'", "name: $s}": "name: nope}", "{type: database}": "{type: database, name: nope}",
         "$db_other": "nope", "plpgsql": "nope", "w-1": "nope", "s 1": "nope", "pg_default": "nope", "'12345'": "'54321'",
@@ -412,13 +412,13 @@ def test_type_wildcard_covers_only_types_with_privileges(db: Database) -> None:
     granted = {row[0] for row in db.query("SELECT typname FROM pg_type WHERE typacl::text LIKE '%r=U/postgres%'")}
     assert granted == {"en", "d", "c", "ra"}
     assert result.counts["grants"]["granted"] == 4 + 1, "also USAGE on the schema"
-    # Without the rule, the privileges are revoked. PUBLIC keeps its built-in ones.
+    # Once the entry is removed, the privileges are revoked. PUBLIC keeps its built-in ones.
     db.converge("roles: [{name: r}]\nschemas: [{name: s}]")
     assert db.acl("s.en", "type") == {"=U/postgres", "postgres=U/postgres"}
 
 
 @pytest.mark.parametrize("name", ["t", "_en", "nope"])
-def test_types_without_own_privileges_are_refused(db: Database, name: str) -> None:
+def test_types_without_an_acl_are_refused(db: Database, name: str) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE TYPE s.en AS ENUM ('a')")
     db.fails(
         "roles: [{name: r}]\nschemas: [{name: s}]\n"
@@ -484,7 +484,7 @@ def test_custom_parameters_are_granted_in_lower_case(db: Database) -> None:
 # Routines in detail
 
 
-def test_routines_with_equal_names_are_distinguished_by_arguments(db: Database) -> None:
+def test_overloaded_routines_are_distinguished_by_arguments(db: Database) -> None:
     db.sql(
         "CREATE ROLE r; CREATE SCHEMA s; CREATE FUNCTION s.o(int) RETURNS int LANGUAGE sql AS 'SELECT 1'",
         "CREATE PROCEDURE s.o(text, INOUT a int) LANGUAGE sql AS 'SELECT 1'",

@@ -22,7 +22,7 @@ def test_foreign_data_wrappers_and_servers_are_granted(db: Database, name: str) 
     else:
         db.sql("CREATE FOREIGN DATA WRAPPER plain")
     db.sql(f"CREATE SERVER srv FOREIGN DATA WRAPPER {name}")
-    # A rule names it, so the extension's wrapper is managed, too.
+    # The extension's wrapper is managed too, because an entry names it.
     db.converge(
         "roles: [{name: r}]\ngrants:\n"
         "  - {role: r, privileges: [USAGE], object: {type: foreign_server, name: srv}}\n"
@@ -59,7 +59,7 @@ def test_languages_and_tablespaces_are_granted(db: Database) -> None:
 def test_absent_privilege_on_a_tablespace_is_revoked(db: Database) -> None:
     folder = db.server.directory / "space"
     folder.mkdir()
-    # The folder must belong to the server's user.
+    # The directory must be owned by the server's operating system user.
     data = db.server.directory.stat()
     os.chown(folder, data.st_uid, data.st_gid)
     db.sql("CREATE ROLE r; CREATE ROLE x", f"CREATE TABLESPACE \"Fast-1\" LOCATION '{folder}'")

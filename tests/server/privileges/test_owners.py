@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check the privileges of owners, and what happens to grants if a schema changes its owner."""
+"""Check the privileges of owners, and how grants are affected when a schema changes owner."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def test_owner_regains_a_declared_privilege(db: Database) -> None:
         "CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO r; REVOKE ALL ON s.t FROM r"
     )
     assert db.acl("s.t") == set()
-    # Without a rule, the owner does not regain its privileges.
+    # Without an entry, the owner does not regain its privileges.
     db.changes_nothing(R)
     db.converge(R + SELECT_T)
     assert db.acl("s.t") == {"r=r/r"}
@@ -94,7 +94,7 @@ def test_mode_decides_whether_a_schema_changes_its_owner(db: Database, mode: str
     assert owner == "w"
     assert not result.find_statements("OWNER TO")
     assert [change for change in result.find_skipped(reason="mode") if (change["object"] or {}).get("name") == "s"]
-    # Later objects come from the owner that the schema keeps.
+    # Future objects will be created by the schema's unchanged owner.
     assert set(db.defaults()) == {("w", "s", "r")}
 
 
@@ -140,7 +140,7 @@ def test_owner_change_combines_the_grants_of_both_owners(db: Database) -> None:
     result = db.converge(
         roles + "schemas: [{name: s, owner: z}]\n" + format_grants(format_rule("USAGE", "{type: schema, name: s}")),
     )
-    # z's former grant options now belong to it as the owner, and stay.
+    # z now holds its former grant options as the owner, so they are kept.
     assert db.acl("s", "schema") == {"z=U*C*/z", "r=U/z"}
     assert result.counts["schemas"]["owner_changed"] == 1
 
@@ -177,7 +177,7 @@ def test_new_schema_and_its_grants_need_one_run(db: Database) -> None:
     assert db.acl("n", "schema") == {"z=UC/z", "r=U*C*/z", "=U/z"}
 
 
-def test_revoking_from_an_owner_warns_only_if_a_rule_names_the_object(db: Database) -> None:
+def test_revoking_from_an_owner_warns_only_if_an_entry_names_the_object(db: Database) -> None:
     db.sql(
         "CREATE ROLE o; CREATE SCHEMA s AUTHORIZATION o; SET ROLE o; CREATE TABLE s.t1(a int); CREATE TABLE s.t2(); RESET ROLE"
     )

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Manage privileges of PUBLIC, in the schemas of the manifest and by lines that name it."""
+"""Manage the privileges of PUBLIC, in managed schemas and through entries that name it."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ CREATE MATERIALIZED VIEW inventory.a_result AS SELECT 1 AS id; CREATE SEQUENCE i
 
 @pytest.mark.slow
 @pytest.mark.parametrize("grant", GRANTS)
-def test_grants_to_public_in_a_listed_schema_are_revoked(db: Database, grant: str) -> None:
+def test_grants_to_public_in_a_managed_schema_are_revoked(db: Database, grant: str) -> None:
     db.sql(BEFORE, f"GRANT {grant} TO PUBLIC")
     manifest = "schemas: [{name: inventory}]"
     assert len(db.changes_nothing(manifest, reconciliation_mode="additive").skipped_changes) == 1
@@ -102,7 +102,7 @@ def test_grant_option_and_retirement_are_refused_for_public(db: Database) -> Non
     db.fails("retirements: [{role: PUBLIC}]", ("manifest_invalid", "not_supported"))
 
 
-def test_elsewhere_undeclared_grants_to_public_stay(db: Database) -> None:
+def test_undeclared_grants_to_public_are_kept_outside_managed_schemas(db: Database) -> None:
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE TABLE s.u (a int); GRANT SELECT ON s.t, s.u TO PUBLIC")
     db.sql("GRANT USAGE ON SCHEMA s TO PUBLIC")
     db.converge(f"grants: [{format_public_rule('SELECT', '{type: table, schema: s, name: t}')}]")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Grant on tables, views, partitions and sequences, and check what a rule for one kind does not affect."""
+"""Grant on tables, views, partitions and sequences, and check that an entry affects only its own object type."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def test_materialized_views_are_granted_and_revoked(db: Database, name: str) -> 
     assert db.acl("s.mv") == {f"postgres={db.full}/postgres"}
 
 
-def test_wildcards_affect_only_their_own_kind(db: Database) -> None:
+def test_wildcards_affect_only_their_own_object_type(db: Database) -> None:
     db.sql(
         "CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE VIEW s.v AS SELECT 1 AS a",
         "CREATE MATERIALIZED VIEW s.m AS SELECT 1 AS a; CREATE SEQUENCE s.q",
@@ -96,7 +96,7 @@ def test_missing_table_is_reported(db: Database) -> None:
         ("view", "m", "materialized"),
     ],
 )
-def test_object_of_another_kind_is_refused_with_its_kind(db: Database, kind: str, name: str, word: str) -> None:
+def test_object_of_the_wrong_type_is_refused_with_its_actual_type(db: Database, kind: str, name: str, word: str) -> None:
     db.sql(
         "CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE VIEW s.v AS SELECT 1 AS a; "
         "CREATE SEQUENCE s.q",
@@ -114,7 +114,7 @@ def test_missing_schema_is_reported(db: Database) -> None:
     db.fails(f"roles: [{{name: r}}]\ngrants: [{format_grant('table', '*')}]", "object_missing", "s")
 
 
-def test_absent_rule_for_a_missing_table_is_an_error(db: Database) -> None:
+def test_absent_entry_for_a_missing_table_is_an_error(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s")
     absent = format_grant("table", "gone").replace("}}", "}, state: absent}")
     db.fails(R + f"grants: [{absent}]", "object_missing", "gone")
@@ -157,7 +157,7 @@ def test_only_recreated_objects_need_a_new_grant(db: Database) -> None:
     assert len(db.converge(manifest).sql) == 1
 
 
-def test_temporary_tables_of_others_are_left_alone(db: Database) -> None:
+def test_temporary_tables_of_other_sessions_are_ignored(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a text); ALTER TABLE s.t ALTER a SET STORAGE EXTERNAL")
     other = db.connect()
     other.execute("CREATE TEMP TABLE tmp (a int); GRANT SELECT ON tmp TO r")
@@ -179,15 +179,15 @@ def test_temporary_tables_of_others_are_left_alone(db: Database) -> None:
         ("SELECT", "{type: database}"),
     ],
 )
-def test_privileges_that_a_kind_does_not_have_are_refused(db: Database, privilege: str, target: str) -> None:
+def test_privileges_that_do_not_apply_to_the_object_type_are_refused(db: Database, privilege: str, target: str) -> None:
     result = db.rejects(
         R + f"grants: [{{role: r, privileges: [{privilege}], object: {target}}}]", privilege, "grants[0].privileges[0]"
     )
     assert any(target.split(",")[0].strip("{}").split(": ")[1] in problem["message"] for problem in result.problems)
 
 
-def test_insert_on_a_table_brings_usage_on_the_sequences_of_serial_columns(db: Database) -> None:
-    """Identity columns need none."""
+def test_insert_on_a_table_implies_usage_on_the_sequences_of_serial_columns(db: Database) -> None:
+    """Identity columns do not need it."""
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a serial, b int GENERATED ALWAYS AS IDENTITY)")
     db.converge(R + f"grants: [{format_grant('table', 't', 'INSERT')}]")
     assert db.acl("s.t_a_seq") == {"postgres=rwU/postgres", "r=U/postgres"}

@@ -108,7 +108,7 @@ def test_privileges_of_an_owner_are_not_reported(db: Database) -> None:
     assert db.changes_nothing(declare()).skipped_changes == []
 
 
-def test_privilege_that_the_run_expires_is_not_reported(db: Database) -> None:
+def test_privilege_that_expires_in_this_run_is_not_reported(db: Database) -> None:
     db.sql(SETUP)
     db.converge(declare({"privileges": "SELECT", "object": WAGES, "until": "2099-01-01T00:00:00Z"}))
     db.state.execute("UPDATE role_reconcile.entry_expiry SET until = '2020-01-01'")

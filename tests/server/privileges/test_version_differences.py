@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check privileges that differ between versions of PostgreSQL: MAINTAIN, and access to the schema public."""
+"""Check privileges that differ between PostgreSQL versions: MAINTAIN, and access to the public schema."""
 
 from __future__ import annotations
 

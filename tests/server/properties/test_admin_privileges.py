@@ -2,14 +2,14 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare the expected rights of random admin logins with what the server allows.
+"""Compare the predicted privileges of random admin logins with what the server allows.
 
-Each example is one transaction that is rolled back, so that it takes milliseconds. A superuser creates roles and
-objects, and becomes the admin login with SET SESSION AUTHORIZATION. Then the pipeline reads the catalog and plans, and
-its statements run one by one, each under a savepoint. Without a problem, no statement can fail. For each problem, one
-must fail.
+Each example runs in one transaction that is rolled back, so it takes only milliseconds. A superuser creates roles and
+objects, then switches to the admin login with SET SESSION AUTHORIZATION. The pipeline reads the catalog and builds a
+plan, whose statements run one at a time under savepoints. If the plan reports no problem, no statement may fail. For
+each problem that it reports, a statement must fail.
 
-``AUTHORITY_EXAMPLES`` is the number of examples. ``PROPERTIES=long`` makes them random.
+``AUTHORITY_EXAMPLES`` sets the number of examples, and ``PROPERTIES=long`` randomizes them.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ EXECUTOR = "exe"
 ROLES = [EXECUTOR, "boss", "g", "h", 'Odd "n"', "o"]
 NEW = "new"
 FLAGS = ["superuser", "createrole", "createdb", "replication", "bypassrls", "inherit", "login"]
-#: Errors that follow from an earlier failed statement and say nothing about rights.
+#: Errors that are caused by an earlier failed statement rather than by missing privileges.
 FOLLOW_ON = {"42704", "3F000", "42P01"}
 
 SETTINGS = create_settings(EXAMPLES, random=LONG)
@@ -129,7 +129,7 @@ def manifests(draw: st.DrawFn, version: int, attributes: dict[str, dict[str, boo
     other = st.sampled_from([*ROLES[1:], NEW] if "create" in chosen else ROLES[1:])
 
     def keep(name: str) -> dict[str, Any]:
-        # Declare the role as it is, so that nothing changes.
+        # Declare the role in its current state so that nothing changes.
         if declared[name].get("external"):
             declared[name] = dict(attributes[name])
         return declared[name]
@@ -232,7 +232,7 @@ def plan_example(
 
 
 def compare_with_server(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
-    """Check that the server refuses what the plan says. Return which case this was."""
+    """Check that the server refuses exactly the statements that the plan predicts, and return the kind of outcome."""
     try:
         build_policy(scene["manifest"])
     except ManifestInvalid as invalid:
@@ -254,8 +254,8 @@ def compare_with_server(scene: dict[str, Any], connection: psycopg.Connection[An
     handed_over = not any(statement.startswith("ALTER SCHEMA") for statement in failed)
     for problem in outcome.problems:
         if not handed_over and str(problem.object).startswith("table "):
-            continue  # the rights were checked as if the schema had its new owner
-        # The server refuses a statement with either the role or the object of the problem.
+            continue  # privileges were checked as if the schema already had its new owner
+        # The server must refuse a statement that involves either the role or the object of the problem.
         names = {str(problem.role), str(problem.object).split(" ", 1)[-1].rpartition(".")[2]}
         names |= {part for part in ROLES if problem.object == f"default privileges of {part}"}
         assert any(quote(name) in statement for name in names for statement in failed), problem.text
@@ -269,7 +269,10 @@ def compare_with_server(scene: dict[str, Any], connection: psycopg.Connection[An
 
 
 def follow_hints(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
-    """Follow the hints once, to the letter. Check that the plan then runs, and revokes none of the granted rights."""
+    """Follow the hints once, literally.
+
+    Check that the plan then runs and revokes none of the privileges just granted.
+    """
     manifest = copy.deepcopy(scene["manifest"])
     try:
         build_policy(manifest)
@@ -301,7 +304,7 @@ def follow_hints(scene: dict[str, Any], connection: psycopg.Connection[Any], dat
         connection.execute(statement)
     _outcome, again, problems = plan_example(manifest, connection, session_role)
     assert (again, problems) == ([], [])
-    # What the plan revoked before the hints does not count.
+    # Ignore revokes that were already planned before the hints were followed.
     new = [statement for statement in sql if statement not in planned]
     lost = [statement for statement in new if statement.startswith("REVOKE") and f"FROM {quote(EXECUTOR)}" in statement]
     assert not lost, f"given by {given}, and taken away: {lost}"
@@ -311,7 +314,7 @@ def follow_hints(scene: dict[str, Any], connection: psycopg.Connection[Any], dat
 def count_outcomes(
     server: Cluster, runner: Runner, check: Callable[[dict[str, Any], psycopg.Connection[Any], str], str]
 ) -> Counter[str]:
-    """Run the check for random scenes, and count its outcomes."""
+    """Run the check on random scenarios and count the outcomes."""
     database = Database(server, runner)
     connection = database.connect()
     outcomes: Counter[str] = Counter()

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare explanations with what PostgreSQL says, for every role and object, before and after the plan.
+"""Compare explanations with PostgreSQL's answers for every role and object, before and after the plan.
 
-has_table_privilege(), its relatives and pg_has_role() are the reference for privileges. Real statements are the
+has_table_privilege(), the related functions and pg_has_role() are the reference for privileges. Real statements are the
 reference for whether a privilege is usable.
 """
 
@@ -141,13 +141,13 @@ class ServerRights:
 
     @property
     def relevant_roles(self) -> list[str]:
-        """All roles but unused ones of PostgreSQL. A result only has space for some."""
+        """All roles except unused predefined ones, which would not fit in a result."""
         own = ("pg_monitor", "pg_read_all_data", "pg_write_all_data", "pg_maintain", "pg_database_owner")
         return [name for name in self.of if name in own or not name.startswith("pg_")]
 
 
 def expand(entries: list[dict[str, Any]], rights: list[Right]) -> set[Right]:
-    """Return the single rights that the entries stand for."""
+    """Return the individual privileges that the entries represent."""
     rights_: set[Right] = set()
     for entry in entries:
         target, privilege = entry["object"], entry["privilege"]
@@ -176,9 +176,9 @@ def _strip_modes(name: str) -> str:
 
 
 def check_explanation(result: Result, truth: ServerRights, plan: str, names: list[str]) -> None:
-    """Check that the entries for this side of the plan equal what the server says."""
+    """Check that the entries for this side of the plan match the server's answers."""
     assert not result.get("truncated")
-    # Large objects are explained only if a rule names them, because there can be millions.
+    # Large objects are explained only if an entry names them, because there can be millions.
     large = {name for entry in result.explain if entry["object"]["type"] == "large_object" for name in entry["objects"]}
     rights = [right for right in truth.rights if right[0] != "large_object" or right[2] in large]
     for name in names:
@@ -205,7 +205,7 @@ def check_explanation(result: Result, truth: ServerRights, plan: str, names: lis
 
 
 def explain_roles(trial: Trial, names: list[str], **options: Any) -> Result:
-    """Return the explanations of a check run. Each run explains a few roles, because space in a result is limited."""
+    """Return the explanations from check mode, a few roles per run because the result size is limited."""
     first = trial.run(check=True, explain=names[:5], **options)
     for start in range(5, len(names), 5):
         if first.failed:
@@ -228,7 +228,7 @@ def test_explanations_equal_what_the_server_says(
         predicted = explain_roles(trial, names)
         event(f"refused: {predicted.error_code}")
         if predicted.failed:
-            # Then only the existing privileges are explained.
+            # In that case, only the existing privileges are explained.
             nothing: dict[str, Any] = {"manifest": {}, "reconciliation_mode": None, "undeclared_grantees": None}
             check_explanation(explain_roles(trial, names, **nothing), before, "lost", names)
             return
@@ -255,7 +255,7 @@ def test_explanations_of_retirements_equal_the_result(db: Database, heir: bool) 
     db.sql("SET ROLE old; CREATE TABLE s.own (a int, b int); GRANT SELECT, UPDATE (a) ON s.own TO reader, heir;"
            "CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE TYPE s.e AS ENUM ('x');"
            "REVOKE SELECT ON s.own FROM old; RESET ROLE")  # fmt: skip
-    # The heir also gets the schema, where the privileges of both roles are combined.
+    # The new owner also receives the schema, where the privileges of both roles are merged.
     db.sql("CREATE SCHEMA o; GRANT USAGE ON SCHEMA o TO heir, reader; ALTER SCHEMA o OWNER TO old")
     end = "reassign_owned_to: heir, drop_owned: true" if heir else "drop_owned: true"
     manifest = "roles: [{name: heir}, {name: reader}, {name: member}, {name: boss}]\n"

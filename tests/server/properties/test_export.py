@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Export random databases, and check that a run with the manifest finds nothing to do.
+"""Export random databases, and check that applying the manifest changes nothing.
 
-The number of examples is that of ``test_properties.py``.
+The number of examples is the same as in ``test_reconcile.py``.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from tests.support.strategies import (
 
 @st.composite
 def databases(draw: st.DrawFn, version: int) -> Case:
-    """Draw a random database in which some roles also have the same privileges on all objects, and on later ones."""
+    """Draw a random database in which some roles have the same privileges on all existing and future objects."""
     world = DatabaseBuilder(draw, version)
     world.make_roles()
     world.make_memberships()

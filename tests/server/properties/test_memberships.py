@@ -4,8 +4,8 @@
 
 """Reconcile random memberships, with several grantors, reversed directions, all notations and limited admin logins.
 
-A run ends as declared, or fails with a reason before its first statement and changes nothing. ``PROPERTIES=long`` works
-as in ``test_properties.py``.
+A run either reaches the declared state or fails with a reason before it changes anything. ``PROPERTIES=long`` works as
+in ``test_reconcile.py``.
 """
 
 from __future__ import annotations
@@ -75,7 +75,7 @@ def read_edges(manifest: dict[str, Any]) -> dict[Edge, list[dict[str, Any]]]:
 
 
 def expect(case: Case, rows: list[Row], attributes: dict[str, dict[str, bool]], version: int) -> Expected:
-    """Return the result of a run without limits, worked out from the specification."""
+    """Return the expected result of an unrestricted run, derived from the specification."""
     declared_edges = read_edges(case.manifest)
     if any(options != found[0] for found in declared_edges.values() for options in found) or _has_cycle(declared_edges):
         return Expected(refused="manifest_invalid")
@@ -113,7 +113,7 @@ def _combine_options(rows: Iterable[Row]) -> dict[str, bool]:
 
 
 def _find_automatic(rows: list[Row], attributes: dict[str, dict[str, bool]]) -> list[Row]:
-    """Return what members got by creating the group, for which they need CREATEROLE."""
+    """Return the memberships that CREATEROLE members received automatically by creating the group."""
     return [
         row
         for row in rows
@@ -147,7 +147,7 @@ def _apply_declared(
     others = [row for row in rows if row not in automatic]
     kept = rows if _is_protected(edge, admin_login) else [
         *automatic,
-        # What a member granted to itself stays while it can grant.
+        # A membership that a role granted to itself is kept as long as the role can still grant it.
         *(row for row in others if row.grantor == member and (automatic or wanted["admin"])),
     ]  # fmt: skip
     found = {}
@@ -267,7 +267,7 @@ def test_run_without_superuser_ends_as_declared_or_changes_nothing(db: Database,
 def has_obvious_rights(
     expected: Expected, rows: list[Row], attributes: dict[str, dict[str, bool]], version: int
 ) -> bool:
-    """Return whether `cr` obviously has all the rights it needs. If in doubt, return False."""
+    """Return whether `cr` clearly has all the privileges it needs. Uncertain cases return False."""
     if version < 16:
         return True
     acting = {"cr"}
@@ -278,8 +278,8 @@ def has_obvious_rights(
         acting |= more
     for group in expected.touched - set(NEW):
         here = [row for row in rows if row.group == group]
-        # A role that cr can act as got ADMIN OPTION from the bootstrap superuser, keeps it, and granted everything that
-        # changes.
+        # A role that cr can act as holds ADMIN OPTION from the bootstrap superuser, keeps it, and is the grantor of
+        # every membership that changes.
         sure = [
             row
             for row in here

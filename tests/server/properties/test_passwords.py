@@ -2,11 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that any text works as a password, and that the next run has nothing to do.
+"""Check that any string works as a password, and that the next run changes nothing.
 
-Module, server and client library must agree on SASLprep. It maps spaces, removes characters and composes others. If a
-text contains prohibited characters, characters that Unicode 3.2 does not have, or invalid right-to-left text, the raw
-bytes are the password.
+The module, the server and the client library must agree on SASLprep, which maps spaces, removes some characters and
+composes others. If a string contains prohibited characters, characters unassigned in Unicode 3.2, or invalid
+right-to-left text, its raw bytes are used as the password.
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ EDGES = (
     "e\u0301\u0344\u1100\u1161\u11a8\uac00"  # combining, Hangul
     "\u0627\u0628\u05d0\u0661\u06f1\u200e\u200f\u202e"  # right to left
     "\u0001\u007f\u0080\u009f\u2028\u06dd\u070f"  # control
-    + "\ue000\U000f0000\ufdd0\ufffe\uffff\U0001ffff"  # private use, no characters
-    "\ufff9\ufffd\u2ff0\u0340\U000e0001\U000e0041"  # no plain text
+    + "\ue000\U000f0000\ufdd0\ufffe\uffff\U0001ffff"  # private use, noncharacters
+    "\ufff9\ufffd\u2ff0\u0340\U000e0001\U000e0041"  # inappropriate for plain text
     "\u0221\u0234\u1d79\u20b9\u0560\U0001f600\U0001f9d1\u1f100"  # unassigned in Unicode 3.2
     "\u0041\u00df\u0130\u017f\u03c2'\"\\ \t\n%${}"
 )
@@ -45,7 +45,7 @@ PASSWORDS = st.text(CHARACTERS, min_size=1, max_size=12)
 
 
 def looks_like_a_verifier(text: str) -> bool:
-    """Return whether the validator could refuse the text as an invalid verifier. Other tests cover these."""
+    """Return whether the validator could reject the string as an invalid verifier. Other tests cover that case."""
     bare = text.strip()
     return bool(re.match(r"(?i)md5[0-9a-f]{32}$|scram-sha-256\$", bare))
 
@@ -99,7 +99,7 @@ def test_module_and_server_hash_equally(server: Cluster, runner: Runner, passwor
 @given(left=PASSWORDS, right=PASSWORDS)
 @examples(0.6)
 def test_another_text_is_a_change(server: Cluster, runner: Runner, left: str, right: str) -> None:
-    """Afterwards, only the new password works, unless SASLprep makes both equal."""
+    """Afterward, only the new password works, unless SASLprep normalizes both to the same string."""
     assume(left != right and not looks_like_a_verifier(left) and not looks_like_a_verifier(right))
     db = Database(server, runner)
     try:

@@ -2,10 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Change one manifest and one database by hand in many random steps, and run the module after each.
+"""Make many random edits to one manifest and one database, and run the module after each step.
 
-The catalog must equal the oracle's, and a second run must find nothing to do. Some bugs only show after hundreds of
-steps. ``PROPERTIES=long`` takes 500 steps, ``WALK_STEPS`` sets their number, and ``WALK_SEED`` chooses others.
+The catalog must match the oracle, and a second run must change nothing. Some bugs appear only after hundreds of steps.
+``PROPERTIES=long`` takes 500 steps, ``WALK_STEPS`` sets the number of steps, and ``WALK_SEED`` selects a different
+sequence.
 """
 
 from __future__ import annotations
@@ -67,7 +68,7 @@ class Walk:
         self.grants: list[dict[str, Any]] = []
         self.defaults: list[dict[str, Any]] = []
         self.memberships: set[tuple[str, str]] = set()
-        #: Schemas for which the manifest is complete.
+        #: The managed schemas.
         self.managed = ["s1", "s2"]
         self.options: dict[str, Any] = {"approve": True}
         self.objects: list[tuple[str, str, str]] = []
@@ -106,7 +107,7 @@ class Walk:
         return self.random.choice([*ROLES, *ROLES, *more])
 
     def choose_object(self) -> tuple[str, str | None, str]:
-        """Return an object, usually one of a few, so that these change again and again."""
+        """Return an object, usually from a small set, so that the same objects change repeatedly."""
         chance = self.random.random()
         if chance < 0.7:
             return self.random.choice(self.objects[-8:])
@@ -178,7 +179,7 @@ class Walk:
         )
 
     def edit_grants(self) -> None:
-        """Add a rule, or remove one or two."""
+        """Add an entry, or remove one or two."""
         if self.grants and self.random.random() < 0.4:
             for _number in range(self.random.randint(1, 2)):
                 if self.grants:

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check properties of every run on random databases and manifests.
+"""Check the invariants of a run on random databases and manifests.
 
-Each PostgreSQL version has its own few examples, which are always the same. ``PROPERTIES=long`` runs many random ones,
-and ``PROPERTIES_EXAMPLES`` sets their number. A failure prints the database as SQL, and the manifest.
+Each PostgreSQL version has its own small, fixed set of examples. ``PROPERTIES=long`` runs many random ones, and
+``PROPERTIES_EXAMPLES`` sets their number. A failure prints the manifest and the SQL that creates the database.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def test_catalog_equals_the_oracles(server: Cluster, runner: Runner, data: st.Da
 
 
 def _check_outcome(expected: oracle.Expected, result: Result, trial: Trial) -> bool:
-    """Check that the run did what the oracle expects. Return False if it was right to fail."""
+    """Check that the run did what the oracle expects. Return False if it failed as expected."""
     after = trial.catalog()
     codes = {*expected.refused, *(["dependent_privileges"] if expected.may_refuse else [])}
     if expected.refused or (result.failed and codes):
@@ -66,7 +66,7 @@ def _check_outcome(expected: oracle.Expected, result: Result, trial: Trial) -> b
 
 
 def _list_kept(result: Result) -> set[Kept]:
-    """Return what is in `suppressed_revokes`, with names as the oracle has them."""
+    """Return the contents of `suppressed_revokes`, with names in the oracle's format."""
     # PostgreSQL writes the modes of procedures with output arguments.
     return _join_options(
         kept._replace(name=kept.name and re.sub(r"(?<=[(])IN |(?<=, )IN ", "", str(kept.name)))
@@ -75,7 +75,7 @@ def _list_kept(result: Result) -> set[Kept]:
 
 
 def _join_options(kept: Iterable[Kept]) -> set[Kept]:
-    """Leave out privileges that are there with grant option, too."""
+    """Omit privileges that are also present with grant option."""
     found = set(kept)
     return {one for one in found if one.option or one._replace(option=True) not in found}
 
@@ -168,7 +168,8 @@ def test_additive_override_keeps_exactly_the_undeclared_revokes(
 
 
 def _leave_out_later_objects(manifest: dict[str, Any]) -> None:
-    """Let lines with `*` be only about what exists: who creates later objects depends on who keeps CREATE."""
+    """Restrict wildcard entries to existing objects, because the creators of future objects depend on who keeps CREATE.
+    """
     for section in [manifest, *manifest.get("profiles", {}).values()]:
         for line in section.get("grants", []):
             line["future"] = False
@@ -187,9 +188,9 @@ DEFAULT_KINDS = ("table", "sequence", "function", "type", "schema", "large_objec
 
 
 def _list_privileges(catalog: oracle.Catalog, owners: Iterable[str]) -> set[tuple[Any, ...]]:
-    """Return all privileges as (target, role, privilege, False), and grant options with True, whoever granted them.
+    """Return all privileges as (target, role, privilege, False) and grant options with True, regardless of grantor.
 
-    Without a row, the built-in default privileges apply.
+    If there is no catalog row, the built-in default privileges apply.
     """
     privileges: set[tuple[Any, ...]] = set()
 
@@ -243,14 +244,14 @@ def test_limited_admin_login_applies_all_or_nothing(server: Cluster, runner: Run
         result = trial.run()
         event(f"{result.error_code}, {'some' if result.changed else 'no'} change")
         if result.failed:
-            # Missing rights are reported before the first statement.
+            # Missing privileges are reported before the first statement.
             check_prediction(predicted, result)
             assert result.problems
             assert result.error_code in {"insufficient_privilege", "dependent_privileges", *expected.refused}
             assert trial.db.snapshot() == before
             return
         assert not expected.refused - {"dependent_privileges"}
-        # The grantors depend on the login's rights. The resulting privileges do not.
+        # The grantors depend on the admin login's privileges, but the resulting access does not.
         roles = trial.before.roles
         actual = trial.catalog()
         for owner in roles:
@@ -260,14 +261,14 @@ def test_limited_admin_login_applies_all_or_nothing(server: Cluster, runner: Run
                 _keep_defaults(expected.catalog, trial.before, owner)
         assert _list_privileges(actual, roles) == _list_privileges(expected.catalog, roles)
         again = trial.run()
-        # The run can have revoked CONNECT from PUBLIC.
+        # The run may have revoked CONNECT from PUBLIC.
         if again.error_code != "connection_failed":
             assert not again.failed, again.text
             assert again.sql == [], "a second run still had something to do"
 
 
 def _keep_defaults(expected: oracle.Catalog, before: oracle.Catalog, owner: str) -> None:
-    """Expect that the default privileges of this owner stay as they were."""
+    """Expect this owner's default privileges to be unchanged."""
     others = {layer: entries for layer, entries in expected.defaults.items() if layer[0] != owner}
     expected.defaults = {**others, **{layer: before.defaults[layer] for layer in before.defaults if layer[0] == owner}}
 
@@ -322,7 +323,7 @@ UNION ALL SELECT 'default', pg_get_userbyid(d.defaclrole), coalesce(n.nspname, '
 
 
 def _read_access(connection: psycopg.Connection[Any]) -> set[tuple[Any, ...]]:
-    """Return everything that any role can do, through its own privileges, PUBLIC or a group."""
+    """Return the effective access of every role, whether direct, through PUBLIC or through a group."""
     version = connection.info.server_version // 10000
     table = ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"]
     parameters = {

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare what single modules of the engine assume about PostgreSQL with PostgreSQL itself."""
+"""Verify the engine's assumptions about PostgreSQL against a real server."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.support.harness import Cluster, Database, Runner
 from tests.support.properties import examples
 from tests.support.strategies import NAMES, quote
 
-#: What ``acldefault()`` takes for each kind.
+#: The argument of ``acldefault()`` for each object type.
 ACLDEFAULT = {
     "database": "d", "schema": "n", "table": "r", "view": "r", "materialized_view": "r", "sequence": "s", "function": "f",
     "type": "T", "language": "l", "foreign_data_wrapper": "F", "foreign_server": "S", "tablespace": "t", "parameter": "p",
@@ -42,7 +42,7 @@ def test_computed_default_acl_equals_the_servers(server: Cluster) -> None:
             entries = default_acl(name, owner, server.version).entries
             assert {(*entry, option) for entry, option in entries.items()} == set(rows), name
         compared.add(name)
-    # Default privileges exist for the kinds that have a letter.
+    # Only object types with a type code support default privileges.
     assert compared >= {"table", "view", "materialized_view", "sequence", "function", "schema", "database", "type"}
     assert len(compared) == len(KINDS) - (server.version < 15)
 
@@ -183,7 +183,7 @@ def test_routine_is_recognized_in_any_spelling(
 
 
 @pytest.mark.parametrize("text", ["f(double precision)", "f(a double precision)", 'f("double" precision)'])
-def test_type_of_two_words_is_not_an_argument_name(db: Database, text: str) -> None:
+def test_two_word_type_is_not_an_argument_name(db: Database, text: str) -> None:
     db.sql("CREATE SCHEMA s; CREATE FUNCTION s.f(a float8) RETURNS int LANGUAGE sql AS 'SELECT 1'")
     manifest = {
         "roles": [{"name": "r"}],

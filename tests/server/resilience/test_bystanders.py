@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A backup, a logical subscriber, a migration and a write workload survive the use of every feature."""
+"""Check that a backup, a logical subscriber, a migration and a write workload survive the use of every feature."""
 
 from __future__ import annotations
 
@@ -121,7 +121,7 @@ def workload(db: Database) -> Iterator[None]:
         assert writer.result() > 1
 
 
-# The tools provide no pg_dump for PostgreSQL 19 yet.
+# The test tooling has no pg_dump for PostgreSQL 19 yet.
 @pytest.mark.versions(max=18)
 @pytest.mark.parametrize("createrole", [False, True], ids=["superuser", "createrole"])
 def test_no_bystander_fails(server: Cluster, runner: Runner, createrole: bool) -> None:

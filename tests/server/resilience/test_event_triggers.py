@@ -41,8 +41,8 @@ def test_event_trigger_that_grants_on_new_schemas_is_reported(db: Database) -> N
     db.converge(manifest + "  - {role: auditor, privileges: [USAGE], object: {type: schema, name: inventory}}")
 
 
-def test_event_trigger_without_rights_is_reported(db: Database) -> None:
-    """Its function runs with the rights of the current role, which is the owner of the table here."""
+def test_event_trigger_without_privileges_is_reported(db: Database) -> None:
+    """Its function runs with the privileges of the current role, which here is the table's owner."""
     db.sql(
         "CREATE ROLE o; CREATE SCHEMA s AUTHORIZATION o; CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO o; "
         "CREATE SCHEMA audit; CREATE TABLE audit.log (tag text); CREATE ROLE r",

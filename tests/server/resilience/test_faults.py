@@ -2,11 +2,13 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that a fault at any statement leaves the database as before or as planned.
+"""Check that a fault at any statement leaves the database either unchanged or fully reconciled.
 
-The plan has every kind of statement. After a fault, no fingerprint is outdated, nothing is left behind, and the
-next run finishes the work. ``FAULTS=long`` (``make faults``) tries every fault at every statement of two plans, and at
-random moments. It prints the table of ``docs/contributing/testing.md``.
+The plan contains every kind of statement. After a fault, no fingerprint is stale, nothing is left behind, and the next
+run completes the work.
+
+``FAULTS=long`` (``make faults``) injects every fault at every statement of two plans, and at random times. It prints
+the table in ``docs/contributing/testing.md``.
 """
 
 from __future__ import annotations
@@ -40,7 +42,7 @@ from tests.support.unit.arguments import as_arguments
 from tests.support.wire import Stop
 
 LONG = os.environ.get("FAULTS") == "long"
-#: Faults at random moments for each plan.
+#: The number of randomly timed faults per plan.
 MOMENTS = 100 if LONG else 5
 SEED = int(os.environ.get("FAULTS_SEED", "1"))
 
@@ -56,7 +58,7 @@ FAULTS: dict[str, type[Fault]] = {
     "module asked to end (SIGTERM)": faults.SendSigterm,
     "module interrupted (SIGINT)": faults.SendSigint,
 }
-#: One of these is tried at every statement of the plan, the other one on the next version. The long run tries every
+#: The two faults alternate between versions and are injected at every statement of the plan. The long run injects every
 #: fault.
 ALWAYS = ("backend terminated", "module killed (SIGKILL)")
 
@@ -119,7 +121,7 @@ def test_server_crash_applies_all_or_nothing(server: Cluster, runner: Runner) ->
 
 
 def test_lost_transaction_is_not_reported_as_committed(db: Database) -> None:
-    """After a crash or a failover, the transaction's number can lie in the future."""
+    """After a crash or a failover, the transaction ID can be in the future."""
     with through_proxy(db, deliver=False) as address:
         result = db.reconcile(APP, patch=patches.ask_for_future_transaction, **address)
     assert result.error_code == "connection_failed", result
@@ -254,8 +256,8 @@ def test_interrupted_run_reports_completed_databases(db: Database, step: str, wh
 # ---- waits, and the key file
 
 
-def test_killed_run_stops_waiting_for_its_turn(db: Database) -> None:
-    """The server notices long before the wait would end."""
+def test_killed_run_stops_waiting_for_the_advisory_lock(db: Database) -> None:
+    """The server notices long before the wait would time out."""
     other = holder(db, TURN)
     run = db.start_reconcile(APP, lock_timeout=600)
     while not db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):

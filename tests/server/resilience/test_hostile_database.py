@@ -63,7 +63,7 @@ def test_waiting_run_avoids_the_traps(hostile: Database) -> None:
     assert hostile.reconcile(APP, lock_timeout=1).error_code == "lock_timeout"
 
 
-def test_script_does_not_wait_for_a_login_without_rights(db: Database, output: OutputFiles) -> None:
+def test_script_does_not_wait_for_an_unprivileged_login(db: Database, output: OutputFiles) -> None:
     db.sql("CREATE ROLE bob LOGIN")
     db.reconcile(APP, check=True, output_dir=output.output_dir)
     holder(db, TURN, user="bob")
@@ -115,8 +115,8 @@ def test_script_for_several_databases_avoids_the_traps(db: Database, others: Oth
         assert "old" not in db.roles()
 
 
-#: Changes all settings that any login can change: the other boolean, the smallest number, or one of these texts. Omits
-#: those that end the connection before its first statement, and those of a transaction.
+#: Changes every user-settable parameter to the opposite boolean, the minimum number, or one of these strings. Skips
+#: transaction-level parameters and those that would close the connection before its first statement.
 _SETTINGS = """
 SELECT format('ALTER DATABASE %I SET %I = %L', current_database(), name, coalesce(texts.value, CASE vartype
            WHEN 'bool' THEN CASE boot_val WHEN 'on' THEN 'off' ELSE 'on' END
@@ -153,7 +153,10 @@ def test_settings_of_the_database_are_ignored(db: Database) -> None:
 
 
 def test_settings_that_are_too_large_to_read_can_be_reset(db: Database) -> None:
-    """Logins can set a gigabyte of settings for themselves. The server cannot send them, but runs read all roles."""
+    """A login can store a gigabyte of settings for itself.
+
+    The server cannot send that much, yet a run reads every role.
+    """
     db.sql("CREATE ROLE fat LOGIN")
     db.connect(user="fat").execute(f"ALTER ROLE fat SET application_name = '{'x' * 3_000_000}'")
     result = db.reconcile({"roles": [{"name": "fat", "login": True, "config": {}}]}, check=True, diff=True)

@@ -32,7 +32,7 @@ ROUNDS = int(os.environ.get("LOAD_ROUNDS", "40")) if LONG else 1
 WAVES = 3
 SEED = int(os.environ.get("LOAD_SEED", "5"))
 
-#: Error codes of runs that lost a race. They can simply be repeated.
+#: Error codes of runs that lost a race and can simply be retried.
 RETRIABLE = {"concurrent_update", "lock_timeout"}
 
 #: In seconds: the lock_timeout option, the limit for a single statement, and time to work on a busy machine.
@@ -112,7 +112,7 @@ class Disturber(threading.Thread):
             session.execute("SET LOCAL lock_timeout = '2s'")
             for statement in self.choose_statements():
                 session.execute(statement)
-            # Half of the changes are not committed when a run meets them.
+            # Half of the changes are still uncommitted when a run encounters them.
             self.stopped.wait(self.random.choice((0, 0, 0.02, 0.2)))
             session.commit()
             self.outcomes["committed"] += 1
@@ -213,7 +213,7 @@ def test_twenty_runs_at_once(db: Database, databases: list[str], capsys: pytest.
                     assert seconds < BOUND, f"{seconds:.0f} s: {result}"
                 outcomes.update(classify(result) for result, _seconds in finished[:RUNS])
                 unclear += [r for r, _s in finished[:RUNS] if r.failed and r.error_code not in RETRIABLE]
-                # A check run has one snapshot and does not wait, so it always succeeds.
+                # Check mode uses a single snapshot and never waits, so it always succeeds.
                 unclear += [r for r, _s in finished[RUNS:] if r.failed]
         disturbances += disturbed_by
         check_nothing_remains(db)
@@ -297,9 +297,11 @@ def test_concurrent_change_of_the_same_object_is_retried(db: Database, statement
 
 
 @pytest.mark.parametrize("altered", ["1", "nextval('public.tries')"])
-def test_only_changes_of_others_are_a_collision(db: Database, altered: str) -> None:
-    """A trigger changes something in every attempt. If it is always the same, it counts as a side effect of the plan.
-    If it differs, another session could be the cause.
+def test_only_changes_by_other_sessions_are_a_concurrent_update(db: Database, altered: str) -> None:
+    """A trigger makes a change during every attempt.
+
+    If the change is always the same, it is treated as a side effect of the plan. If it varies, another session could be
+    the cause.
     """
     db.sql(
         "CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE SEQUENCE public.tries",

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run through poolers that give a server connection to another client after each transaction.
+"""Run through transaction poolers, which reassign the server connection after each transaction.
 
-The state of the session is compared before and after a run, directly and through a real PgBouncer.
+The session state is compared before and after a run, both directly and through a real PgBouncer.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ def shop(db: Database) -> Database:
 
 
 def refuse_default_privileges(db: Database) -> None:
-    """Let the last statement of the plan fail."""
+    """Make the last statement of the plan fail."""
     db.add_event_trigger("RAISE EXCEPTION 'no default privileges'", "ALTER DEFAULT PRIVILEGES")
 
 
@@ -175,7 +175,7 @@ def test_five_runs_share_two_connections(shop: Database, pooled: Pooled) -> None
 
 
 def wait_for_turn(db: Database, run: Background) -> int:
-    """Return the process ID of the server connection that waits for its turn."""
+    """Return the process ID of the server connection that is waiting for the advisory lock."""
     return run.wait_for(db, "SELECT pid FROM pg_locks WHERE NOT granted AND locktype = 'advisory'")
 
 
@@ -207,7 +207,7 @@ def test_killed_module_rolls_back_the_run(shop: Database, pooled: Pooled) -> Non
     number = wait_for_turn(shop, run)
     run.program.kill()
     run.program.wait()
-    # The server notices when the session gets its turn and tries to answer.
+    # The server notices when the session acquires the advisory lock and tries to reply.
     other.rollback()
     for _attempt in range(400):
         if not shop.query("SELECT 1 FROM pg_stat_activity WHERE pid = %s", number):

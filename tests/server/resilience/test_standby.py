@@ -39,7 +39,7 @@ grants:
 
 @dataclass
 class Pair:
-    """A primary and its standbys. They keep what the last test left."""
+    """A primary and its standbys, which keep their state between tests."""
 
     version: int
     primary: Cluster
@@ -141,7 +141,7 @@ def test_run_with_changes_fails_on_a_standby(db: Database, standby: servers.Serv
     assert "sqlstate" not in result, "it found out from the server's refusal"
 
 
-def test_rehearsal_on_a_standby_reports_what_would_stop_it(db: Database, standby: servers.Server) -> None:
+def test_trial_apply_on_a_standby_reports_what_would_stop_it(db: Database, standby: servers.Server) -> None:
     wait_for_replay(db, standby)
     result = db.reconcile(MANIFEST, check=True, trial_apply=True, **KEY, **connect_to(standby))
     assert not result.failed, result
@@ -274,7 +274,7 @@ def test_server_that_refuses_writes_is_reported_as_read_only(db: Database) -> No
 
 @contextmanager
 def require_standbys(db: Database, names: str) -> Iterator[None]:
-    """Set `synchronous_standby_names` during the block, and let no session wait for a standby afterwards."""
+    """Set `synchronous_standby_names` during the block, and release any waiting sessions afterward."""
 
     def configure(command: str, value: str) -> None:
         db.sql(command, "SELECT pg_reload_conf()")
@@ -315,7 +315,7 @@ def test_check_mode_warns_if_commit_would_wait_for_a_standby(db: Database, stand
         assert not has_warning(db.reconcile({"roles": [{"name": "postgres", "external": True}]}, check=True), ALONE)
         db.sql("CREATE ROLE local SUPERUSER LOGIN; ALTER ROLE local SET synchronous_commit = local")
         assert not has_warning(db.reconcile(MANIFEST, check=True, login_user="local", **KEY), ALONE)
-        # This login only sees that there is a standby, not which one counts.
+        # This login can see that a standby exists, but not which one is synchronous.
         assert not has_warning(db.reconcile({"roles": [{"name": "r"}]}, check=True, **db.create_admin()), ALONE)
     with require_standbys(db, "standby"):
         for _attempt in range(400):
@@ -365,7 +365,7 @@ def test_waiting_commit_survives_a_killed_client(db: Database) -> None:
         assert (again.failed, again.changed) == (False, False)
 
 
-def test_waiting_commit_succeeds_if_the_wait_is_cancelled(db: Database) -> None:
+def test_waiting_commit_succeeds_if_the_wait_is_canceled(db: Database) -> None:
     with require_standbys(db, "nope"):
         run = db.start_reconcile(MANIFEST, **KEY)
         # The state store commits before and after the main transaction.
@@ -398,7 +398,8 @@ def test_read_write_run_finds_the_primary_among_several_hosts(db: Database, stan
 
 
 def test_run_does_not_continue_on_another_server(db: Database, pair: Pair) -> None:
-    """The session ends while the run waits for its turn, and another server would accept the connection."""
+    """The session is terminated while the run waits for the advisory lock, and another server would accept a connection.
+    """
     other = pair.start_standby(name="elsewhere")
     wait_for_replay(db, other)
     promote(other)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check runs without supervision: locks, retries, limits, approved plans, rehearsals, and a COMMIT without an answer."""
+"""Check unattended runs: locks, retries, limits, approved plans, trial applies, and an unacknowledged COMMIT."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def test_tests_use_the_same_lock_as_the_module(db: Database) -> None:
     assert any(TURN.partition("(")[2] in statement for statement in sent), sent
 
 
-def test_run_waits_for_its_turn(db: Database) -> None:
+def test_run_waits_for_the_advisory_lock(db: Database) -> None:
     result = run_while_locked(db, holder(db, TURN), APP)
     assert result.sql == ['CREATE ROLE "app" LOGIN']
 
@@ -41,7 +41,7 @@ def test_long_wait_is_reported_with_the_blocking_session(db: Database) -> None:
     assert result.sqlstate == "55P03"
 
 
-def test_login_without_rights_cannot_block_runs(db: Database) -> None:
+def test_unprivileged_login_cannot_block_runs(db: Database) -> None:
     db.sql("CREATE ROLE bob LOGIN")
     other = holder(db, TURN, user="bob")
     start = time.monotonic()
@@ -64,7 +64,7 @@ def test_check_mode_does_not_wait(db: Database) -> None:
     assert db.reconcile(APP, check=True, lock_timeout=1).sql == ['CREATE ROLE "app" LOGIN']
 
 
-def test_wait_for_its_turn_ignores_the_roles_own_timeouts(db: Database) -> None:
+def test_advisory_lock_wait_ignores_the_timeouts_of_the_role(db: Database) -> None:
     db.sql("CREATE ROLE slow SUPERUSER LOGIN", "ALTER ROLE slow SET statement_timeout = '1s'")
     db.sql("ALTER ROLE slow SET lock_timeout = '1s'")
     other = holder(db, TURN)
@@ -167,8 +167,8 @@ def test_grantor_that_blocks_the_drop_of_a_role_is_named(db: Database) -> None:
     other.commit()
 
 
-def test_migration_is_not_ended(db: Database) -> None:
-    """Its role loses nothing, and it changes one of its own tables."""
+def test_migration_is_not_terminated(db: Database) -> None:
+    """The migration's role loses no access and is altering one of its own tables."""
     db.sql(
         "CREATE ROLE app; CREATE ROLE deploy LOGIN; CREATE TABLE public.big (a int); ALTER TABLE public.big OWNER TO deploy"
     )
@@ -193,7 +193,7 @@ def test_blocking_prepared_transaction_is_reported(server: Cluster, runner: Runn
         db.sql("ROLLBACK PREPARED 'a'")
 
 
-def test_session_that_the_login_cannot_end_is_reported(db: Database) -> None:
+def test_session_that_the_login_cannot_terminate_is_reported(db: Database) -> None:
     db.sql("CREATE ROLE bob LOGIN")
     options = db.create_admin("bob")
     other = holder(db, "ALTER ROLE bob PASSWORD 'keeps the row'", user="bob")
@@ -210,13 +210,13 @@ def test_session_that_the_login_cannot_end_is_reported(db: Database) -> None:
 
 
 @pytest.mark.versions(min=18)
-def test_from_18_on_a_grant_waits_for_a_locked_table(table: Database) -> None:
+def test_grant_waits_for_a_locked_table_in_18_and_later(table: Database) -> None:
     holder(table, "LOCK TABLE s.t", application_name="migration")
     table.fails(READER, "lock_timeout", "migration", check_too=False)
 
 
 @pytest.mark.versions(max=17)
-def test_before_18_a_grant_does_not_wait_for_a_locked_table(table: Database) -> None:
+def test_grant_does_not_wait_for_a_locked_table_before_18(table: Database) -> None:
     holder(table, "LOCK TABLE s.t")
     assert table.reconcile(READER).changed
 
@@ -246,7 +246,7 @@ def test_approved_plan_is_applied(db: Database) -> None:
     applied = db.reconcile(APP, approve=digest)
     assert applied.changed
     assert applied.plan_digest == digest
-    # Repeating the run finds nothing to do, which is not an error.
+    # Repeating the run changes nothing, which is not an error.
     assert db.reconcile(APP, approve=digest).changed is False
 
 
@@ -269,7 +269,7 @@ def test_statements_without_effect_are_compared_with_the_approved_ones(db: Datab
     assert 'approved: new: REVOKE DELETE ON TABLE "s"."u" FROM "a" (Run' in result.msg, result.msg
 
 
-def test_member_who_joined_after_the_approval_is_not_in_it(db: Database) -> None:
+def test_approval_does_not_cover_a_member_added_later(db: Database) -> None:
     db.sql(
         "CREATE SCHEMA s; CREATE TABLE s.t (); CREATE ROLE team; CREATE ROLE a LOGIN IN ROLE team; CREATE ROLE b LOGIN"
     )
@@ -293,10 +293,10 @@ def test_run_on_an_unexpected_cluster_is_refused(db: Database) -> None:
     assert db.reconcile(APP, expected_system_identifier=identifier).changed
 
 
-# ---- rehearsals
+# ---- trial applies
 
 
-def test_rehearsal_verifies_the_plan_and_changes_nothing(db: Database) -> None:
+def test_trial_apply_verifies_the_plan_and_changes_nothing(db: Database) -> None:
     before = db.snapshot()
     role = {"name": "app", "password": "some-password"}
     result = db.reconcile({"roles": [role]}, check=True, trial_apply=True, fingerprint_key="a key of this test")
@@ -306,7 +306,7 @@ def test_rehearsal_verifies_the_plan_and_changes_nothing(db: Database) -> None:
     assert result.timings["verify"] > 0
 
 
-def test_rehearsal_reports_errors_of_the_server(db: Database) -> None:
+def test_trial_apply_reports_server_errors(db: Database) -> None:
     db.sql("CREATE SCHEMA s", "CREATE ROLE app")
     db.add_event_trigger("RAISE EXCEPTION 'grants are frozen'")
     manifest = {
@@ -318,7 +318,7 @@ def test_rehearsal_reports_errors_of_the_server(db: Database) -> None:
     assert result.statement == 'GRANT USAGE ON SCHEMA "s" TO "app"'
 
 
-def test_rehearsal_waits_for_its_turn(db: Database) -> None:
+def test_trial_apply_waits_for_the_advisory_lock(db: Database) -> None:
     holder(db, TURN)
     assert db.reconcile(APP, check=True, trial_apply=True, lock_timeout=1).error_code == "lock_timeout"
 
@@ -334,10 +334,10 @@ def test_plan_that_locks_its_login_out_is_rolled_back(db: Database) -> None:
     db.fails(manifest, "self_protection", "connect", check_too=False, login_user="admin_login", session_role="boss")
 
 
-# ---- a COMMIT without an answer
+# ---- an unacknowledged COMMIT
 
 
-def test_commit_without_an_answer_is_checked(db: Database) -> None:
+def test_unacknowledged_commit_is_verified(db: Database) -> None:
     with through_proxy(db, deliver=True) as address:
         result = db.reconcile(APP, **address)
     assert not result.failed, result

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare what blocks a drop, as the module says, with the server, for every kind of dependency and retirement."""
+"""Compare the module's drop blockers with the server's, for every kind of dependency and retirement."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.support.harness import Database
 
 @dataclass(frozen=True)
 class Dependency:
-    """How a role ({o}) is connected to other objects. Its own schema ({s}) is in the manifest if `managed`."""
+    """A dependency between a role ({o}) and other objects. If `managed` is set, its schema ({s}) is in the manifest."""
 
     name: str
     setup: tuple[str, ...]
@@ -190,10 +190,10 @@ RETIREMENTS: dict[str, dict[str, Any]] = {
     "both": {"reassign_owned_to": "heir", "drop_owned": True},
 }
 
-#: The server would destroy these, although they belong to a role that is not retired.
+#: The server would drop these objects even though their owner is not being retired.
 OF_OTHERS = {"a partitioned table with another's partition"}
 
-#: At least these must be refused or accepted, so that the comparison cannot succeed with equal answers for everything.
+#: At least these must be refused or accepted, so that the comparison cannot pass by giving one answer for everything.
 REFUSED = {
     "plain": {"table", "database", "policy", "privilege", "user mapping", "own default privileges"},
     "heir": {"user mapping", "policy", "wrapper", "event trigger", "privilege", "default privileges of another"},
@@ -245,7 +245,7 @@ def find_server_objection(
 
 @pytest.fixture
 def dependent_roles(db: Database) -> Iterator[Database]:
-    """Create a role `oldN` and a schema `sN` for each dependency. `heir` owns the managed schemas."""
+    """Create a role `oldN` and a schema `sN` for each dependency. The new owner already owns the managed schemas."""
     db.sql("CREATE ROLE heir", "CREATE ROLE mid", "CREATE ROLE other", "CREATE ROLE lender")
     if db.version >= 17:
         db.sql("SET allow_system_table_mods = on")
@@ -271,15 +271,15 @@ def list_dependencies(db: Database) -> list[tuple[int, Dependency]]:
     ]
 
 
-#: Admin logins without superuser are refused more than the drop itself, because the run never guesses which of two
-#: grantors PostgreSQL would use. The server would drop the role, and with it the memberships that it granted.
+#: For non-superuser admin logins, the module is stricter than the server, because it never guesses which of two
+#: grantors PostgreSQL would use. The server would drop the role along with the memberships that it granted.
 CAUTIOUS = {"a grant option that it used", "a membership that it granted"}
 
 
 def compare_with_server(
     db: Database, options: dict[str, Any], codes: tuple[str, ...], **admin_login: Any
 ) -> dict[str, bool]:
-    """Return whether the module lets each role go. The server must agree."""
+    """Return whether the module allows each role to be dropped, and check that the server agrees."""
     managed = {f"old{number}": f"s{number}" for number, dependency in list_dependencies(db) if dependency.managed}
     names = {f"old{number}": dependency.name for number, dependency in list_dependencies(db)}
     connection = db.connect(admin_login["login_user"]) if admin_login else db.connection
@@ -320,8 +320,8 @@ def test_module_and_server_agree_on_what_blocks_a_drop(dependent_roles: Database
     assert {name for name in ACCEPTED[retirement] if not dropped[name]} == set()
 
 
-#: For admin logins without superuser: options of their memberships in the roles and in the heir, and whether the heir
-#: has the rights to own objects.
+#: For non-superuser admin logins: their membership options in the retired roles and in the new owner, and whether the
+#: new owner has the privileges required to own the objects.
 ADMIN_LOGINS: dict[str, tuple[str, str, bool]] = {
     "all rights": ("ADMIN TRUE, INHERIT TRUE, SET TRUE", "INHERIT TRUE, SET TRUE", True),
     "only memberships": ("ADMIN TRUE, INHERIT TRUE, SET TRUE", "INHERIT TRUE, SET TRUE", False),
@@ -366,13 +366,13 @@ def create_limited_admin(db: Database, memberships: tuple[str, str, bool]) -> No
         ("no ADMIN", "plain"),
     ],
 )
-def test_module_and_server_agree_on_missing_rights(
+def test_module_and_server_agree_on_missing_privileges(
     dependent_roles: Database, admin_login: str, retirement: str
 ) -> None:
     create_limited_admin(dependent_roles, ADMIN_LOGINS[admin_login])
     codes = ("insufficient_privilege", "drop_blocked", "dependent_privileges")
     dropped = compare_with_server(dependent_roles, RETIREMENTS[retirement], codes, login_user="adm")
-    # The minor releases of November 2026 require SET on the heir for any transfer, and for the table of a policy.
+    # The November 2026 minor releases require SET on the new owner for any transfer, including the table of a policy.
     release = dependent_roles.value("SELECT current_setting('server_version_num')::int")
     strict = release >= {14: 140025, 15: 150020, 16: 160016, 17: 170012, 18: 180007}.get(dependent_roles.version, 0)
     if admin_login == "all rights":

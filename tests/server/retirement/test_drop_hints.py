@@ -2,9 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Follow the hints of `drop_blocked` in a hurry.
+"""Follow the hints of `drop_blocked` without a second thought.
 
-They must be sufficient, and must never lead to DROP OWNED without an heir while the role owns objects in any database.
+The hints must be sufficient, and must never lead to DROP OWNED without a new owner while the role owns objects in any
+database.
 """
 
 from __future__ import annotations
@@ -18,13 +19,13 @@ import pytest
 
 from tests.support.harness import Database
 
-#: What a role ({r}, number {n}) can own.
+#: Objects that a role ({r}, number {n}) can own.
 OWNED = {
     "table": "CREATE TABLE public.{r}_t (); ALTER TABLE public.{r}_t OWNER TO {r}",
     "schema": "CREATE SCHEMA {r}_s AUTHORIZATION {r}",
     "large object": "SELECT lo_create({n}); ALTER LARGE OBJECT {n} OWNER TO {r}",
 }
-#: What else depends on it.
+#: Other dependencies on the role.
 TIED = {
     "privileges": "GRANT SELECT ON public.common TO {r}",
     "own default privileges": "ALTER DEFAULT PRIVILEGES FOR ROLE {r} GRANT SELECT ON TABLES TO other",
@@ -38,7 +39,7 @@ HERE, ELSEWHERE = "here", "elsewhere"
 
 
 class Leaver(NamedTuple):
-    """A role to retire: what it owns and what depends on it, with the databases of both."""
+    """A role to retire, with its objects, its other dependencies, and the databases that contain them."""
 
     name: str
     owned: str
@@ -69,7 +70,7 @@ BY_NAME = {leaver.name: leaver for leaver in LEAVERS}
 
 @pytest.fixture
 def leavers(db: Database) -> Iterator[tuple[Database, str]]:
-    """Return a database and the name of another one. Both have objects of all roles."""
+    """Return a database and the name of a second one. Every role has objects in both."""
     other = db.cluster.create_database()
     db.sql("CREATE ROLE heir", "CREATE ROLE other", *(f"CREATE ROLE {leaver.name}" for leaver in LEAVERS))
     for database, session in ((HERE, db.connection), (ELSEWHERE, db.connect(dbname=other))):
@@ -94,7 +95,8 @@ def read_advised_options(hint: str) -> dict[str, Any]:
 
 
 def summarize(hint: str) -> list[str]:
-    """Return what a hint says, in order: the options, and what would be lost without an heir."""
+    """Return the contents of a hint in order: the options, and the objects that would be dropped without a new owner.
+    """
     sentences = hint.removesuffix(".").split(". ")
     (advice,) = [text for text in sentences if "Retire the role with" in text]
     parts = re.findall("reassign_owned_to|drop_owned", advice)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Find what blocks the drop of a role before anything runs, and say what helps."""
+"""Detect dependencies that block DROP ROLE before any change, and suggest a remedy."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_objects_in_other_databases_block_a_drop(old: Database, elsewhere: str) 
     )
 
 
-def test_hint_asks_only_for_an_heir_if_the_role_only_owns(old: Database) -> None:
+def test_hint_asks_only_for_a_new_owner_if_ownership_is_the_only_blocker(old: Database) -> None:
     name = old.cluster.create_database()
     old.connect(dbname=name).execute("CREATE SCHEMA s AUTHORIZATION old")
     failed = old.fails(retire(), "drop_blocked", f'1 object in database "{name}": owner of objects 1')
@@ -61,7 +61,7 @@ def test_hint_asks_only_for_an_heir_if_the_role_only_owns(old: Database) -> None
     )
 
 
-def test_database_without_connections_blocks_a_drop(old: Database, elsewhere: str) -> None:
+def test_database_that_disallows_connections_blocks_a_drop(old: Database, elsewhere: str) -> None:
     old.sql(f"ALTER DATABASE {elsewhere} ALLOW_CONNECTIONS false")
     want = retire(reassign_owned_to="new", drop_owned=True)
     failed = old.fails(want, "drop_blocked", f'database "{elsewhere}", which does not allow connections')
@@ -124,7 +124,7 @@ def test_open_sessions_block_a_drop(old: Database) -> None:
 
 
 @pytest.mark.parametrize("right", [False, True])
-def test_ending_sessions_needs_pg_signal_backend(old: Database, right: bool) -> None:
+def test_terminating_sessions_needs_pg_signal_backend(old: Database, right: bool) -> None:
     options = old.create_admin("old", "new")
     want = retire(terminate_sessions=True)
     failed = old.fails(want, "insufficient_privilege", "pg_signal_backend", **options)
@@ -175,7 +175,7 @@ def test_sessions_of_dropped_roles_cause_a_warning(db: Database, privileged: boo
 
 @pytest.mark.each_version
 @pytest.mark.parametrize("heir", [True, False])
-def test_all_missing_rights_for_a_drop_are_reported_at_once(old: Database, heir: bool) -> None:
+def test_all_missing_privileges_for_a_drop_are_reported_at_once(old: Database, heir: bool) -> None:
     old.sql("CREATE TABLE public.t (a int); ALTER TABLE public.t OWNER TO old", "CREATE ROLE adm LOGIN CREATEROLE")
     before = old.edges()
     want = retire(drop_owned=True, **({"reassign_owned_to": "new"} if heir else {}))
@@ -204,7 +204,7 @@ def test_dropping_a_role_needs_createrole(old: Database) -> None:
 
 @pytest.mark.versions(min=16)
 def test_losing_admin_option_on_a_dropped_role_needs_no_approval(old: Database) -> None:
-    """The login that created a role has ADMIN OPTION on it, and has no use for that once the role is gone."""
+    """The login that created a role has ADMIN OPTION on it, which is useless once the role is dropped."""
     old.create_admin("old")
     result = old.converge(retire())
     assert any("adm (undeclared) lost ADMIN OPTION on old" in line for line in result.summary), result.summary
@@ -243,7 +243,7 @@ def test_retiring_a_missing_role_changes_nothing(db: Database, options: dict[str
 
 
 @pytest.mark.parametrize("who", ["login", "session_role", "bootstrap"])
-def test_admin_login_and_first_superuser_are_never_dropped(db: Database, who: str) -> None:
+def test_admin_login_and_bootstrap_superuser_are_never_dropped(db: Database, who: str) -> None:
     db.sql("CREATE ROLE boss LOGIN SUPERUSER; CREATE ROLE acting SUPERUSER; CREATE ROLE stale")
     role = {"login": "boss", "session_role": "acting", "bootstrap": "postgres"}[who]
     want = {"roles": [], "retirements": [{"role": "stale"}, {"role": role, "drop_owned": True}]}
@@ -319,7 +319,7 @@ def test_dependent_objects_of_others_block_drop_owned(old: Database) -> None:
     old.converge(retire(drop_owned=True, reassign_owned_to="new"))
 
 
-def test_event_triggers_need_a_superuser_as_heir(old: Database) -> None:
+def test_event_triggers_need_a_superuser_as_new_owner(old: Database) -> None:
     old.sql(
         "CREATE FUNCTION public.f() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'", "ALTER ROLE old SUPERUSER"
     )
@@ -338,7 +338,7 @@ def test_long_lists_name_the_first_objects_and_count_the_rest(old: Database) -> 
     assert len(old.reconcile(retire(drop_owned=True)).sql) == 2
 
 
-def test_owned_database_needs_an_heir(old: Database) -> None:
+def test_owned_database_needs_a_new_owner(old: Database) -> None:
     name = old.cluster.create_database()
     old.sql(f"ALTER DATABASE {name} OWNER TO old")
     old.fails(retire(drop_owned=True), "drop_blocked", f"owner of database {name}", "reassign_owned_to")

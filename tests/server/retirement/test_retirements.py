@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Retire roles in one database, with everything that they own, hold and granted."""
+"""Retire roles in one database, including their objects, their privileges and the grants that they made."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def build_manifest(**options: Any) -> dict[str, Any]:
 
 
 @pytest.mark.each_version
-def test_owned_objects_pass_to_the_heir(db: Database) -> None:
+def test_owned_objects_are_reassigned_to_the_new_owner(db: Database) -> None:
     db.sql(OLD)
     result = db.converge(build_manifest(reassign_owned_to="heir", drop_owned=True))
     assert result.sql[-3:] == ['REASSIGN OWNED BY "old" TO "heir"', 'DROP OWNED BY "old"', 'DROP ROLE "old"']
@@ -54,7 +54,7 @@ def test_owned_objects_pass_to_the_heir(db: Database) -> None:
     assert db.members("g") == set()
 
 
-def test_heir_can_be_created_in_the_same_run(db: Database) -> None:
+def test_new_owner_can_be_created_in_the_same_run(db: Database) -> None:
     db.sql("CREATE ROLE old; CREATE TABLE public.t (a int); ALTER TABLE public.t OWNER TO old")
     db.converge({"roles": [{"name": "new"}], "retirements": [{"role": "old", "reassign_owned_to": "new"}]})
     assert db.value("SELECT pg_get_userbyid(relowner) FROM pg_class WHERE oid = 'public.t'::regclass") == "new"
@@ -86,7 +86,7 @@ def test_retired_roles_can_have_odd_names(db: Database, name: str) -> None:
 
 @pytest.mark.parametrize("superuser", [True, False], ids=["superuser", "admin"])
 @pytest.mark.parametrize("heir", [True, False])
-def test_user_mappings_are_dropped_with_or_without_an_heir(db: Database, heir: bool, superuser: bool) -> None:
+def test_user_mappings_are_dropped_with_or_without_a_new_owner(db: Database, heir: bool, superuser: bool) -> None:
     """REASSIGN OWNED skips them. Their passwords are lost."""
     db.sql("CREATE ROLE old; CREATE ROLE heir; CREATE FOREIGN DATA WRAPPER w")
     db.sql("CREATE SERVER srv FOREIGN DATA WRAPPER w; CREATE TABLE public.t (a int); ALTER TABLE public.t OWNER TO old")
@@ -110,7 +110,7 @@ def test_user_mappings_are_dropped_with_or_without_an_heir(db: Database, heir: b
     assert "hidden" not in str(dict(result))
 
 
-def test_grants_of_the_role_are_first_made_by_the_owner(db: Database) -> None:
+def test_grants_made_by_the_role_are_first_reissued_by_the_owner(db: Database) -> None:
     db.sql(OLD)
     db.sql("SET ROLE old; GRANT SELECT ON s.theirs TO r; RESET ROLE")
     assert db.acl("s.theirs") is not None
@@ -122,7 +122,7 @@ def test_grants_of_the_role_are_first_made_by_the_owner(db: Database) -> None:
     assert granted < revoked
 
 
-def test_memberships_granted_by_the_role_stay_if_declared(db: Database) -> None:
+def test_memberships_granted_by_the_role_are_kept_if_declared(db: Database) -> None:
     db.sql("CREATE ROLE old CREATEROLE; CREATE ROLE g; CREATE ROLE free; CREATE ROLE r; CREATE ROLE x")
     db.sql("GRANT g, free TO old WITH ADMIN OPTION")
     db.sql("SET ROLE old; GRANT g TO r; GRANT g TO x; GRANT free TO r; RESET ROLE")
@@ -134,7 +134,7 @@ def test_memberships_granted_by_the_role_stay_if_declared(db: Database) -> None:
         }
     )
     assert db.members("g") == {"r"}
-    # The group free is not declared, so its members stay.
+    # The group "free" is not declared, so it keeps its members.
     assert db.members("free") == {"r"}
 
 
@@ -221,7 +221,7 @@ def test_destroyed_objects_get_no_grants(db: Database) -> None:
     assert db.value("SELECT to_regclass('s.t')") is None
 
 
-def test_default_privileges_of_the_heir_permit_existing_grants(db: Database) -> None:
+def test_default_privileges_of_the_new_owner_permit_existing_grants(db: Database) -> None:
     db.sql("CREATE ROLE old; CREATE ROLE heir; CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int)")
     db.sql("ALTER TABLE s.t OWNER TO old; GRANT SELECT ON s.t TO r")
     want = {
@@ -250,7 +250,7 @@ def test_diff_shows_dropped_roles_and_their_objects(db: Database) -> None:
     assert diff["after"] == "retirements:\n  - {role: old, reassign_owned_to: heir}\n"
 
 
-def test_rehearsal_of_a_retirement_keeps_the_role(db: Database) -> None:
+def test_trial_apply_of_a_retirement_keeps_the_role(db: Database) -> None:
     db.sql(OLD)
     before = db.snapshot()
     result = db.reconcile(build_manifest(reassign_owned_to="heir", drop_owned=True), check=True, trial_apply=True)
@@ -268,7 +268,7 @@ def test_fingerprint_is_deleted_with_the_role(db: Database) -> None:
     assert len(db.records()) == 1
 
 
-def test_retired_member_needs_no_rights_on_its_groups(db: Database) -> None:
+def test_retiring_a_member_needs_no_privileges_on_its_groups(db: Database) -> None:
     db.sql("CREATE ROLE old; CREATE ROLE g; GRANT g TO old WITH ADMIN OPTION")
     result = db.converge({"retirements": [{"role": "old"}]}, **db.create_admin("old"))
     assert result.sql == ['DROP ROLE "old"']
@@ -286,7 +286,7 @@ def test_admin_login_grants_memberships_of_the_retired_role_again(db: Database) 
 
 
 @pytest.mark.versions(min=16)
-def test_members_stay_if_the_admin_login_inherits_the_bootstrap_superuser(db: Database) -> None:
+def test_members_are_kept_if_the_admin_login_inherits_the_bootstrap_superuser(db: Database) -> None:
     db.sql("CREATE ROLE old; CREATE ROLE g; CREATE ROLE r; GRANT g TO old WITH ADMIN OPTION")
     db.sql("SET ROLE old; GRANT g TO r; RESET ROLE")
     adm = db.create_admin("old")
@@ -359,7 +359,7 @@ def test_digest_covers_every_destroyed_object(db: Database) -> None:
         ({"type": "schema", "name": "mine"}, {"state": "absent"}, 'schema "mine" does not exist'),
     ],
 )
-def test_rule_for_an_object_that_the_plan_destroys_is_refused(
+def test_entry_for_an_object_that_the_plan_drops_is_refused(
     db: Database, object_: dict[str, Any], more: dict[str, Any], missing: str
 ) -> None:
     db.sql("CREATE ROLE old; CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.kept (a int)")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Retire roles in all databases of a cluster, end their sessions, and report what was committed if a run fails."""
+"""Retire roles in every database of a cluster, terminate their sessions, and report what a failed run committed."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ HERE = ['REASSIGN OWNED BY "old" TO "heir"', 'DROP OWNED BY "old"', 'DROP ROLE "
 
 ENDING = [*HERE[:-1], 'DROP ROLE "old" /* ends the sessions of old */']
 
-#: The remark of DROP OWNED in a database with objects of every kind.
+#: The comment on DROP OWNED in a database with objects of every type.
 SWEPT = " /* deletes policies: mine on public.kept; destroys: user mapping for old on server srv */"
 
 
@@ -42,7 +42,7 @@ def count_dependencies(db: Database, role: str = "old") -> int:
 
 
 def expect_statements(session: Session, *, swept: bool = True) -> list[str]:
-    """Return the statements for MANIFEST in a database with objects of every kind."""
+    """Return the statements for MANIFEST in a database with objects of every type."""
     where = f'/* in database "{session.info.dbname}" */ '
     remark = SWEPT if swept else ""
     return [f'{where}REASSIGN OWNED BY "old" TO "heir"', f'{where}DROP OWNED BY "old"{remark}']
@@ -55,7 +55,7 @@ def get_owner(session: Session, table: str = "s.t") -> str:
 
 
 def refuse_statements(session: Session, tag: str = "DROP OWNED", sqlstate: str = "P0001") -> None:
-    """Let one kind of statement fail in this database."""
+    """Make one kind of statement fail in this database."""
     session.execute(
         f"""CREATE FUNCTION public.refuse() RETURNS event_trigger LANGUAGE plpgsql AS
             $$BEGIN RAISE EXCEPTION 'not today' USING ERRCODE = '{sqlstate}', DETAIL = 'it is Friday'; END$$;
@@ -70,7 +70,7 @@ def allow_statements(session: Session) -> None:
 def check_nothing_remains(db: Database) -> None:
     """Check that the module has no session or transaction lock left."""
     query = "SELECT query FROM pg_stat_activity WHERE application_name = 'pg_access.reconcile'"
-    # A session takes a moment to end after its client has closed it.
+    # A backend takes a moment to exit after its client disconnects.
     deadline = time.monotonic() + 5
     while db.query(query):
         assert time.monotonic() < deadline, db.query(query)
@@ -81,7 +81,7 @@ def check_nothing_remains(db: Database) -> None:
 # ---- successful runs -------------------------------------------------------------------------------------------------
 
 
-def test_run_empties_other_databases_first(db: Database, others: Others) -> None:
+def test_other_databases_are_processed_first(db: Database, others: Others) -> None:
     other = others("_b")
     create_objects(other)
     create_objects(db.connection)
@@ -177,7 +177,7 @@ def test_connection_options_do_not_redirect_to_another_database(db: Database, ot
     assert "old" not in db.roles()
 
 
-def test_databases_of_a_retired_role_pass_to_its_heir(db: Database, others: Others) -> None:
+def test_databases_of_a_retired_role_are_reassigned_to_the_new_owner(db: Database, others: Others) -> None:
     """A database gets its new owner only once, wherever the statement runs."""
     others("_b")
     other = others("_c")
@@ -196,7 +196,7 @@ def test_owner_of_a_database_is_retired_from_the_connected_one(db: Database, oth
     assert db.value("SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = %s", f"{db.name}_b") == "heir"
 
 
-def test_without_an_heir_destroyed_objects_are_listed(db: Database, others: Others) -> None:
+def test_dropped_objects_are_listed_if_there_is_no_new_owner(db: Database, others: Others) -> None:
     other = others("_b")
     create_objects(other)
     for number in range(25):
@@ -215,8 +215,8 @@ def test_without_an_heir_destroyed_objects_are_listed(db: Database, others: Othe
 
 
 @pytest.mark.each_version
-def test_subscription_in_another_database_passes_to_the_heir(db: Database, others: Others) -> None:
-    """From PostgreSQL 19 on, this must happen in that database."""
+def test_subscription_in_another_database_is_reassigned_to_the_new_owner(db: Database, others: Others) -> None:
+    """In PostgreSQL 19 and later, REASSIGN OWNED must run in that database."""
     other = others("_b")
     name = f"{db.name}_sub"
     other.execute(
@@ -231,7 +231,7 @@ def test_subscription_in_another_database_passes_to_the_heir(db: Database, other
         other.execute(f"DROP SUBSCRIPTION {name}")
 
 
-def test_drop_owned_is_left_out_if_there_is_nothing_to_drop(db: Database, others: Others) -> None:
+def test_drop_owned_is_omitted_if_there_is_nothing_to_drop(db: Database, others: Others) -> None:
     other = others("_b")
     other.execute("CREATE TABLE mine (); ALTER TABLE mine OWNER TO old")
     manifest = {**MANIFEST, "retirements": [{**RETIRE, "drop_owned": False}]}
@@ -280,13 +280,13 @@ def test_connection_to_another_server_is_refused(db: Database, others: Others) -
     assert "another server" in result.msg
 
 
-def test_heir_in_another_database_must_exist(db: Database, others: Others) -> None:
+def test_new_owner_in_another_database_must_exist(db: Database, others: Others) -> None:
     other = others("_b")
     other.execute("CREATE TABLE mine (); ALTER TABLE mine OWNER TO old")
     manifest = {"roles": [{"name": "new"}], "retirements": [{**RETIRE, "reassign_owned_to": "new"}]}
     result = db.fails(manifest, "object_missing", "new", f"{db.name}_b")
     assert result.problems[0]["path"] == "retirements[0].reassign_owned_to"
-    # The role no longer owns anything there, so the run can create the heir first.
+    # The role no longer owns anything there, so the run can create the new owner first.
     other.execute("ALTER TABLE mine OWNER TO heir; GRANT SELECT ON mine TO old")
     db.converge(manifest)
 
@@ -302,7 +302,7 @@ def test_grants_of_the_role_in_another_database_stop_the_run(db: Database, other
     db.converge(MANIFEST)
 
 
-def test_grants_on_transferred_objects_stay(db: Database, others: Others) -> None:
+def test_grants_on_transferred_objects_are_kept(db: Database, others: Others) -> None:
     other = others("_b")
     create_objects(other)
     other.execute("GRANT SELECT ON s.t TO friend; GRANT USAGE ON SCHEMA s TO friend")
@@ -312,7 +312,7 @@ def test_grants_on_transferred_objects_stay(db: Database, others: Others) -> Non
     assert "friend=r/heir" in acl[0]
 
 
-def test_rehearsal_is_refused(db: Database, others: Others) -> None:
+def test_trial_apply_is_refused(db: Database, others: Others) -> None:
     other = others("_b")
     create_objects(other)
     result = db.reconcile(MANIFEST, check=True, trial_apply=True)
@@ -362,7 +362,7 @@ def test_admin_without_superuser_retires_roles_everywhere(db: Database, others: 
     assert "GRANT" in missing.text
     inherit = " WITH INHERIT TRUE, SET TRUE" if db.version >= 16 else ""
     db.sql(f"GRANT old, heir TO adm{inherit}", "GRANT pg_signal_backend TO adm")
-    # REASSIGN OWNED needs CREATE for the heir on the schema, unless a superuser runs it.
+    # Unless a superuser runs it, REASSIGN OWNED requires the new owner to have CREATE on the schema.
     db.fails(manifest, "insufficient_privilege", f"{db.name}_b", "schema s", **admin)
     assert get_owner(other) == "old"
     other.execute("GRANT CREATE ON SCHEMA s TO heir")
@@ -450,7 +450,7 @@ def test_internal_error_reports_completed_databases(db: Database, others: Others
     assert "old" in db.roles()
 
 
-def test_collision_in_the_connected_database_is_retried(db: Database, others: Others) -> None:
+def test_concurrent_update_in_the_connected_database_is_retried(db: Database, others: Others) -> None:
     create_objects(others("_b"))
     db.sql("CREATE ROLE app")
     manifest = {**MANIFEST, "roles": [*MANIFEST["roles"], {"name": "app", "login": True}]}
@@ -467,7 +467,7 @@ def test_collision_in_the_connected_database_is_retried(db: Database, others: Ot
     assert db.reconcile(manifest).changed is False
 
 
-def test_repeated_collisions_report_completed_databases(db: Database, others: Others) -> None:
+def test_repeated_concurrent_updates_report_completed_databases(db: Database, others: Others) -> None:
     first = others("_b")
     create_objects(first)
     refuse_statements(db.connection, sqlstate="XX000")
@@ -478,7 +478,7 @@ def test_repeated_collisions_report_completed_databases(db: Database, others: Ot
 
 
 def test_new_objects_in_another_database_need_a_new_approval(db: Database, others: Others) -> None:
-    """The plan names what it destroys. New objects change the plan."""
+    """The plan lists the objects that it drops, so new objects make it stale."""
     other = others("_b")
     other.execute("CREATE TABLE mine (); ALTER TABLE mine OWNER TO old")
     manifest = {"retirements": [{"role": "old", "drop_owned": True}]}
@@ -504,7 +504,7 @@ def wait_for_lock(db: Database, run: Any) -> None:
     raise AssertionError("it did not wait")
 
 
-def test_run_waits_for_its_turn_in_other_databases(db: Database, others: Others) -> None:
+def test_run_waits_for_the_advisory_lock_in_other_databases(db: Database, others: Others) -> None:
     first, second = others("_b"), others("_c")
     create_objects(first)
     create_objects(second)
@@ -534,7 +534,7 @@ def test_locked_table_in_another_database_is_reported_with_its_session(db: Datab
     assert result.statement == expect_statements(other)[0]
 
 
-def test_two_runs_that_wait_for_each_other_end(db: Database, others: Others) -> None:
+def test_two_runs_that_wait_for_each_other_do_not_hang(db: Database, others: Others) -> None:
     """The server cannot detect this deadlock, so the run limits its wait."""
     other = others("_b")
     db.sql("CREATE ROLE old2")
@@ -599,7 +599,7 @@ def test_lost_connection_between_two_databases_reports_completed_ones(db: Databa
 
 
 @pytest.mark.parametrize("deliver", [True, False])
-def test_lost_answer_to_a_commit_in_another_database_is_checked(db: Database, others: Others, deliver: bool) -> None:
+def test_unacknowledged_commit_in_another_database_is_verified(db: Database, others: Others, deliver: bool) -> None:
     other = others("_b")
     create_objects(other)
     with through_proxy(db, deliver=deliver) as address:
@@ -618,7 +618,7 @@ def test_lost_answer_to_a_commit_in_another_database_is_checked(db: Database, ot
 
 
 def create_shared_grants(db: Database) -> dict[str, Any]:
-    """Let the role grant a membership and CONNECT to `friend`, who keeps both."""
+    """Have the role grant a membership and CONNECT to `friend`, which must keep both."""
     db.sql(
         "CREATE ROLE team",
         "GRANT team TO old WITH ADMIN OPTION",
@@ -639,14 +639,14 @@ def read_access_of_friend(db: Database) -> tuple[bool, bool]:
     return "friend" in db.members("team"), any(entry.startswith("friend=") for entry in acl)
 
 
-def test_grants_on_shared_objects_stay(db: Database, others: Others) -> None:
+def test_grants_on_shared_objects_are_kept(db: Database, others: Others) -> None:
     create_objects(others("_b"))
     db.converge(create_shared_grants(db))
     assert read_access_of_friend(db) == (True, True)
     assert all("old" not in entry for entry in db.acl(db.name, "database") or ())
 
 
-def test_grants_on_shared_objects_stay_after_a_failure(db: Database, others: Others) -> None:
+def test_grants_on_shared_objects_are_kept_after_a_failure(db: Database, others: Others) -> None:
     """DROP OWNED in the other database revokes them, so the run grants them again in the same transaction."""
     create_objects(others("_b"))
     manifest = create_shared_grants(db)
@@ -673,8 +673,8 @@ def is_alive(session: Session) -> bool:
     return True
 
 
-def test_sessions_end_after_the_commit(db: Database, others: Others) -> None:
-    """This concerns all databases, but only sessions of the role."""
+def test_sessions_are_terminated_after_the_commit(db: Database, others: Others) -> None:
+    """This applies to every database, but only to the sessions of the retired role."""
     others("_b")
     sessions = [db.connect(user="old"), db.connect(user="old", dbname=f"{db.name}_b"), db.connect(user="old")]
     sessions[2].execute("BEGIN")
@@ -687,7 +687,7 @@ def test_sessions_end_after_the_commit(db: Database, others: Others) -> None:
     result = db.reconcile(TERMINATE)
     assert not result.failed, result
     assert result.sql == ENDING
-    # The result arrives only after they have ended.
+    # The module returns only after the sessions have exited.
     assert db.query("SELECT pid FROM pg_stat_activity WHERE usesysid = %s", oid) == []
     assert [is_alive(session) for session in (*sessions, friend)] == [False, False, False, True]
     for process, warning in zip(processes, result.warnings, strict=True):
@@ -695,14 +695,14 @@ def test_sessions_end_after_the_commit(db: Database, others: Others) -> None:
     assert db.reconcile(TERMINATE).changed is False
 
 
-def test_sessions_stay_if_the_run_fails(db: Database, others: Others) -> None:
+def test_sessions_are_not_terminated_if_the_run_fails(db: Database, others: Others) -> None:
     session = db.connect(user="old")
     refuse_statements(db.connection)
     assert db.reconcile(TERMINATE).error_code == "server_error"
     assert is_alive(session)
 
 
-def test_sessions_that_do_not_end_cause_a_warning(db: Database, others: Others) -> None:
+def test_sessions_that_survive_termination_cause_a_warning(db: Database, others: Others) -> None:
     session = db.connect(user="old")
     pid = session.info.backend_pid
     patch = partial(patches.limit_termination_wait, 1)
@@ -716,7 +716,7 @@ def test_sessions_that_do_not_end_cause_a_warning(db: Database, others: Others) 
     assert "old" not in db.roles()
 
 
-def test_failure_to_end_sessions_causes_a_warning(db: Database, others: Others) -> None:
+def test_failure_to_terminate_sessions_causes_a_warning(db: Database, others: Others) -> None:
     session = db.connect(user="old")
     patch = patches.break_termination_query
     result = db.reconcile(TERMINATE, patch=patch)
@@ -727,7 +727,7 @@ def test_failure_to_end_sessions_causes_a_warning(db: Database, others: Others) 
     session.close()
 
 
-def test_sessions_end_after_a_commit_without_an_answer(db: Database, others: Others) -> None:
+def test_sessions_are_terminated_after_an_unacknowledged_commit(db: Database, others: Others) -> None:
     session = db.connect(user="old")
     with through_proxy(db, deliver=True) as address:
         result = db.reconcile(TERMINATE, **address)
@@ -770,7 +770,7 @@ def test_script_for_another_cluster_stops_in_the_first_database(
 
 
 @pytest.mark.each_version
-def test_missing_rights_are_reported_for_each_database(db: Database, others: Others) -> None:
+def test_missing_privileges_are_reported_for_each_database(db: Database, others: Others) -> None:
     session = others("_b")
     for session_ in (db.connection, session):
         session_.execute("CREATE SCHEMA s; CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'")
@@ -836,7 +836,7 @@ def test_partitions_of_other_owners_are_never_destroyed(
 
 @pytest.mark.parametrize("how", [{"reassign_owned_to": "heir"}, {"drop_owned": True}])
 def test_state_store_survives_its_owner(db: Database, others: Others, how: dict[str, Any]) -> None:
-    """The superuser who created it can only be retired in favor of another trusted role."""
+    """The superuser that created the store can be retired only if the new owner is also trusted."""
     db.sql("ALTER ROLE old SUPERUSER")
     roles = [{"name": "app", "login": True, "password": "correct horse"}, {"name": "heir"}]
     manifest: dict[str, Any] = {"roles": roles}

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Keep the membership that PostgreSQL 16 grants the creator of a role, beside declared ones."""
+"""Keep the membership that PostgreSQL 16 and later grant to a role's creator, alongside declared memberships."""
 
 from __future__ import annotations
 
@@ -33,13 +33,13 @@ def test_automatic_membership_is_not_drift(db: Database) -> None:
     assert result.skipped_changes == []
 
 
-def test_automatic_membership_ends_without_createrole(db: Database) -> None:
+def test_automatic_membership_is_revoked_without_createrole(db: Database) -> None:
     db.sql(CREATED_BY_CR, "ALTER ROLE cr NOCREATEROLE")
     db.converge("roles: [{name: g}, {name: cr, login: true}]")
     assert read_memberships(db) == set()
 
 
-def test_declared_membership_is_added_beside_the_automatic_one(db: Database) -> None:
+def test_declared_membership_is_added_alongside_the_automatic_one(db: Database) -> None:
     db.sql(CREATED_BY_CR)
     db.converge(ROLES + "memberships: [{role: g, members: [{name: cr}]}]")
     assert read_memberships(db) == {AUTOMATIC, ("g", "cr", "cr", False, True, True)}
@@ -92,7 +92,7 @@ def test_createrole_login_manages_the_roles_that_it_creates(db: Database) -> Non
     assert read_memberships(db) == {AUTOMATIC, ("g", "n", "cr", False, True, True)}
 
 
-def test_self_granted_membership_ends_with_the_one_it_depends_on(db: Database) -> None:
+def test_self_granted_membership_is_revoked_with_the_one_it_depends_on(db: Database) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE m CREATEROLE; GRANT g TO m WITH ADMIN TRUE")
     db.sql("GRANT g TO m WITH INHERIT FALSE, SET TRUE GRANTED BY m")
     result = db.converge("roles: [{name: g}, {name: m, createrole: true}]")

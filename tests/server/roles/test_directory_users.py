@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check what happens to people who leave, and that a list of members with gaps takes nothing away."""
+"""Check how users removed from the directory are handled, and that an incomplete member list revokes nothing."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.support.state_store import pass_expiries
 
 
 def people(*names: str, more: str = "", ends: bool = False) -> str:
-    """Return a manifest as the directory gives it, in which all people are editors."""
+    """Return a manifest as generated from the directory, in which all users are editors."""
     listed = ", ".join(names)
     return f"""
 roles: [{{name: staff}}, {{name: editor}}]
@@ -28,20 +28,20 @@ memberships:
 
 
 @pytest.mark.each_version
-def test_who_leaves_loses_login_and_all_groups(db: Database) -> None:
+def test_removed_user_loses_login_and_all_memberships(db: Database) -> None:
     db.sql("CREATE ROLE other")
     db.converge(people("alice", "bob", more="  - {role: other, members: [bob]}"))
     db.sql("ALTER ROLE bob CREATEDB")
     result = db.converge(people("alice"))
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
-    # All else stays, for the day on which they come back.
+    # Everything else is kept in case the user returns.
     assert db.query("SELECT rolcanlogin, rolcreatedb FROM pg_roles WHERE rolname = 'bob'") == [(False, True)]
     assert "bob lost LOGIN" in "\n".join(result.summary)
     db.converge(people("alice", "bob"))
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
 
 
-def test_who_leaves_can_lose_their_sessions(db: Database) -> None:
+def test_sessions_of_a_removed_user_can_be_terminated(db: Database) -> None:
     db.reconcile(people("alice", "bob"))
     bob = db.connect("bob")
     assert not db.reconcile(people("alice")).failed
@@ -52,7 +52,7 @@ def test_who_leaves_can_lose_their_sessions(db: Database) -> None:
         bob.execute("SELECT 1")
 
 
-def test_declared_login_only_leaves_the_group(db: Database) -> None:
+def test_declared_login_loses_only_its_membership(db: Database) -> None:
     db.reconcile(people("alice", "bob"))
     result = db.reconcile(people("alice").replace("roles: [", "roles: [{name: bob, login: true}, "))
     assert not result.failed, result
@@ -61,7 +61,7 @@ def test_declared_login_only_leaves_the_group(db: Database) -> None:
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
 
 
-def test_additive_mode_locks_no_login(db: Database) -> None:
+def test_additive_mode_disables_no_login(db: Database) -> None:
     db.reconcile(people("alice", "bob"))
     for mode in ("additive", "expired_only"):
         assert db.reconcile(people("alice"), reconciliation_mode=mode).sql == []
@@ -71,7 +71,7 @@ def test_additive_mode_locks_no_login(db: Database) -> None:
     ("left", "message"),
     [(0, 'role "staff" would lose all of its 40 members'), (20, 'role "staff" would lose 20 of its 40 members')],
 )
-def test_list_with_gaps_takes_nothing_away(db: Database, left: int, message: str) -> None:
+def test_incomplete_list_revokes_nothing(db: Database, left: int, message: str) -> None:
     names = [f"p{number}" for number in range(40)]
     assert not db.reconcile(people(*names)).failed
     refused = db.fails(people(*names[:left]), "plan_too_large", message, check_too=False)
@@ -80,7 +80,7 @@ def test_list_with_gaps_takes_nothing_away(db: Database, left: int, message: str
     assert not db.reconcile(people(*names[:left]), approve=True).failed
 
 
-def test_limit_of_members_that_leave(db: Database) -> None:
+def test_max_member_removals_is_enforced(db: Database) -> None:
     assert not db.reconcile(people("a", "b", "c", "d", "e")).failed
     assert db.reconcile(people("c", "d", "e"), max_member_removals=1).error_code == "plan_too_large"
     assert not db.reconcile(people("c", "d", "e")).failed
@@ -90,8 +90,8 @@ def test_limit_of_members_that_leave(db: Database) -> None:
     assert 'role "staff" would lose its only member' in db.reconcile(people()).text
 
 
-def test_existing_role_becomes_a_person_only_with_an_approval(db: Database) -> None:
-    """An account in the directory can have the name of an application, or of an owner."""
+def test_existing_role_becomes_a_directory_user_only_with_approval(db: Database) -> None:
+    """A directory account can have the same name as an application login or an owner role."""
     db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE owner; CREATE TABLE t (); ALTER TABLE t OWNER TO owner")
     db.reconcile(people("alice"))
     refused = db.fails(
@@ -104,13 +104,13 @@ def test_existing_role_becomes_a_person_only_with_an_approval(db: Database) -> N
     assert db.value("SELECT rolcreatedb FROM pg_roles WHERE rolname = 'webshop'")
 
 
-def test_application_that_was_taken_for_a_person_keeps_its_login(db: Database) -> None:
+def test_application_mistaken_for_a_directory_user_keeps_its_login(db: Database) -> None:
     names = ("alice", "bob", "carol", "webshop")
     db.sql("CREATE ROLE other")
     db.reconcile(people(*names))
     db.sql("GRANT other TO webshop")
     excepted = people(*names[:3]).replace("manage_logins: true", "manage_logins: true, except: webshop")
-    # The lists of two directories.
+    # Member lists from two directories.
     db.converge(excepted + "  - {role: staff, members: [alice], manage_logins: true}")
     assert db.query("SELECT roleid::regrole::text FROM pg_auth_members WHERE member = 'webshop'::regrole") == [
         ("other",)
@@ -118,8 +118,8 @@ def test_application_that_was_taken_for_a_person_keeps_its_login(db: Database) -
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'webshop'")
 
 
-def test_old_end_of_a_login_does_not_lock_a_person(db: Database) -> None:
-    """She had a contract for some months, and is now in the directory."""
+def test_earlier_login_expiry_does_not_disable_a_directory_user(db: Database) -> None:
+    """The user was a contractor for a few months and has since been added to the directory."""
     contract = "roles: [{name: alice, login: true, until: '2030-01-01', reason: A project}]"
     assert not db.reconcile(contract).failed
     pass_expiries(db)
@@ -127,7 +127,7 @@ def test_old_end_of_a_login_does_not_lock_a_person(db: Database) -> None:
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'alice'")
 
 
-def test_who_leaves_is_not_one_of_all_other_roles(db: Database) -> None:
+def test_removed_user_is_not_treated_as_an_undeclared_role(db: Database) -> None:
     db.sql("CREATE ROLE staff; CREATE ROLE webshop LOGIN; GRANT staff TO webshop; CREATE ROLE other")
     ignoring = 'ignore_roles: "*"'
     db.reconcile(people("alice", "bob", more=ignoring))
@@ -139,8 +139,8 @@ def test_who_leaves_is_not_one_of_all_other_roles(db: Database) -> None:
 
 
 @pytest.mark.versions(min=16)
-def test_who_leaves_is_locked_although_a_group_stays(db: Database) -> None:
-    """A superuser has granted it, so the admin cannot take it back."""
+def test_removed_user_is_disabled_even_if_a_membership_remains(db: Database) -> None:
+    """A superuser granted the membership, so the admin login cannot revoke it."""
     admin = db.create_admin()
     names = ("alice", "bob", "carol", "dave", "erin")
     assert not db.reconcile(people(*names), **admin).failed
@@ -153,7 +153,7 @@ def test_who_leaves_is_locked_although_a_group_stays(db: Database) -> None:
         in result.text
     )
     assert 'ALTER ROLE "bob" NOLOGIN' in result.sql
-    # Neither does it hold up the next ones.
+    # The remaining membership does not block later runs either.
     assert db.reconcile(people("alice", "carol", "dave"), **admin).failed
     logins = {name for (name,) in db.query("SELECT rolname FROM pg_roles WHERE rolcanlogin AND oid > 16383")}
     assert logins == {"adm", "alice", "carol", "dave"}
@@ -167,7 +167,7 @@ def test_group_in_the_list_keeps_its_members(db: Database) -> None:
     assert db.value("SELECT pg_has_role('alice', 'team', 'member')")
 
 
-def test_what_else_the_manifest_says_about_a_leaver(db: Database) -> None:
+def test_other_manifest_entries_for_a_removed_user(db: Database) -> None:
     names = ("alice", "bob", "carol", "dave", "erin", "frank")
     db.reconcile(people(*names))
     more = "ignore_roles: [bob]\nretirements: [{role: carol, drop_owned: true}]"
@@ -176,14 +176,14 @@ def test_what_else_the_manifest_says_about_a_leaver(db: Database) -> None:
     assert logins == {"alice", "bob", "dave", "erin", "frank"}
 
 
-def test_a_third_of_all_people_does_not_leave_at_once(db: Database) -> None:
+def test_removing_a_third_of_all_users_at_once_is_refused(db: Database) -> None:
     names = [f"p{number}" for number in range(12)]
     db.reconcile(people(*names))
     assert 'role "staff" would lose 4 of its 12 members' in db.reconcile(people(*names[4:])).text
     assert not db.reconcile(people(*names[3:])).failed
 
 
-def test_people_in_several_databases(db: Database) -> None:
+def test_directory_users_in_several_databases(db: Database) -> None:
     other = f"{db.name}_crm"
     db.sql(f"CREATE DATABASE {other}")
     names = ("alice", "bob", "carol", "webshop")
@@ -203,8 +203,8 @@ def test_people_in_several_databases(db: Database) -> None:
     assert db.reconcile(databases=databases, login_db=None).sql == []
 
 
-def test_members_whom_no_list_ever_had_are_not_locked(db: Database) -> None:
-    """The group can be older than the list."""
+def test_members_that_were_never_listed_are_not_disabled(db: Database) -> None:
+    """The group may predate the member list."""
     db.sql("CREATE ROLE staff; CREATE ROLE editor; CREATE ROLE webshop LOGIN; GRANT staff TO webshop")
     assert db.reconcile(people("alice"), reconciliation_mode="expired_only").sql == []
     assert not db.reconcile(people("alice"), reconciliation_mode="additive").failed
@@ -216,22 +216,22 @@ def test_members_whom_no_list_ever_had_are_not_locked(db: Database) -> None:
     assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'webshop'")
 
 
-def test_locked_role_with_attributes_is_no_person(db: Database) -> None:
+def test_disabled_role_with_attributes_is_not_a_directory_user(db: Database) -> None:
     db.sql("CREATE ROLE old SUPERUSER NOLOGIN")
     assert 'role "old" already exists' in db.reconcile(people("alice", "old")).text
 
 
-def test_people_can_change_lists(db: Database) -> None:
+def test_users_can_move_between_lists(db: Database) -> None:
     lists = "roles: [{{name: a}}, {{name: b}}]\nmemberships:\n  - {{role: a, members: [{}], manage_logins: true}}\n  - {{role: b, members: [{}], manage_logins: true}}"
     assert not db.reconcile(lists.format("alice, bob", "carol")).failed
     assert not db.reconcile(lists.format("bob", "alice, carol")).failed
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'alice'")
 
 
-def test_who_leaves_is_locked_while_the_rest_waits_for_an_approval(db: Database) -> None:
+def test_removed_user_is_disabled_while_other_changes_await_approval(db: Database) -> None:
     db.reconcile(people("alice", "bob", "carol", "dave"))
     db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE stranger LOGIN IN ROLE staff")
-    # A list with gaps locks nobody.
+    # An incomplete list disables no login.
     assert db.reconcile(people("alice", "webshop")).sql == []
     planned = db.reconcile(people("alice", "carol", "dave", "webshop"), check=True)
     assert any(text.endswith("still disable the logins of removed directory users: bob") for text in planned.warnings)
@@ -243,7 +243,7 @@ def test_who_leaves_is_locked_while_the_rest_waits_for_an_approval(db: Database)
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
 
 
-def test_connected_person_can_change_teams(db: Database) -> None:
+def test_connected_user_can_change_teams(db: Database) -> None:
     db.sql("CREATE ROLE team; CREATE TABLE t (); GRANT SELECT ON t TO team")
     team = "  - {role: team, members: [%s], exclusive: true}"
     db.reconcile(people("alice", "bob", more=team % "bob"))
@@ -255,7 +255,7 @@ def test_connected_person_can_change_teams(db: Database) -> None:
     assert not db.reconcile(people("alice", "bob", more=team % "alice")).failed
 
 
-def test_plan_for_an_approval_says_what_may_be_wrong(db: Database) -> None:
+def test_plan_for_approval_reports_possible_problems(db: Database) -> None:
     db.sql("CREATE ROLE dba LOGIN SUPERUSER")
     db.reconcile(people("alice", "bob", "carol"))
     plan = db.reconcile(people("dba"), check=True, plan={})
@@ -275,7 +275,7 @@ def test_admin_who_created_the_roles_does_not_count_as_their_member(db: Database
     assert not db.reconcile(everybody, **admin).failed
 
 
-def test_person_with_an_end_leaves_by_the_clock_of_the_server(db: Database) -> None:
+def test_expiry_of_a_directory_user_follows_the_server_clock(db: Database) -> None:
     listed = people("alice", "{name: bob, until: 'END'}", "{name: carol, until: '2020-01-01'}")
     over = listed.replace("END", "2020-01-01")
     query = "SELECT rolname, rolcanlogin FROM pg_roles WHERE rolname IN ('bob', 'carol')"
@@ -291,7 +291,7 @@ def test_person_with_an_end_leaves_by_the_clock_of_the_server(db: Database) -> N
     assert db.reconcile(over + "  - {role: pg_monitor, members: carol, exclusive: true}").sql == []
 
 
-def test_summary_counts_all_people(db: Database) -> None:
+def test_summary_counts_all_directory_users(db: Database) -> None:
     result = db.reconcile(people(*(f"person_{number:04}" for number in range(2500))), check=True)
     assert result.truncated
     assert int(result.summary[0].split()[-4]) > 2500

@@ -27,12 +27,12 @@ from tests.support.paths import CHECKOUT
 
 PEOPLE, GROUPS = 5000, 200
 
-#: The groups of the directory that give access.
+#: The directory groups that confer access.
 MAPPED = {"g20": "shop_editor", "G21": "shop_reader", f"cn=g22, OU=groups,{slapd.SUFFIX}": "shop_reader"}
 
 
 class Company:
-    """People and nested groups, with names in several spellings."""
+    """Directory users and nested groups, with names in several spellings."""
 
     def __init__(self) -> None:
         chance = random.Random(1)  # noqa: S311 - the same company in each run
@@ -43,7 +43,7 @@ class Company:
                 self.members[group].append(person)
         for number in range(2, GROUPS + 1):
             self.members[f"g{number // 2}"].append(f"g{number}")
-        # Some directories allow circles.
+        # Some directories allow circular nesting.
         self.members["g160"].append("g20")
 
     def list_people(self, group: str, seen: set[str] | None = None) -> set[str]:
@@ -123,7 +123,7 @@ def list_members(db: Database, group: str) -> set[str]:
 
 
 @pytest.mark.slow
-def test_people_of_a_company(db: Database, directory: slapd.Directory, tmp_path: Path) -> None:
+def test_company_directory_is_synchronized(db: Database, directory: slapd.Directory, tmp_path: Path) -> None:
     company = Company()
     directory.load(company.write())
     (tmp_path / "shop.yml").write_text("roles: [{name: shop_editor}, {name: shop_reader}]", encoding="utf-8")
@@ -138,7 +138,7 @@ def test_people_of_a_company(db: Database, directory: slapd.Directory, tmp_path:
     check()
     assert "changed=0" in play(db, directory, tmp_path)
 
-    # Answers that must take nothing away: none, a part, and an error.
+    # Search results that must revoke nothing: an empty result, a partial result, and an error.
     full = company.people
     for people, limit, message in (
         ([], "unlimited", "search results contain no active users"),

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Declare memberships at the member, where `member_of` is a complete list, and at the group."""
+"""Declare memberships on the member, where `member_of` is the complete list, and on the group."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def test_every_notation_adds_a_membership(db: Database, manifest: str) -> None:
     db.changes_nothing(IN_G)
 
 
-#: A membership with options in each notation, by the path that messages give it.
+#: A membership with options in each notation, keyed by the path that messages use for it.
 WITH_OPTIONS = {
     "roles[0].member_of[0]": "roles: [{name: m, member_of: [{name: g, %s}]}, {name: g}]",
     "memberships[0].members[0]": "roles: [{name: g}, {name: m}]\nmemberships: [{role: g, members: [{name: m, %s}]}]",
@@ -146,5 +146,5 @@ def test_additive_mode_only_adds_members_in_every_notation(db: Database) -> None
         ),
     ],
 )  # fmt: skip
-def test_mistakes_in_memberships_are_reported_with_their_path(db: Database, manifest: str, words: list[str]) -> None:
+def test_membership_errors_are_reported_with_their_path(db: Database, manifest: str, words: list[str]) -> None:
     db.rejects(manifest, *words)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Manage memberships before PostgreSQL 16 and from 16 on."""
+"""Manage memberships both before PostgreSQL 16 and in 16 and later."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_membership_from_several_grantors_is_revoked_completely(db: Database) ->
     keep_adm = (
         "roles: [{name: g}, {name: m}, {name: adm}]\nmemberships: [{role: g, members: [{name: adm, admin: true}%s]}]"
     )
-    # An option applies if any row has it. So ADMIN is revoked from one row, and both rows stay.
+    # An option applies if any row has it, so ADMIN is revoked from one row and both rows remain.
     result = db.converge(keep_adm % ", {name: m}")
     assert result.counts["memberships"] == {"added": 0, "altered": 1, "removed": 0}
     assert {row for row in db.edges("g") if row[1] == "m"} == {
@@ -196,7 +196,7 @@ def test_pg_database_owner_accepts_no_members(db: Database) -> None:
         manifest = (
             "schemas: [{name: public}]\ngrants: [{role: r, privileges: [CREATE], object: {type: schema, name: public}}]"
         )
-        # Assumed roles can be missing in check mode. This one exists.
+        # Assumed roles may be missing in check mode, but this one exists.
         db.converge(manifest, login_user="ex")
         assert "r=C/pg_database_owner" in (db.acl("public", "schema") or ())
 
@@ -210,7 +210,7 @@ def test_predefined_groups_keep_undeclared_members(db: Database) -> None:
         memberships: [{role: pg_read_all_data, members: [{name: m}]}, {role: pg_monitor, members: [{name: m}]}]
         """
     )
-    # Members are only added. Undeclared members and other memberships of this role stay and are reported.
+    # Members are only added. Undeclared members and this role's other memberships are kept and reported.
     assert {row[:2] for row in db.edges()} == {
         ("pg_monitor", "m"),
         ("pg_read_all_data", "m"),
@@ -231,7 +231,7 @@ def test_predefined_role_of_a_later_version_is_refused(db: Database) -> None:
     )
 
 
-def test_undeclared_admin_option_is_revoked_alone(db: Database) -> None:
+def test_only_the_undeclared_admin_option_is_revoked(db: Database) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE m; GRANT g TO m WITH ADMIN OPTION")
     result = db.converge(IN_G)
     assert len(result.sql) == 1
@@ -241,7 +241,7 @@ def test_undeclared_admin_option_is_revoked_alone(db: Database) -> None:
 
 
 @new
-def test_members_stay_if_the_admin_who_added_them_leaves(db: Database) -> None:
+def test_members_are_kept_if_the_admin_who_added_them_is_removed(db: Database) -> None:
     db.sql("CREATE ROLE adm; CREATE ROLE g; CREATE ROLE m; GRANT g TO adm WITH ADMIN OPTION")
     db.sql("SET ROLE adm; GRANT g TO m; RESET ROLE")
     db.converge("roles: [{name: g}, {name: m}, {name: adm}]\nmemberships: [{role: g, members: [{name: m}]}]")
@@ -298,14 +298,14 @@ def test_automatic_membership_of_a_roles_creator_is_not_drift(db: Database) -> N
     result = db.changes_nothing("roles: [{name: k}]")
     # It is not reported because its member has CREATEROLE.
     assert result.find_skipped(reason="automatic_membership") == []
-    # Without CREATEROLE it is a way to become a member.
+    # If the member lacks CREATEROLE, the row is reported because it lets the member join the group.
     db.sql("ALTER ROLE cr NOCREATEROLE")
     db.converge("roles: [{name: k}]", approve=True)
     assert db.edges() == set()
 
 
 @new
-def test_automatic_membership_stays_beside_an_undeclared_one(db: Database) -> None:
+def test_automatic_membership_is_kept_alongside_an_undeclared_one(db: Database) -> None:
     db.sql("CREATE ROLE cr LOGIN CREATEROLE")
     db.connect(user="cr").execute("SET createrole_self_grant = 'set, inherit'; CREATE ROLE k")
     assert len(db.edges("k")) == 2
@@ -348,7 +348,7 @@ def test_membership_can_be_reversed_although_others_depend_on_it(db: Database) -
     assert result.counts["memberships"] == {"added": 1, "altered": 0, "removed": 1}
 
 
-# Admin logins without superuser
+# Non-superuser admin logins
 
 
 def prepare_admin(db: Database) -> None:
@@ -383,7 +383,7 @@ def test_admin_revokes_what_an_inherited_role_granted(db: Database) -> None:
 
 
 @new
-def test_admin_adds_options_beside_a_membership_that_it_cannot_change(db: Database) -> None:
+def test_admin_adds_options_alongside_a_membership_that_it_cannot_change(db: Database) -> None:
     prepare_admin(db)
     db.sql("GRANT g TO m WITH INHERIT FALSE, SET FALSE")
     result = db.converge(BOSS % ", {name: m, set: true}", login_user="cr")
@@ -395,10 +395,10 @@ def test_admin_adds_options_beside_a_membership_that_it_cannot_change(db: Databa
 
 
 @new
-def test_removing_a_group_admin_can_need_its_rights(db: Database) -> None:
+def test_removing_a_group_admin_can_require_its_privileges(db: Database) -> None:
     prepare_admin(db)
     db.sql("CREATE ROLE adm; SET ROLE boss; GRANT g TO adm WITH ADMIN OPTION; SET ROLE adm; GRANT g TO m; RESET ROLE")
-    # To revoke what adm granted, the login must act as adm.
+    # To revoke a membership granted by adm, the login must act as adm.
     db.fails(BOSS % ", m", "insufficient_privilege", "adm", login_user="cr")
     db.sql("GRANT adm TO cr")
     db.converge(BOSS % ", m", login_user="cr")
@@ -428,7 +428,7 @@ def test_new_groups_and_their_members_need_one_run(db: Database, self_grant: str
 
 
 @new
-def test_altering_a_role_leaves_its_memberships_alone(db: Database) -> None:
+def test_altering_a_role_does_not_affect_its_memberships(db: Database) -> None:
     db.sql(
         "CREATE ROLE cr LOGIN CREATEROLE; CREATE ROLE g; CREATE ROLE m; GRANT g TO m; GRANT m TO cr WITH ADMIN OPTION"
     )
@@ -445,7 +445,7 @@ def test_altering_a_role_leaves_its_memberships_alone(db: Database) -> None:
 
 
 @new
-def test_diff_shows_only_who_joins_or_leaves_a_group(db: Database) -> None:
+def test_diff_shows_only_added_and_removed_members(db: Database) -> None:
     db.sql("CREATE ROLE adm; CREATE ROLE g; CREATE ROLE m; CREATE ROLE o; GRANT g TO adm WITH ADMIN OPTION")
     db.sql("SET ROLE adm; GRANT g TO m, o; RESET ROLE")
     result = db.reconcile(

@@ -128,7 +128,7 @@ def test_attributes_that_need_a_superuser_are_refused(db: Database, flag: str) -
 
 
 @pytest.mark.each_version
-def test_from_16_on_admin_login_changes_only_its_own_roles(db: Database) -> None:
+def test_admin_login_changes_only_its_own_roles_in_16_and_later(db: Database) -> None:
     db.sql("CREATE ROLE admin_login LOGIN CREATEROLE", "CREATE ROLE other_role")
     db.state.execute("CREATE SCHEMA role_reconcile AUTHORIZATION admin_login")
     options = {"login_user": "admin_login", **KEY}

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Set attributes of roles: limits, expiry, comments and settings. Omitted ones get PostgreSQL's default."""
+"""Set role attributes: limits, expiry, comments and settings. Omitted attributes get PostgreSQL's defaults."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def test_connection_limit_zero_is_kept(db: Database) -> None:
 
 @UNCONNECTED
 @pytest.mark.parametrize("limit", [-2, 99999999999, "many", True, 1.5])
-def test_impossible_connection_limits_are_refused(db: Database, limit: object) -> None:
+def test_invalid_connection_limits_are_refused(db: Database, limit: object) -> None:
     db.rejects({"roles": [{"name": "r", "connection_limit": limit}]}, "roles[0].connection_limit")
 
 
@@ -74,7 +74,7 @@ def test_expiry_does_not_depend_on_the_sessions_time_zone(db: Database, value: s
 
 
 @pytest.mark.parametrize("have", ["20000-01-01 00:00+00", "294276-12-31 23:59:59+00", "0044-03-15 00:00+00 BC"])
-def test_expiry_beyond_the_calendar_does_not_stop_a_run(db: Database, have: str) -> None:
+def test_out_of_range_expiry_does_not_stop_a_run(db: Database, have: str) -> None:
     """This applies to undeclared roles. For a declared role, the diff shows it, and the run corrects it."""
     db.sql(f"CREATE ROLE r VALID UNTIL '{have}'; CREATE ROLE elsewhere VALID UNTIL '{have}'")
     (diff,) = db.reconcile("roles: [{name: r}]", check=True, diff=True).diff
@@ -162,13 +162,13 @@ def test_list_settings_are_stored_as_lists(db: Database, exists: bool) -> None:
     }
 
 
-def test_omitted_settings_are_left_alone(db: Database) -> None:
+def test_omitted_settings_are_unchanged(db: Database) -> None:
     db.sql("CREATE ROLE r; ALTER ROLE r SET work_mem = '8MB'")
     db.changes_nothing("roles: [{name: r}]")
 
 
 @pytest.mark.parametrize("comment", [None, "", 'it\'s "new"\nline', "by hand"])
-def test_omitted_comment_is_left_alone(db: Database, comment: str | None) -> None:
+def test_omitted_comment_is_unchanged(db: Database, comment: str | None) -> None:
     db.sql("CREATE ROLE r; COMMENT ON ROLE r IS 'by hand'")
     result = db.converge({"roles": [{"name": "r", **({} if comment is None else {"comment": comment})}]})
     assert len(result.sql) == (0 if comment in (None, "by hand") else 1)
@@ -187,7 +187,7 @@ def test_comments_keep_every_character(db: Database) -> None:
 
 @pytest.mark.parametrize("mode", ["authoritative", "adopt", "additive"])
 def test_omitted_attributes_mean_the_servers_defaults(db: Database, mode: str) -> None:
-    """Additive mode leaves them alone."""
+    """Additive mode does not change them."""
     db.sql("CREATE ROLE r LOGIN NOINHERIT CREATEDB CONNECTION LIMIT 7; COMMENT ON ROLE r IS 'old'")
     result = db.converge("roles: [{name: r, comment: new}]", reconciliation_mode=mode, approve=True)
     row = db.query("SELECT rolcanlogin, rolinherit, rolcreatedb, rolconnlimit FROM pg_roles WHERE rolname = 'r'")
@@ -202,7 +202,7 @@ def test_omitted_attributes_mean_the_servers_defaults(db: Database, mode: str) -
     assert [text for text in result.warnings if "r" in text and "login" in text.lower()]
 
 
-def test_attributes_of_external_roles_stay(db: Database) -> None:
+def test_attributes_of_external_roles_are_unchanged(db: Database) -> None:
     db.sql("CREATE ROLE e LOGIN CREATEDB CONNECTION LIMIT 7")
     db.changes_nothing("roles: [{name: e, external: true}]")
 
@@ -228,14 +228,14 @@ def test_only_needed_columns_of_roles_are_read(db: Database) -> None:
     assert not [statement for statement in sent if "SELECT *" in statement.upper() and "PG_ROLES" in statement.upper()]
 
 
-def test_admin_does_not_read_stored_passwords_without_need(db: Database) -> None:
+def test_admin_reads_stored_passwords_only_when_needed(db: Database) -> None:
     db.sql("CREATE ROLE adm LOGIN CREATEROLE")
     with db.statements() as sent:
         db.converge("roles: [{name: r}]", login_user="adm")
     assert not [statement for statement in sent if "FROM pg_authid" in statement or "FROM pg_shadow" in statement]
 
 
-def test_expiry_that_exceeds_the_calendar_in_utc_is_refused(db: Database) -> None:
+def test_expiry_that_is_out_of_range_in_utc_is_refused(db: Database) -> None:
     for text in ("9999-12-31T23:59:59-12:00", "0001-01-01T00:00:00+01:00"):
         result = db.rejects(f"roles: [{{name: e, password_valid_until: '{text}'}}]", "valid_until", "9999")
         assert result.problems[0]["path"] == "roles[0].password_valid_until"

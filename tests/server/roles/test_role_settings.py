@@ -81,7 +81,7 @@ def test_settings_are_reset_one_by_one(db: Database) -> None:
     assert read_settings(db) == set()
 
 
-def test_settings_for_one_database_stay(db: Database) -> None:
+def test_per_database_settings_are_kept(db: Database) -> None:
     name = db.value("SELECT quote_ident(current_database())")
     db.sql(f"CREATE ROLE r; ALTER ROLE r IN DATABASE {name} SET work_mem = '8MB'; ALTER ROLE r SET jit = 'off'")
     db.converge(declare_config({}))
@@ -145,7 +145,7 @@ def test_every_list_setting_accepts_two_elements(db: Database) -> None:
     """Minor releases can add list settings."""
     db.sql("CREATE ROLE example; CREATE ROLE r")
     for (name,) in db.query("SELECT name FROM pg_settings WHERE vartype = 'string' AND context IN ('user', 'superuser')"):  # fmt: skip
-        with contextlib.suppress(psycopg.errors.InvalidParameterValue):  # one value only, or a list of certain words
+        with contextlib.suppress(psycopg.errors.InvalidParameterValue):  # accepts only one value, or a list of specific keywords
             db.connection.execute(f"ALTER ROLE example SET {name} TO 'A b', 'c'")  # type: ignore[call-overload]
     lists = {setting.partition("=")[0] for setting in read_settings(db, "example")}
     assert lists >= {"search_path", "temp_tablespaces", "session_preload_libraries"}
@@ -300,7 +300,7 @@ def test_settings_of_loaded_libraries_are_validated(db: Database) -> None:
 
 
 def test_validating_values_does_not_affect_the_run(db: Database, user: str) -> None:
-    """A setting can name a role that does not exist yet, and a short timeout must not end the run."""
+    """A setting can name a role that does not exist yet, and a short timeout must not abort the run."""
     make_role(db, user)
     config = {"statement_timeout": "1ms", "idle_in_transaction_session_timeout": "1ms", "client_encoding": "LATIN1",
               "role": "later", "default_tablespace": "later", "default_text_search_config": "later"}  # fmt: skip
@@ -310,7 +310,7 @@ def test_validating_values_does_not_affect_the_run(db: Database, user: str) -> N
 @pytest.mark.each_version
 @pytest.mark.parametrize("name", ["transaction_read_only", "seed"])
 def test_transaction_settings_are_refused(db: Database, name: str) -> None:
-    """PostgreSQL stores them without effect. From 16 on, it cannot reset them."""
+    """PostgreSQL stores them, but they have no effect. In 16 and later, they cannot be reset."""
     db.sql("CREATE ROLE r")
     db.fails(declare_config({name: 0}), "object_missing", name)
     db.sql(f"ALTER ROLE r SET {name} = '0'; ALTER ROLE r SET jit = 'off'")
@@ -332,7 +332,7 @@ def test_admin_login_keeps_its_createrole_self_grant(db: Database) -> None:
     assert read_settings(db, "adm") == set()
 
 
-def test_setting_that_the_server_no_longer_knows_is_left_alone(db: Database, user: str) -> None:
+def test_setting_that_the_server_no_longer_recognizes_is_skipped(db: Database, user: str) -> None:
     """An upgrade can leave such settings. PostgreSQL refuses to reset them."""
     make_role(db, user, "ALTER ROLE r SET work_mem = '8MB'")
     db.sql("SET allow_system_table_mods = on; UPDATE pg_db_role_setting SET setconfig = setconfig || '{gone=1}'::text[] "
@@ -385,7 +385,7 @@ def test_profiles_set_settings(db: Database, user: str) -> None:
     assert read_settings(db, '"s_other"') == {"jit=off"}
 
 
-def test_own_settings_do_not_stop_later_runs(db: Database) -> None:
+def test_settings_of_the_admin_login_do_not_stop_later_runs(db: Database) -> None:
     """The run overrides settings that would stop it."""
     db.sql("CREATE ROLE ex SUPERUSER LOGIN; CREATE ROLE weak")
     config = {"default_transaction_read_only": True, "role": "weak", "statement_timeout": "250ms", "search_path": "nowhere",

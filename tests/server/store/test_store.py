@@ -212,7 +212,7 @@ def test_password_change_that_bypasses_the_fingerprints_warns(db: Database) -> N
     assert db.logs_in("r", "s3cret")
 
 
-def test_retirement_neither_destroys_nor_launders_the_store(db: Database) -> None:
+def test_retirement_neither_drops_the_store_nor_makes_it_trusted(db: Database) -> None:
     db.sql("CREATE ROLE old")
     db.converge(declare("login", SOON), state_owner="old")
     reassigned = {"retirements": [{"role": "old", "reassign_owned_to": "postgres"}]}
@@ -247,7 +247,7 @@ def test_store_in_the_application_database_warns_about_dumps(db: Database, admin
 
 
 def test_objects_that_only_depend_on_the_schema_do_not_taint_it(db: Database, admin: dict[str, Any]) -> None:
-    """These need no privilege on the schema, and could otherwise stop every expiry."""
+    """Creating them requires no privilege on the schema, so any role could otherwise block every expiry."""
     db.converge(declare("membership", SOON), **admin)
     ann = db.connect("ann", dbname="postgres")
     ann.execute("ALTER DEFAULT PRIVILEGES IN SCHEMA role_reconcile GRANT SELECT ON TABLES TO PUBLIC")

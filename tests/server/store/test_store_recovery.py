@@ -177,7 +177,7 @@ def test_restored_fingerprint_is_discarded(db: Database, admin: dict[str, Any], 
 @pytest.mark.versions(max=18)
 @pytest.mark.parametrize("renamed_first", [True, False], ids=["rename, restore", "restore, rename"])
 @pytest.mark.parametrize("renamed", ["ROLE ann", "ROLE editors", "TABLE s.t"])
-def test_apply_keeps_expiries_in_step_with_renames_and_restores(
+def test_apply_keeps_expiries_consistent_after_renames_and_restores(
     db: Database, renamed: str, renamed_first: bool, tmp_path: Path
 ) -> None:
     def apply() -> None:

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-# Databases of real shape for test_access_attempts.py, each with a manifest that describes it, and plans: what a DBA
-# changes in that manifest. `replace` has new for old text, `remove` is text whose lines go, and `add` has more items of
-# sections.
+# Realistic databases for test_access_attempts.py. Each has a manifest that describes it, and plans, which are edits
+# that a DBA makes to the manifest: `replace` maps old text to new text, `remove` deletes the lines that contain a
+# string, and `add` appends entries to sections.
 ---
 - name: Django
   sql: |
@@ -43,7 +43,7 @@
       - {role: reporting, privileges: [SELECT], object: {type: table, schema: public, name: orders}}
       - {role: grafana, privileges: [SELECT], object: {type: view, schema: reports, name: "*"}}
   plans:
-    - name: a reader leaves
+    - name: a reader is removed
       replace: {"[ann, bob]": "[ann]"}
     - name: a group replaces direct grants
       replace: {"role: loader": "role: writers"}
@@ -51,7 +51,7 @@
     - name: a legacy login keeps its grants
       replace: {"loader, login: true": "loader, external: true, privilege_reconciliation: additive"}
       remove: "role: loader"
-    - name: readers see no e-mail addresses
+    - name: readers lose the email column
       replace: {"readers, privileges: [SELECT]": "readers, privileges: [SELECT], columns: [id, username]"}
     - name: readers have each column of a table
       replace: {"readers, privileges: [SELECT]": "readers, privileges: [SELECT], columns: [id, buyer, total]"}
@@ -91,16 +91,16 @@
       - {role: cnpg_pooler_pgbouncer, privileges: [EXECUTE], object: {type: function, schema: public, name: user_search}}
       - {role: dev, privileges: [SELECT], object: {type: table, schema: app, name: "*"}}
   plans:
-    - name: the database is closed
+    - name: PUBLIC loses CONNECT
       add: {grants: [{role: PUBLIC, privileges: [CONNECT, TEMPORARY], object: {type: database}, state: absent}]}
-    - name: functions are closed
+    - name: PUBLIC loses EXECUTE
       add:
         grants:
           - {role: PUBLIC, privileges: [EXECUTE], object: {type: function, schema: app, name: "*"}, state: absent}
           - {role: dev, privileges: [EXECUTE], object: {type: function, schema: app, name: round_up}}
     - name: migrations get a login
       add: {roles: [{name: ci, login: true, inherit: false, member_of: [{name: app, inherit: false}]}]}
-    - name: a login is closed
+    - name: a login is disabled
       replace: {"dev, login: true": "dev, login: false"}
     - name: the pooler is forgotten
       remove: "cnpg_pooler_pgbouncer, privileges: [EXECUTE]"
@@ -143,16 +143,16 @@
       - {name: reporting, login: true, member_of: [pg_read_all_data]}
       - {name: archive}
   plans:
-    - name: support sees no cards
+    - name: support loses the cards table
       replace:
         'name: "*"}}': "name: invoice}}, {privileges: SELECT, columns: [id, name], object: {type: table, name: customer}}"
-    - name: reports about two tenants
+    - name: reporting on two tenants
       replace: {"[pg_read_all_data]": "[acme_reader, bolt_reader]"}
     - name: support for three tenants
       replace: {", dune_reader, echo_reader, fern_reader": ""}
     - name: a schema gets another owner
       replace: {"owner: fern": "owner: archive"}
-    - name: a tenant leaves
+    - name: a tenant is removed
       replace: {", fern_reader": ""}
       remove: "owner: fern"
       add:
@@ -194,10 +194,10 @@
   plans:
     - name: an analyst needs no SET ROLE
       replace: {"inherit: false": "inherit: true"}
-    - name: a worker only reads
+    - name: a worker becomes read-only
       replace: {"[web, worker]": "[web]"}
       add: {memberships: [{role: app_ro, members: worker}]}
-    - name: nobody deletes
+    - name: DELETE is revoked
       replace: {", DELETE": ""}
     - name: groups connect
       add:

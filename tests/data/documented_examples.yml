@@ -1,7 +1,8 @@
 ---
-# YAML blocks of the documentation that tests/server/manifest/test_documented_examples.py does not run as it stands, by page and first line
-# (`*`: every block of the page). `by` is the test that runs it: it reads the page, or has the words `same`. `not run` is a reason.
-# `before` is SQL that a block needs beside what it names, `from` the PostgreSQL version before which it is refused.
+# YAML blocks in the documentation that tests/server/manifest/test_documented_examples.py does not run as is, keyed by
+# file and first line (`*` matches every block in the file). `by` names the test that runs the block, which either reads
+# the file or contains the text in `same`. `not run` gives the reason why no test does. `before` is additional setup
+# SQL, and `from` is the first PostgreSQL version that accepts the block.
 docs/get-started.md:
   "*": {by: tests/server/manifest/test_guides.py}
 docs/adoption.md:

@@ -2,8 +2,8 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# What pgroles makes of the prepared database, as pgroles_recorded.py records it on PostgreSQL 18. The manifests are this
-# project's own. "ours" is what the collection makes otherwise on purpose, as docs/migration.md says.
+# The state in which pgroles leaves the prepared database, as recorded by pgroles_recorded.py on PostgreSQL 18. The
+# manifests were written for this project. "ours" lists the deliberate differences, which docs/migration.md describes.
 ---
 version: 0.15.0
 prepared: |

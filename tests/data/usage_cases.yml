@@ -1,6 +1,6 @@
-# Each workload uses privileges in a way that is easy to miss. It runs as app, or as the role in a line with --.
-# Before it, there are the roles own, mid and app, and a schema shop of own that mid and app may use. An indented line belongs
-# to the one before.
+# Each workload uses privileges in a way that is easy to miss. It runs as app, or as the role named on a line that
+# starts with --. The roles own, mid and app already exist, as does the schema shop, which is owned by own and on which
+# mid and app have USAGE. An indented line continues the previous one.
 ---
 cases:
   - name: SECURITY DEFINER function that calls a function
@@ -65,13 +65,13 @@ cases:
       GRANT INSERT ON ALL TABLES IN SCHEMA shop TO app; GRANT USAGE ON SEQUENCE shop.s TO app;
     run: |
       INSERT INTO shop.a23456789012345678901234567890123456789012345678901234567890123 (x) VALUES (1);
-  - name: name cut inside a letter
+  - name: name truncated inside a multibyte character
     setup: |
       CREATE TABLE shop.a2345678901234567890123456789012345678901234567890123456789012ä (id int);
       GRANT SELECT ON ALL TABLES IN SCHEMA shop TO app;
     run: |
       SELECT * FROM shop.a2345678901234567890123456789012345678901234567890123456789012ä;
-  - name: default with a text
+  - name: default with a string argument
     setup: |
       CREATE SEQUENCE shop.s; CREATE TABLE shop.t (id int DEFAULT nextval('shop.s'::text), x int);
       GRANT INSERT ON shop.t TO app; GRANT USAGE ON SEQUENCE shop.s TO app;
@@ -93,7 +93,7 @@ cases:
       GRANT SELECT, INSERT ON mon.watch TO app; CREATE TABLE shop.t (id int);
     run: |
       INSERT INTO mon.watch VALUES ('shop.t');
-  - name: table that is gone
+  - name: dropped table
     setup: |
       GRANT CREATE ON SCHEMA shop TO app; ALTER ROLE app SET search_path = shop;
     run: |
@@ -134,7 +134,7 @@ cases:
     run: |
       -- postgres
       ANALYZE shop.t;
-  - name: table found by a text
+  - name: table looked up by a string
     setup: |
       CREATE TABLE shop.t (id int); INSERT INTO shop.t VALUES (1); GRANT SELECT ON shop.t TO app;
     run: |
@@ -184,14 +184,14 @@ cases:
         IF; END$$; CREATE EVENT TRIGGER watch ON ddl_command_end EXECUTE FUNCTION shop.watch();
     run: |
       CREATE TEMP TABLE mine (id int);
-  - name: privilege granted further
+  - name: privilege granted onward
     setup: |
       CREATE TABLE shop.ledger (id int); ALTER TABLE shop.ledger OWNER TO own; SET ROLE own;
       GRANT SELECT ON shop.ledger TO mid WITH GRANT OPTION; RESET ROLE; SET ROLE mid;
       GRANT SELECT ON shop.ledger TO app; RESET ROLE;
     run: |
       SELECT * FROM shop.ledger;
-  - name: letter with two lower cases
+  - name: letter with two lowercase forms
     setup: |
       CREATE TABLE shop.Σ1 (id int); GRANT SELECT ON shop.Σ1 TO app;
     run: |
@@ -229,7 +229,7 @@ cases:
         END'; CREATE TRIGGER note AFTER INSERT ON shop.y2024 FOR EACH ROW EXECUTE FUNCTION shop.note();
     run: |
       INSERT INTO shop.orders VALUES (1);
-  - name: login that is gone
+  - name: dropped login
     setup: |
       CREATE TABLE shop.ledger (id int); GRANT SELECT ON shop.ledger TO mid;
     run: |
@@ -351,7 +351,7 @@ cases:
     run: |
       SELECT * FROM (SELECT x.id FROM shop.a x GROUP BY x.id) q WHERE 1=0;
       SELECT * FROM (SELECT x.id FROM shop.b x GROUP BY x.id) q WHERE 1=0;
-  - name: index that is no B-tree
+  - name: non-B-tree index
     since: 18
     setup: |
       CREATE TABLE shop.a(id int4range); CREATE TABLE shop.b(id int4range); CREATE INDEX ON shop.b USING gist (id);
@@ -369,7 +369,7 @@ cases:
     run: |
       SELECT x.id FROM shop.a x;
       SELECT x.id FROM shop.b x;
-  - name: index made later
+  - name: index created later
     since: 18
     setup: |
       CREATE TABLE shop.a(id int, v int); CREATE TABLE shop.b(id int, v int);

@@ -185,7 +185,7 @@ def others(db: Database) -> Iterator[Others]:
         db.connection.execute(sql.SQL("CREATE DATABASE {} {}").format(name, sql.SQL(db.cluster.template)))
         return db.connect(dbname=names[-1])
 
-    db.sql("CREATE ROLE old LOGIN", "CREATE ROLE heir", "CREATE ROLE friend")
+    db.sql("CREATE ROLE old LOGIN", "CREATE ROLE new_owner", "CREATE ROLE friend")
     yield make
     for name in names:
         db.connection.execute(sql.SQL("DROP DATABASE IF EXISTS {} WITH (FORCE)").format(sql.Identifier(name)))

@@ -16,9 +16,9 @@ Session: TypeAlias = "psycopg.Connection[Any]"
 
 Others: TypeAlias = Callable[[str], Session]
 
-RETIRE = {"role": "old", "reassign_owned_to": "heir", "drop_owned": True}
+RETIRE = {"role": "old", "reassign_owned_to": "new_owner", "drop_owned": True}
 
-MANIFEST: dict[str, Any] = {"roles": [{"name": "heir"}], "retirements": [RETIRE]}
+MANIFEST: dict[str, Any] = {"roles": [{"name": "new_owner"}], "retirements": [RETIRE]}
 
 
 def create_objects(session: Session, role: str = "old") -> None:

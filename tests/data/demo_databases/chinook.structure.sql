@@ -2,7 +2,7 @@
 -- GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 -- SPDX-License-Identifier: GPL-3.0-or-later
 
--- A music shop like chinook: one schema, every name in mixed case, so every name needs its quotes.
+-- A music store modeled on Chinook. It has one schema, and every name is mixed-case and must be quoted.
 
 CREATE ROLE "ChinookOwner";
 CREATE ROLE builder SUPERUSER;

@@ -2,7 +2,8 @@
 -- GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 -- SPDX-License-Identifier: GPL-3.0-or-later
 
--- Ten years of access: several grantors, odd names, owners that lost what they had, and what no manifest can say.
+-- Ten years of accumulated grants: several grantors, unusual names, owners that lost their own privileges, and state
+-- that no manifest can express.
 
 ALTER ROLE hist_owner LOGIN CREATEROLE;
 CREATE ROLE "a b" LOGIN;
@@ -35,7 +36,7 @@ CREATE ROLE everything LOGIN SUPERUSER CREATEDB CREATEROLE REPLICATION BYPASSRLS
     VALID UNTIL '2031-12-31 23:59:59.123456+05:30' PASSWORD 'not a real one';
 CREATE ROLE for_ever LOGIN VALID UNTIL 'infinity';
 CREATE ROLE expired LOGIN VALID UNTIL 'epoch' CONNECTION LIMIT 7;
--- No manifest can say these.
+-- No manifest can express these.
 CREATE ROLE long_gone LOGIN VALID UNTIL '-infinity';
 CREATE ROLE "Public";
 CREATE ROLE "NONE" LOGIN;
@@ -86,7 +87,7 @@ GRANT lead TO "12:30" WITH SET FALSE, INHERIT TRUE;
 GRANT reader TO deputy WITH SET FALSE GRANTED BY lead;
 GRANT reader TO "null" WITH ADMIN FALSE, INHERIT FALSE, SET TRUE GRANTED BY lead;
 GRANT reader TO "null" WITH ADMIN FALSE, INHERIT TRUE, SET FALSE GRANTED BY deputy;
--- Making a role as hist_owner gives it an automatic membership.
+-- Creating a role as hist_owner grants hist_owner an automatic membership in it.
 SET ROLE hist_owner;
 CREATE ROLE made_by_owner;
 SET createrole_self_grant = 'set, inherit';
@@ -106,7 +107,7 @@ RESET ROLE;
 GRANT CREATE ON SCHEMA empty_one TO PUBLIC;
 GRANT ALL ON SCHEMA public TO PUBLIC;
 
--- Chains of grantors, some of which hang in the air by now.
+-- Chains of grants, some of them now orphaned.
 GRANT SELECT, INSERT ON hist.chain TO lead WITH GRANT OPTION;
 GRANT USAGE ON SCHEMA hist TO deputy, last_one;
 SET ROLE lead;
@@ -168,7 +169,7 @@ REVOKE USAGE ON TYPE hist.mood, hist.pair, hist.span, hist.positive, "My Schema"
 GRANT USAGE ON TYPE hist.mood TO reader;
 GRANT USAGE ON TYPE hist.pair, hist.positive TO writer WITH GRANT OPTION;
 GRANT USAGE ON DOMAIN "My Schema"."Strange, Type" TO "Łucja";
--- Nobody means to give any on the row type of a table.
+-- Privileges on the row type of a table are never granted on purpose.
 GRANT USAGE ON TYPE hist.row_type TO writer;
 
 REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC;
@@ -220,7 +221,7 @@ ALTER DEFAULT PRIVILEGES FOR ROLE hist_owner IN SCHEMA hist GRANT EXECUTE ON FUN
 ALTER DEFAULT PRIVILEGES FOR ROLE pgloader_pg IN SCHEMA hist GRANT ALL ON TABLES TO pgbouncer, hist_owner;
 ALTER DEFAULT PRIVILEGES FOR ROLE "Łucja" GRANT ALL ON TYPES TO "it's" WITH GRANT OPTION;
 ALTER DEFAULT PRIVILEGES FOR ROLE "Łucja" IN SCHEMA "on" GRANT SELECT ON TABLES TO "Łucja";
--- The owner's own entry is never removed by a manifest.
+-- A manifest never removes the owner's own ACL entry.
 ALTER DEFAULT PRIVILEGES FOR ROLE "Old Owner" REVOKE DELETE ON TABLES FROM "Old Owner";
 ALTER DEFAULT PRIVILEGES FOR ROLE "NONE" IN SCHEMA hist GRANT SELECT ON TABLES TO reader;
 -- from 18
@@ -235,6 +236,6 @@ GRANT SET, ALTER SYSTEM ON PARAMETER log_statement TO lead WITH GRANT OPTION;
 GRANT SET ON PARAMETER plpgsql.check_asserts, "my.own" TO writer;
 GRANT ALTER SYSTEM ON PARAMETER jit TO PUBLIC;
 -- end
--- An entry whose grantee went in a way that PostgreSQL knows nothing of.
+-- An ACL entry whose grantee was removed without PostgreSQL's dependency checks.
 UPDATE pg_class SET relacl = relacl || makeaclitem(99999, relowner, 'SELECT', false) WHERE oid = 'hist.dangling'::regclass;
 GRANT SELECT ON information_schema.sql_parts TO reader;

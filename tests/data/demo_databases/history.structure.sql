@@ -2,7 +2,7 @@
 -- GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 -- SPDX-License-Identifier: GPL-3.0-or-later
 
--- A database that nobody has tidied for ten years: every sort of object that carries privileges, under odd names.
+-- A database neglected for ten years, with every object type that has privileges, under unusual names.
 
 CREATE ROLE hist_owner;
 CREATE ROLE "Old Owner";
@@ -17,7 +17,7 @@ CREATE SCHEMA "My Schema";
 CREATE SCHEMA "on";
 CREATE SCHEMA "schema ""quoted"": it's #1";
 CREATE SCHEMA empty_one;
--- Nobody can write a rule for what lies in here.
+-- No manifest entry can name the objects in this schema.
 CREATE SCHEMA nameless;
 CREATE TABLE nameless."*" (a int);
 CREATE TABLE nameless.plain (a int);

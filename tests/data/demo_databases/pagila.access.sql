@@ -2,7 +2,7 @@
 -- GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 -- SPDX-License-Identifier: GPL-3.0-or-later
 
--- Who may do what in pagila, as years of GRANT and REVOKE left it.
+-- Roles and privileges for pagila, after years of manual GRANT and REVOKE.
 
 ALTER ROLE pagila_owner NOINHERIT;
 COMMENT ON ROLE pagila_owner IS 'Owns the schema; nobody logs in as it';
@@ -31,7 +31,7 @@ GRANT USAGE ON SCHEMA public TO pagila_readonly;
 GRANT USAGE, CREATE ON SCHEMA public TO pagila_owner;
 GRANT USAGE ON SCHEMA archive, reporting TO pagila_reporting;
 
--- Every table and view, and afterwards not the staff's passwords.
+-- Grant on every table and view, then revoke access to the staff passwords.
 GRANT SELECT ON ALL TABLES IN SCHEMA public TO pagila_readonly;
 REVOKE SELECT ON staff FROM pagila_readonly;
 GRANT SELECT (staff_id, first_name, last_name, store_id) ON staff TO pagila_readonly;

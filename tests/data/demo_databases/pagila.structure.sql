@@ -2,7 +2,7 @@
 -- GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 -- SPDX-License-Identifier: GPL-3.0-or-later
 
--- A DVD rental like pagila: every sort of object that people know from it, without data.
+-- A DVD rental store modeled on Pagila, with the same object types and no data.
 
 CREATE ROLE pagila_owner;
 CREATE ROLE builder SUPERUSER;

@@ -2,7 +2,7 @@
 -- GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 -- SPDX-License-Identifier: GPL-3.0-or-later
 
--- Who may do what: what the service grants, and what a team has added to it.
+-- The privileges that the service grants, and those that a team has added.
 
 GRANT anon, authenticated, service_role TO authenticator;
 GRANT anon, authenticated, service_role TO supabase_storage_admin;
@@ -56,7 +56,7 @@ GRANT EXECUTE ON FUNCTION vault.create_secret(text, text) TO postgres, service_r
 REVOKE EXECUTE ON FUNCTION pgbouncer.get_auth(text) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgbouncer.get_auth(text) TO pgbouncer;
 
--- What extensions brought, given on: the service does that for its dashboard.
+-- The service grants privileges on extension objects for its dashboard.
 GRANT USAGE ON SCHEMA extensions TO postgres, anon, authenticated, service_role;
 GRANT ALL ON SCHEMA extensions TO dashboard_user;
 GRANT ALL ON ALL ROUTINES IN SCHEMA extensions TO dashboard_user;

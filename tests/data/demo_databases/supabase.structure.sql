@@ -2,7 +2,7 @@
 -- GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 -- SPDX-License-Identifier: GPL-3.0-or-later
 
--- A project as Supabase lays it out: the roles and schemas that the service makes, and an application's tables.
+-- A Supabase-style project: the roles and schemas that the service creates, and an application's tables.
 
 CREATE ROLE anon NOINHERIT;
 CREATE ROLE authenticated NOINHERIT;
@@ -86,7 +86,7 @@ CREATE VIEW public.usernames AS SELECT username FROM public.profiles;
 ALTER TABLE public.profiles ENABLE ROW LEVEL SECURITY;
 ALTER TABLE public.todos ENABLE ROW LEVEL SECURITY;
 CREATE POLICY "Own todos" ON public.todos TO authenticated USING (auth.uid() = user_id);
-CREATE POLICY "Everybody reads" ON public.profiles FOR SELECT TO anon, authenticated USING (true);
+CREATE POLICY "Profiles are public" ON public.profiles FOR SELECT TO anon, authenticated USING (true);
 CREATE FUNCTION public.handle_new_user() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = '' AS
     $$ BEGIN INSERT INTO public.profiles (id) VALUES (NEW.id); RETURN NEW; END $$;
 CREATE TRIGGER on_auth_user_created AFTER INSERT ON auth.users FOR EACH ROW EXECUTE FUNCTION public.handle_new_user();

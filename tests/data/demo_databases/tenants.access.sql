@@ -2,7 +2,7 @@
 -- GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 -- SPDX-License-Identifier: GPL-3.0-or-later
 
--- A reader, an editor and a login for each customer; one reader has more than the others by now.
+-- A reader, an editor and a login for each customer. One reader has accumulated extra privileges.
 
 CREATE ROLE support LOGIN;
 DO $$

@@ -2,7 +2,7 @@
 -- GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 -- SPDX-License-Identifier: GPL-3.0-or-later
 
--- A service with a schema for each customer, all of the same shape.
+-- A multitenant service with one identically structured schema per customer.
 
 CREATE ROLE tenants_owner;
 CREATE ROLE builder SUPERUSER;

@@ -14,6 +14,6 @@
         passwords: "{{ own_passwords | default(passwords) }}"
       vars:
         passwords:
-          # One is encrypted with Ansible Vault, the other one comes from a credential.
+          # One is encrypted with Ansible Vault, and the other comes from a credential.
           shop_app: "{{ shop_app_password }}"
           shop_web: "{{ lookup('ansible.builtin.env', 'SHOP_WEB_PASSWORD') }}"

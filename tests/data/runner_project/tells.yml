@@ -1,6 +1,6 @@
 ---
-# What a careless playbook of a project may do: it shows that the tests see it.
-- name: Secrets of the environment in all places
+# A careless playbook that leaks secrets, to prove that the tests detect leaks.
+- name: Leak secrets from the environment
   hosts: all
   gather_facts: false
   tasks:

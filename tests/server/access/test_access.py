@@ -52,7 +52,7 @@ FUNCTIONS = {
 
 #: Starting from every role it can become, a role grants itself as many other roles as it can, until no further grant
 #: succeeds. Its own members would interfere, because memberships cannot be circular.
-TAKE_ROLES = """
+SELF_GRANT_ROLES = """
 DO $$ DECLARE x name; attempt text; before int := -1; now int := 0; BEGIN
   WHILE now > before LOOP
     before := now;
@@ -137,8 +137,8 @@ def check_views(connection: psycopg.Connection[Any], access: Any) -> int:
             (alike,) = (one for one in access.objects[key] if view in [item.name for item in one.members.objects()])
             for privilege, attempt in ATTEMPTS.items():
                 error = run_under_savepoint(connection, attempt.format(f"{schema}.{view}"))
-                said = access.find_effective(0, key, alike, privilege) & 1 << access.roles.names.index(name)
-                assert bool(said) == (error is None), (name, schema, view, privilege, error)
+                predicted = access.find_effective(0, key, alike, privilege) & 1 << access.roles.names.index(name)
+                assert bool(predicted) == (error is None), (name, schema, view, privilege, error)
                 able += error is None
         connection.execute("SET LOCAL SESSION AUTHORIZATION DEFAULT")
     return able
@@ -160,22 +160,22 @@ def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[s
         tables = [alike, questions[question[0], question[1], None, question[3]]] if question[2] else [alike]
         for name in ROLES:
             bit = 1 << roles.names.index(name)
-            said = [
+            predicted = [
                 any(access.find_granted(level, one, question[3]) & bit for one in tables)
                 for level in (role_sets.IMMEDIATE, role_sets.AFTER_SET_ROLE)
             ]
             has = (name, question) in answers
             after = has or any((other, question) in answers for other in names if (name, other) in becomes)
             counts["has" if has else "after SET ROLE" if after else "no"] += 1
-            if said != [has, after]:
-                wrong.append((name, question, said, [has, after]))
+            if predicted != [has, after]:
+                wrong.append((name, question, predicted, [has, after]))
     assert not wrong, wrong[:5]
     counts["can use a view"] += check_views(connection, access)
     words = {"set": by, "options": "WITH INHERIT TRUE, SET TRUE" if version >= 16 else ""}
     for name in ROLES:
         with connection.transaction(force_rollback=True):
             connection.execute(f"SET LOCAL SESSION AUTHORIZATION {name}")
-            connection.execute(TAKE_ROLES.format(**words))
+            connection.execute(SELF_GRANT_ROLES.format(**words))
             connection.execute("SET LOCAL SESSION AUTHORIZATION DEFAULT")
             got = {other for this, other in connection.execute(settable, ([name], names))}
         for other in ROLES:

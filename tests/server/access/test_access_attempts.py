@@ -225,7 +225,9 @@ _before: dict[tuple[int, str], Access] = {}
 
 
 @pytest.mark.parametrize(("shape", "plan"), list_plans())
-def test_access_changes_match_what_logins_lose_and_gain(db: Database, shape: dict[str, Any], plan: dict[str, Any]) -> None:
+def test_access_changes_match_what_logins_lose_and_gain(
+    db: Database, shape: dict[str, Any], plan: dict[str, Any]
+) -> None:
     db.sql("CREATE ROLE stranger LOGIN", shape["sql"].replace("this_database", db.name))
     key = db.version, shape["name"]
     before = _before[key] = _before.get(key) or try_everything(db)

@@ -30,7 +30,7 @@ CHANGE = "UPDATE billing.invoices SET status = 'paid'"
 
 #: Statements that create a privilege path for the login etl, statements that use it, and the expected message
 #: fragments.
-WAYS = {
+PRIVILEGE_PATHS = {
     "column": ("GRANT UPDATE (status) ON billing.invoices TO etl", CHANGE, "UPDATE (status) on billing.invoices"),
     "group": (
         "GRANT UPDATE ON billing.invoices TO team; GRANT team TO etl",
@@ -160,7 +160,7 @@ WAYS = {
         "DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET work_mem = 64', current_database()); END $$",
         "owns database ",
     ),
-    "later_tables": (
+    "future_tables": (
         "ALTER DEFAULT PRIVILEGES FOR ROLE owner IN SCHEMA billing GRANT INSERT ON TABLES TO etl;"
         "SET ROLE owner; CREATE TABLE billing.later (a int); RESET ROLE",
         "INSERT INTO billing.later VALUES (1)",
@@ -175,16 +175,15 @@ def try_as_etl(db: Database, attempt: str) -> None:
     connection.rollback()
 
 
-def open_way(db: Database, guarantee: str, opens: str, attempt: str) -> list[str]:
-    """Return the warnings about the privilege path that `opens` creates, after proving that etl can use it only then.
-    """
+def create_path(db: Database, assertion: str, setup: str, attempt: str) -> list[str]:
+    """Return the warnings about the path that `setup` creates, checking that the attempt succeeds only afterward."""
     db.sql(BILLING)
-    assert db.changes_nothing(guarantee).warnings == []
+    assert db.changes_nothing(assertion).warnings == []
     with pytest.raises(psycopg.Error):
         try_as_etl(db, attempt)
-    db.sql(opens)
+    db.sql(setup)
     try_as_etl(db, attempt)
-    warnings: list[str] = db.changes_nothing(guarantee).warnings
+    warnings: list[str] = db.changes_nothing(assertion).warnings
     return warnings
 
 
@@ -194,18 +193,18 @@ def check_reported(warnings: list[str], *words: str) -> None:
     assert any(all(word in text for word in ("assertion failed: ", '"etl"', *words)) for text in warnings), warnings
 
 
-@pytest.mark.parametrize(("opens", "attempt", "words"), WAYS.values(), ids=WAYS)
-def test_every_privilege_path_is_reported(db: Database, opens: str, attempt: str, words: str) -> None:
-    if "ADMIN TRUE" in opens and db.version < 16:
-        opens = opens.replace("ADMIN TRUE, INHERIT FALSE, SET FALSE", "ADMIN OPTION") + "; ALTER ROLE etl NOINHERIT"
+@pytest.mark.parametrize(("setup", "attempt", "words"), PRIVILEGE_PATHS.values(), ids=PRIVILEGE_PATHS)
+def test_every_privilege_path_is_reported(db: Database, setup: str, attempt: str, words: str) -> None:
+    if "ADMIN TRUE" in setup and db.version < 16:
+        setup = setup.replace("ADMIN TRUE, INHERIT FALSE, SET FALSE", "ADMIN OPTION") + "; ALTER ROLE etl NOINHERIT"
         attempt, words = f"SET ROLE team; {CHANGE}", 'through "team" after SET ROLE'
     check_reported(
-        open_way(db, ONLY_WRITER, opens, attempt), words, "; expected: only writer may write in schema billing"
+        create_path(db, ONLY_WRITER, setup, attempt), words, "; expected: only writer may write in schema billing"
     )
 
 
 #: Paths to superuser status, each with the first version in which it exists.
-WAYS_TO_SUPERUSER = {
+PATHS_TO_SUPERUSER = {
     "function": (
         14,
         "CREATE FUNCTION api.run(text) RETURNS void LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN EXECUTE $1; END $$",
@@ -237,12 +236,12 @@ WAYS_TO_SUPERUSER = {
 }
 
 
-@pytest.mark.parametrize(("since", "opens", "attempt", "words"), WAYS_TO_SUPERUSER.values(), ids=WAYS_TO_SUPERUSER)
-def test_every_path_to_superuser_is_reported(db: Database, since: int, opens: str, attempt: str, words: str) -> None:
+@pytest.mark.parametrize(("since", "setup", "attempt", "words"), PATHS_TO_SUPERUSER.values(), ids=PATHS_TO_SUPERUSER)
+def test_every_path_to_superuser_is_reported(db: Database, since: int, setup: str, attempt: str, words: str) -> None:
     if db.version < since:
         return
     want = "assertions: [{only: [postgres, boss], is: superuser}]"
-    assert any(words in text for text in open_way(db, want, opens, attempt))
+    assert any(words in text for text in create_path(db, want, setup, attempt))
 
 
 def test_misspelled_name_does_not_pass_an_assertion(db: Database) -> None:
@@ -355,7 +354,7 @@ def test_row_security_assertion(db: Database) -> None:
 
 
 def test_allowed_privilege_paths(db: Database) -> None:
-    db.sql(BILLING, WAYS["function"][0], WAYS["view"][0], WAYS["trigger"][0])
+    db.sql(BILLING, PRIVILEGE_PATHS["function"][0], PRIVILEGE_PATHS["view"][0], PRIVILEGE_PATHS["trigger"][0])
     allow = "allow: [{type: function, schema: api, name: [pay, react]}, {type: view, schema: api, name: v}]"
     assert db.changes_nothing(ONLY_WRITER.replace("}]", f", {allow}}}]")).warnings == []
 
@@ -501,7 +500,7 @@ def test_rule_on_a_view_can_write_with_another_statement(db: Database) -> None:
         "CREATE VIEW api.v WITH (security_invoker) AS SELECT 1 AS a; GRANT INSERT ON api.v TO etl;"
         "CREATE RULE r AS ON INSERT TO api.v DO INSTEAD DELETE FROM billing.invoices"
     )
-    check_reported(open_way(db, ONLY_WRITER, setup, "INSERT INTO api.v VALUES (1)"), "INSERT on api.v")
+    check_reported(create_path(db, ONLY_WRITER, setup, "INSERT INTO api.v VALUES (1)"), "INSERT on api.v")
 
 
 @pytest.mark.parametrize(

@@ -445,12 +445,12 @@ def test_all_objects_without_grant_option_are_reported_at_once(db: Database) -> 
         "ALTER TABLE s.ext OWNER TO other; ALTER TYPE s.ty OWNER TO other",
     )
     head = "schemas: [{name: s}]\n"
-    rules = [
+    entries = [
         format_rule("ALL", f"{{type: {kind}, schema: s, name: '*'}}")
         for kind in ("table", "sequence", "function", "type")
     ]
     result = db.fails(
-        head + format_grants(*rules),
+        head + format_grants(*entries),
         "insufficient_privilege",
         "s.ext",
         "s.ty",
@@ -466,7 +466,7 @@ def test_all_objects_without_grant_option_are_reported_at_once(db: Database) -> 
     db.sql("ALTER ROLE ex NOINHERIT" if db.version < 16 else "GRANT other TO ex WITH INHERIT FALSE, SET TRUE")
     db.converge(
         head.replace("[r]", "[r, other]")
-        + format_grants(*rules, format_rule("USAGE", "{type: schema, name: s}", "other")),
+        + format_grants(*entries, format_rule("USAGE", "{type: schema, name: s}", "other")),
         login_user="ex",
     )
     assert db.acl("s.ext") == {f"other={db.full}/other", f"r={db.full}/other"}

@@ -33,14 +33,14 @@ def test_hint_for_an_unsupported_privilege_does_not_suggest_all(
     db: Database, section: str, others: list[str], hint: str
 ) -> None:
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t ()")
-    rules: dict[str, Any] = {
+    entries: dict[str, Any] = {
         "grants": [{"role": "r", "privileges": [*others, "MAINTAIN"], "object": {"type": "table", "schema": "s", "name": "t"}}],
         "default_privileges": [
             {"owner": "own", "schema": "s", "grant": [{"role": "r", "privileges": [*others, "MAINTAIN"], "on_type": "table"}]}
         ],
     }  # fmt: skip
     failed = db.fails(
-        {"roles": [{"name": "r"}, {"name": "own"}], section: rules[section]}, "unsupported_version", "MAINTAIN"
+        {"roles": [{"name": "r"}, {"name": "own"}], section: entries[section]}, "unsupported_version", "MAINTAIN"
     )
     assert [problem["hint"] for problem in failed.problems] == [hint]
 

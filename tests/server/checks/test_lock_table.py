@@ -90,12 +90,12 @@ def create_tables(db: Database, number: int) -> None:
 
 def create_owner(db: Database, number: int) -> None:
     """Create a role `old` that owns tables, each with a key and a TOAST table: four relations to reassign."""
-    db.sql("CREATE ROLE old; CREATE ROLE heir; CREATE SCHEMA s AUTHORIZATION old; SET ROLE old")
+    db.sql("CREATE ROLE old; CREATE ROLE new_owner; CREATE SCHEMA s AUTHORIZATION old; SET ROLE old")
     db.sql(MAKE.format(tables=number).replace("(a int)", "(a int PRIMARY KEY, b text)"), "RESET ROLE")
 
 
 def retire(**options: Any) -> dict[str, Any]:
-    return {"roles": [{"name": "heir"}], "retirements": [{"role": "old", **options}]}
+    return {"roles": [{"name": "new_owner"}], "retirements": [{"role": "old", **options}]}
 
 
 def get_lock_count(result: Result) -> int:
@@ -169,7 +169,7 @@ def test_too_many_named_objects_fail_before_the_first_statement(
 
 
 def test_objects_to_reassign_are_counted_on_every_version(server: Cluster, runner: Runner) -> None:
-    manifest = retire(reassign_owned_to="heir", drop_owned=True)
+    manifest = retire(reassign_owned_to="new_owner", drop_owned=True)
     with start_small_server(server.version, runner) as db:
         create_owner(db, 24)
         assert not get_lock_warnings(db.converge(manifest))
@@ -199,12 +199,12 @@ def test_objects_to_reassign_are_counted_on_every_version(server: Cluster, runne
 def test_newer_server_accepts_more_locks_than_it_guarantees(server: Cluster, runner: Runner) -> None:
     with start_small_server(server.version, runner) as db:
         create_owner(db, 80)
-        result = db.converge(retire(reassign_owned_to="heir", drop_owned=True))
+        result = db.converge(retire(reassign_owned_to="new_owner", drop_owned=True))
         assert get_lock_count(result) == 80 * 4 + 2
 
 
 def test_prepared_transactions_and_connections_increase_the_limit(server: Cluster, runner: Runner) -> None:
-    manifest = retire(reassign_owned_to="heir", drop_owned=True)
+    manifest = retire(reassign_owned_to="new_owner", drop_owned=True)
     with start_small_server(server.version, runner, more="max_prepared_transactions = 30") as db:
         create_owner(db, 100)
         (warning,) = get_lock_warnings(db.reconcile(manifest, check=True))
@@ -213,7 +213,7 @@ def test_prepared_transactions_and_connections_increase_the_limit(server: Cluste
 
 
 def test_locks_are_counted_per_database(server: Cluster, runner: Runner) -> None:
-    manifest = retire(reassign_owned_to="heir", drop_owned=True)
+    manifest = retire(reassign_owned_to="new_owner", drop_owned=True)
     with start_small_server(server.version, runner) as db:
         create_owner(db, 10)
         db.sql("CREATE DATABASE other")
@@ -281,11 +281,11 @@ PARAMETER = "  - {role: r, privileges: [SET], object: {type: parameter, name: wo
 
 #: Objects of every type. REASSIGN OWNED and DROP OWNED lock only some of them.
 OWNED = """
-CREATE ROLE old; CREATE ROLE heir; CREATE ROLE x; CREATE ROLE o; CREATE SCHEMA s AUTHORIZATION o;
+CREATE ROLE old; CREATE ROLE new_owner; CREATE ROLE x; CREATE ROLE o; CREATE SCHEMA s AUTHORIZATION o;
 GRANT CREATE, USAGE ON SCHEMA s TO old; CREATE FOREIGN DATA WRAPPER w; CREATE SERVER v FOREIGN DATA WRAPPER w;
 CREATE TABLE s.theirs (a int); GRANT SELECT, INSERT ON s.theirs TO old; CREATE POLICY p ON s.theirs TO old USING (true);
 CREATE USER MAPPING FOR old SERVER v;
-GRANT USAGE ON FOREIGN SERVER v TO old; GRANT USAGE ON FOREIGN DATA WRAPPER w TO old, heir;
+GRANT USAGE ON FOREIGN SERVER v TO old; GRANT USAGE ON FOREIGN DATA WRAPPER w TO old, new_owner;
 ALTER DEFAULT PRIVILEGES FOR ROLE old IN SCHEMA s GRANT SELECT ON TABLES TO x;
 ALTER DEFAULT PRIVILEGES FOR ROLE o IN SCHEMA s GRANT SELECT ON TABLES TO old;
 SET ROLE old;
@@ -311,20 +311,20 @@ def test_lock_count_matches_the_server(server: Cluster, runner: Runner) -> None:
 
 
 @pytest.mark.each_version
-@pytest.mark.parametrize("heir", [True, False], ids=["reassigned", "destroyed"])
-def test_lock_count_for_owned_objects_matches_the_server(server: Cluster, runner: Runner, heir: bool) -> None:
-    options = {"drop_owned": True, **({"reassign_owned_to": "heir"} if heir else {})}
+@pytest.mark.parametrize("reassign", [True, False], ids=["reassigned", "destroyed"])
+def test_lock_count_for_owned_objects_matches_the_server(server: Cluster, runner: Runner, reassign: bool) -> None:
+    options = {"drop_owned": True, **({"reassign_owned_to": "new_owner"} if reassign else {})}
     with start_small_server(server.version, runner) as db:
         db.sql(OWNED)
-        if not heir:
+        if not reassign:
             db.sql("GRANT USAGE ON FOREIGN SERVER v TO x")
-        create_more_tables(db, heir)
+        create_more_tables(db, reassign)
         compare_with_server(db, retire(**options))
 
 
-def create_more_tables(db: Database, heir: bool) -> None:
+def create_more_tables(db: Database, reassign: bool) -> None:
     """Create enough tables for the run to warn about locks."""
-    db.sql("SET ROLE old", MAKE.format(tables=100 if heir else 30).replace("s.t%s", "s.more%s"), "RESET ROLE")
+    db.sql("SET ROLE old", MAKE.format(tables=100 if reassign else 30).replace("s.t%s", "s.more%s"), "RESET ROLE")
 
 
 def compare_with_server(db: Database, manifest: Any) -> None:
@@ -407,7 +407,7 @@ def test_out_of_locks_error_includes_the_counts(server: Cluster, runner: Runner)
                 FOR j IN i - 150 .. i LOOP PERFORM pg_advisory_unlock(j); END LOOP;
             END $$"""
         )
-        manifest = retire(reassign_owned_to="heir", drop_owned=True)
+        manifest = retire(reassign_owned_to="new_owner", drop_owned=True)
         before = db.snapshot()
         result = db.reconcile(manifest)
         assert result.error_code == "too_many_locks", result
@@ -429,8 +429,8 @@ def test_view_created_during_a_run_gets_no_grants(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t1 (a int); CREATE TABLE s.t2 (a int)")
     conninfo = psycopg.conninfo.make_conninfo(**db.cluster.address(db.name))
     meanwhile = partial(patches.run_sql_before_apply, conninfo, "CREATE OR REPLACE VIEW s.salaries AS SELECT 1 AS a")
-    rule = {"role": "r", "privileges": ["SELECT"], "object": {"type": "base_table", "schema": "s", "name": "*"}}
-    result = db.reconcile({"roles": [{"name": "r"}], "grants": [rule]}, patch=meanwhile)
+    entry = {"role": "r", "privileges": ["SELECT"], "object": {"type": "base_table", "schema": "s", "name": "*"}}
+    result = db.reconcile({"roles": [{"name": "r"}], "grants": [entry]}, patch=meanwhile)
     assert not result.failed, result
     assert db.acl("s.t1") == {f"postgres={db.full}/postgres", "r=r/postgres"}
     assert db.acl("s.salaries") is None

@@ -134,8 +134,7 @@ def test_missing_createrole_self_grant_is_reported(db: Database, session_role: s
 @pytest.mark.each_version
 @pytest.mark.parametrize("setting", [False, True])
 def test_declared_membership_replaces_createrole_self_grant(db: Database, setting: bool) -> None:
-    """This is the only option before PostgreSQL 16, because the module never grants roles to its admin login implicitly.
-    """
+    """Before PostgreSQL 16 there is no alternative: the module never grants roles to its admin login implicitly."""
     db.sql(
         f"CREATE ROLE cr LOGIN CREATEROLE; CREATE SCHEMA s AUTHORIZATION cr; GRANT CREATE ON DATABASE {db.name} TO cr"
     )

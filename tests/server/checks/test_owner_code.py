@@ -15,7 +15,7 @@ from tests.support.output_files import OutputFiles
 
 #: A role to retire, with every type of object that can run with its owner's privileges.
 ROLES = """
-CREATE ROLE old; CREATE ROLE web LOGIN; CREATE ROLE heir; CREATE SCHEMA api AUTHORIZATION heir; GRANT USAGE ON SCHEMA api TO web;
+CREATE ROLE old; CREATE ROLE web LOGIN; CREATE ROLE new_owner; CREATE SCHEMA api AUTHORIZATION new_owner; GRANT USAGE ON SCHEMA api TO web;
 GRANT USAGE, CREATE ON SCHEMA api TO old; CREATE TABLE api.secrets (a int)
 """
 DEFINER = """
@@ -32,10 +32,10 @@ def run_as_old(db: Database, *scripts: str) -> None:
     db.sql(f"SET ROLE old; {'; '.join(scripts)}; RESET ROLE")
 
 
-def retire(heir: str) -> dict[str, Any]:
+def retire(new_owner: str) -> dict[str, Any]:
     return {
-        "roles": [{"name": "web", "login": True}, {"name": heir, "external": True}],
-        "retirements": [{"role": "old", "reassign_owned_to": heir, "drop_owned": True}],
+        "roles": [{"name": "web", "login": True}, {"name": new_owner, "external": True}],
+        "retirements": [{"role": "old", "reassign_owned_to": new_owner, "drop_owned": True}],
     }
 
 
@@ -79,27 +79,27 @@ def test_code_that_others_can_run_is_not_transferred_to_a_superuser(db: Database
 @pytest.mark.parametrize(
     ("strength", "words"),
     [
-        ("ALTER ROLE heir BYPASSRLS", "has BYPASSRLS"),
-        ("GRANT pg_write_all_data TO heir", "has the privileges of pg_write_all_data"),
-        ("CREATE ROLE g; GRANT g TO heir; GRANT pg_execute_server_program TO g", "pg_execute_server_program"),
-        ("CREATE ROLE g; GRANT g TO heir; GRANT pg_read_all_data TO g WITH ADMIN OPTION", "pg_read_all_data"),
-        ("GRANT postgres TO heir", "has the privileges of postgres"),
+        ("ALTER ROLE new_owner BYPASSRLS", "has BYPASSRLS"),
+        ("GRANT pg_write_all_data TO new_owner", "has the privileges of pg_write_all_data"),
+        ("CREATE ROLE g; GRANT g TO new_owner; GRANT pg_execute_server_program TO g", "pg_execute_server_program"),
+        ("CREATE ROLE g; GRANT g TO new_owner; GRANT pg_read_all_data TO g WITH ADMIN OPTION", "pg_read_all_data"),
+        ("GRANT postgres TO new_owner", "has the privileges of postgres"),
     ],
 )
 def test_other_privileged_new_owners_are_refused(db: Database, strength: str, words: str) -> None:
     db.sql(ROLES, strength)
     run_as_old(db, DEFINER)
-    db.fails(retire("heir"), "drop_blocked", f'"heir", which {words}' if " " in words else words)
+    db.fails(retire("new_owner"), "drop_blocked", f'"new_owner", which {words}' if " " in words else words)
 
 
 @pytest.mark.each_version
 def test_createrole_counts_as_privileged_before_16(db: Database) -> None:
-    db.sql(ROLES, "ALTER ROLE heir CREATEROLE")
+    db.sql(ROLES, "ALTER ROLE new_owner CREATEROLE")
     run_as_old(db, DEFINER)
     if db.version < 16:
-        db.fails(retire("heir"), "drop_blocked", '"heir", which has CREATEROLE')
+        db.fails(retire("new_owner"), "drop_blocked", '"new_owner", which has CREATEROLE')
     else:
-        db.converge(retire("heir"))
+        db.converge(retire("new_owner"))
 
 
 @pytest.mark.parametrize(
@@ -127,7 +127,7 @@ def test_plan_can_revoke_access_to_the_code_first(db: Database) -> None:
 
 def test_approval_covers_transferred_code_and_its_users(db: Database) -> None:
     db.sql(ROLES)
-    manifest = retire("heir")
+    manifest = retire("new_owner")
     digests = [db.reconcile(manifest, check=True).plan_digest]
     for change in (
         HARMLESS,
@@ -185,12 +185,12 @@ def test_unprivileged_new_owner_receives_code_with_a_warning(db: Database, super
     run_as_old(db, DEFINER, HARMLESS, many, "CREATE VIEW api.mine AS SELECT 1 AS a")
     login = {} if superuser else db.create_admin()
     if not superuser:
-        db.sql("GRANT old, heir TO adm WITH ADMIN OPTION")
-    result = db.converge(retire("heir"), diff=True, **login)
+        db.sql("GRANT old, new_owner TO adm WITH ADMIN OPTION")
+    result = db.converge(retire("new_owner"), diff=True, **login)
     used = "function api.run(text) for PUBLIC; view api.* (12) for etl, web"
-    assert f"can run with the rights of heir: {used}; view api.mine (" in get_reassign_statement(result)
+    assert f"can run with the rights of new_owner: {used}; view api.mine (" in get_reassign_statement(result)
     (warning,) = [text for text in result.warnings if "rights" in text]
-    assert warning.endswith(f"code of old can run with the rights of heir: {used}")
+    assert warning.endswith(f"code of old can run with the rights of new_owner: {used}")
     assert "runs_as_new_owner: [function api.run(text) for PUBLIC, " in result.diff[0]["after"]
 
 
@@ -337,7 +337,7 @@ def test_locked_view_does_not_stop_check_mode(db: Database) -> None:
     run_as_old(db, "CREATE VIEW api.v AS SELECT 1 AS a; GRANT SELECT ON api.v TO web")
     with db.connect("old") as session:
         session.execute("BEGIN; LOCK TABLE api.v IN ACCESS EXCLUSIVE MODE")
-        retirement = retire("heir")
+        retirement = retire("new_owner")
         retirement["retirements"][0]["terminate_sessions"] = True
         result = db.reconcile(retirement, check=True)
         assert not result.failed, result.text
@@ -448,21 +448,21 @@ READER: dict[str, Any] = {
         {"role": "web", "privileges": ["EXECUTE"], "object": {"type": "function", "schema": "api", "name": "*"}},
     ],
 }
-LENT = "others can use the rights of postgres, which is a superuser"
+SUPERUSER_CODE_WARNING = "others can use the rights of postgres, which is a superuser"
 
 
-def get_lent_rights(result: Any) -> list[str]:
-    return [text.partition("no rule names: ")[2] for text in result.warnings if LENT in text]
+def list_exposed_code(result: Any) -> list[str]:
+    return [text.partition("no rule names: ")[2] for text in result.warnings if SUPERUSER_CODE_WARNING in text]
 
 
 @pytest.mark.each_version
 def test_view_recreated_by_a_superuser_causes_a_warning(db: Database) -> None:
     db.sql(ROLES, "REVOKE CREATE ON SCHEMA api FROM old")
     make = "CREATE VIEW api.v AS SELECT * FROM api.secrets"
-    db.sql(make, "ALTER VIEW api.v OWNER TO heir")
-    assert get_lent_rights(db.converge(READER)) == []
+    db.sql(make, "ALTER VIEW api.v OWNER TO new_owner")
+    assert list_exposed_code(db.converge(READER)) == []
     db.sql("DROP VIEW api.v", make)
-    assert get_lent_rights(db.converge(READER)) == ["view api.v for web"]
+    assert list_exposed_code(db.converge(READER)) == ["view api.v for web"]
 
 
 def test_schema_of_a_superuser_causes_few_warnings(db: Database) -> None:
@@ -471,35 +471,35 @@ def test_schema_of_a_superuser_causes_few_warnings(db: Database) -> None:
     db.sql("CREATE VIEW api.open AS SELECT rolname FROM pg_roles; CREATE FUNCTION api.f() RETURNS int RETURN 1")
     db.sql("CREATE ROLE other", DEFINER, "GRANT EXECUTE ON FUNCTION api.run(text) TO other")
     result = db.converge(READER)
-    assert get_lent_rights(result) == ["function api.run(text) for web; view api.v for web"]
-    assert get_lent_rights(db.reconcile(READER)) == []
+    assert list_exposed_code(result) == ["function api.run(text) for web; view api.v for web"]
+    assert list_exposed_code(db.reconcile(READER)) == []
 
 
 def test_object_named_by_an_entry_causes_no_warning(db: Database) -> None:
     db.sql("CREATE SCHEMA api; CREATE TABLE api.t (a int); CREATE VIEW api.v AS SELECT * FROM api.t")
     view = {"role": "web", "privileges": ["SELECT"], "object": {"type": "view", "schema": "api", "name": "v"}}
-    assert get_lent_rights(db.converge({**READER, "grants": [*READER["grants"], view]})) == []
+    assert list_exposed_code(db.converge({**READER, "grants": [*READER["grants"], view]})) == []
 
 
 def test_view_causes_no_warning_if_its_tables_can_be_read(db: Database) -> None:
     db.sql("CREATE SCHEMA api; CREATE TABLE api.t (a int); CREATE VIEW api.v AS SELECT * FROM api.t")
     tables = {"role": "web", "privileges": ["SELECT"], "object": {"type": "table", "schema": "api", "name": "*"}}
-    assert get_lent_rights(db.converge({**READER, "grants": [*READER["grants"], tables]})) == []
+    assert list_exposed_code(db.converge({**READER, "grants": [*READER["grants"], tables]})) == []
 
 
 def test_view_causes_a_warning_if_one_column_can_be_read(db: Database) -> None:
     db.sql("CREATE SCHEMA api; CREATE TABLE api.t (a int, b int); CREATE VIEW api.v AS SELECT * FROM api.t")
     table = {"type": "table", "schema": "api", "name": "t"}
     column = {"role": "web", "privileges": ["SELECT"], "columns": ["a"], "object": table}
-    assert get_lent_rights(db.converge({**READER, "grants": [*READER["grants"], column]})) == ["view api.v for web"]
+    assert list_exposed_code(db.converge({**READER, "grants": [*READER["grants"], column]})) == ["view api.v for web"]
 
 
 def test_superuser_function_in_another_owners_schema_causes_a_warning(db: Database) -> None:
     db.sql(ROLES, DEFINER, "REVOKE CREATE ON SCHEMA api FROM old", "REVOKE ALL ON FUNCTION api.run FROM PUBLIC")
     db.converge(READER)
-    assert get_lent_rights(db.reconcile(READER)) == ["function api.run(text) for web"]
-    db.sql("ALTER FUNCTION api.run OWNER TO heir")
-    assert get_lent_rights(db.reconcile(READER)) == []
+    assert list_exposed_code(db.reconcile(READER)) == ["function api.run(text) for web"]
+    db.sql("ALTER FUNCTION api.run OWNER TO new_owner")
+    assert list_exposed_code(db.reconcile(READER)) == []
 
 
 # ---- triggers of roles that lost their access ------------------------------------------------------------------------

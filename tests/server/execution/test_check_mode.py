@@ -86,11 +86,11 @@ def test_digest_does_not_depend_on_catalog_order(db: Database) -> None:
             f"GRANT {privilege} ON s0.t{number} TO x",
             f"GRANT {'USAGE' if number % 2 else 'CREATE'} ON SCHEMA s{number} TO x",
         )
-    rules = [
+    entries = [
         {"role": "r", "privileges": [privilege], "object": {"type": "table", "schema": "s0", "name": f"t{number}"}}
         for number, privilege in enumerate(privileges)
     ]
-    manifest = {"roles": [{"name": "r"}], "schemas": [{"name": f"s{number}"} for number in range(7)], "grants": rules}
+    manifest = {"roles": [{"name": "r"}], "schemas": [{"name": f"s{number}"} for number in range(7)], "grants": entries}
     before = db.reconcile(manifest, check=True, approve=True)
     assert len(before.sql) > 15
     # This moves the rows of schemas and changes the size of the aggregate that groups relations.

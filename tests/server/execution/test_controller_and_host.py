@@ -20,13 +20,13 @@ from tests.support.playbooks import play
 TASK = "pg_access.reconcile.pg_role_reconcile"
 
 #: Where the engine runs, the task keywords, and the variables, keyed by the text that ``-v`` prints.
-WAYS: dict[str, tuple[dict[str, Any], dict[str, Any]]] = {
+LOCATIONS: dict[str, tuple[dict[str, Any], dict[str, Any]]] = {
     "on the controller": ({}, {}),
     "as a module (async)": (
         {"async": 60, "poll": 1},
-        {"ansible_python_interpreter": sys.executable, "ansible_async_dir": "{{ folder }}"},
+        {"ansible_python_interpreter": sys.executable, "ansible_async_dir": "{{ directory }}"},
     ),
-    "as a module (interpreter /": ({}, {"ansible_python_interpreter": "{{ folder }}/python"}),
+    "as a module (interpreter /": ({}, {"ansible_python_interpreter": "{{ directory }}/python"}),
 }
 
 #: A template that creates a file if it is ever evaluated.
@@ -78,17 +78,19 @@ def test_each_inventory_host_has_its_own_files_on_the_controller(db: Database, t
 
 @pytest.mark.slow
 @pytest.mark.versions(min=18)
-@pytest.mark.parametrize("way", WAYS)
-def test_result_is_the_same_wherever_the_engine_runs(db: Database, tmp_path: Path, way: str) -> None:
-    keywords, variables = WAYS[way]
+@pytest.mark.parametrize("location", LOCATIONS)
+def test_result_is_the_same_wherever_the_engine_runs(db: Database, tmp_path: Path, location: str) -> None:
+    keywords, variables = LOCATIONS[location]
     write_interpreter(tmp_path)
     (tmp_path / "access.yml").write_text("roles: [{name: app, login: true}]\n", encoding="utf-8")
     options = {"login_db": db.name, "manifest": "access.yml", "passwords": {"app": "s3cret"}}
     shown = {"ansible.builtin.debug": {"msg": "{{ done.sql | length }} statements, {{ done.summary[1] }}"}}
-    write_playbook(tmp_path, {TASK: options, "register": "done", **keywords}, shown, folder=str(tmp_path), **variables)
+    write_playbook(
+        tmp_path, {TASK: options, "register": "done", **keywords}, shown, directory=str(tmp_path), **variables
+    )
     run = play(db, tmp_path, "site.yml", "-v")
     assert (run.status, run.changed) == (0, 1), run.output
-    assert f"The engine runs {way}" in run.output
+    assert f"The engine runs {location}" in run.output
     assert "2 statements,   + login app was created" in run.output
     assert db.logs_in("app", "s3cret")
 

@@ -95,8 +95,7 @@ def test_nothing_is_applied_if_a_later_database_would_fail(pair: Pair) -> None:
 
 
 def test_losses_in_every_database_are_shown_and_guarded(pair: Pair) -> None:
-    """A removed member loses the group's access in every database, although only the first run revokes the membership.
-    """
+    """A removed member loses access in every database, although only the first run revokes the membership."""
     pair.other.execute(f"{TABLES}; CREATE ROLE readers; CREATE ROLE bob LOGIN IN ROLE readers")
     pair.other.execute("GRANT USAGE ON SCHEMA s TO readers; GRANT SELECT ON s.t TO readers")
     manifests: Any = (

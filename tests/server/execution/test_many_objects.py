@@ -79,7 +79,7 @@ def test_grants_on_thousands_of_tables_need_few_statements(db: Database) -> None
     result = db.reconcile(manifest)
     assert not result.failed, result
     assert len(result.sql) <= 7
-    assert result.counts["grants"]["granted"] == 2000 + 1, "also USAGE on the schema"
+    assert result.counts["grants"]["granted"] == 2000 + 1, "includes USAGE on the schema"
     assert db.value("SELECT count(*) FROM pg_class WHERE relacl::text LIKE '%r=r/postgres%' AND relkind = 'r'") == 2000
     assert db.reconcile(manifest).sql == []
 

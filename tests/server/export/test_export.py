@@ -439,8 +439,8 @@ def test_names_survive_yaml(db: Database, tmp_path: Path) -> None:
         db.connection.execute(f"COMMENT ON ROLE {quote(name)} IS '{name.replace(chr(39), chr(39) * 2)}'")
     result = db.export(tmp_path)
     assert set(names) <= set(get_roles(result))
-    assert {rule[0] for rule in get_rules(result)} == set(names)
-    assert all(rule[0] == rule[2] == rule[3] for rule in get_rules(result) if rule[-1] != "absent")
+    assert {entry[0] for entry in get_rules(result)} == set(names)
+    assert all(entry[0] == entry[2] == entry[3] for entry in get_rules(result) if entry[-1] != "absent")
     assert all(get_roles(result)[name]["comment"] == name for name in names)
 
 
@@ -458,7 +458,7 @@ def test_routines_of_every_kind_are_exported_with_their_arguments(db: Database, 
     for routine in ("s.f(int, text[])", 's.f("o.p".t, s."A b"[])', 's.f(timestamptz, float8, bpchar, "char")',
                     's."F (x"(int)', "s.p(int)", "s.agg(int)"):  # fmt: skip
         db.sql(f"GRANT EXECUTE ON ROUTINE {routine} TO r")
-    names = [rule[3] for rule in get_rules(db.export(tmp_path)) if rule[0] == "r" and rule[1] == "function"]
+    names = [entry[3] for entry in get_rules(db.export(tmp_path)) if entry[0] == "r" and entry[1] == "function"]
     assert names == [
         "F (x(integer)",
         "agg(integer)",
@@ -487,7 +487,7 @@ def test_privileges_on_toast_tables_are_listed(db: Database, tmp_path: Path) -> 
             ("n", ["chunk_id"], "a column of the TOAST table"),
         )
     ]
-    assert [rule for rule in get_rules(result) if rule[2] == "pg_toast"] == []
+    assert [grant for grant in get_rules(result) if grant[2] == "pg_toast"] == []
     assert db.run_export(roles=["n"])["counts"]["not_exported"] == 1
 
 

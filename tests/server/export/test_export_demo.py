@@ -34,9 +34,9 @@ def export(db: Database, **options: Any) -> Result:
     return result
 
 
-def write_manifest(result: Result, folder: Path) -> dict[str, Any]:
+def write_manifest(result: Result, directory: Path) -> dict[str, Any]:
     """Write the export to a file and return the options of a run with it."""
-    file = folder / "access.yml"
+    file = directory / "access.yml"
     file.write_text(result.yaml, encoding="utf-8")
     return {"manifest": [str(file)], **AUTHORITATIVE}
 
@@ -136,7 +136,7 @@ def test_export_creates_the_same_access_on_another_server(
             elsewhere.sql(f'CREATE ROLE "{entry.role}"')
     applied = elsewhere.converge(**write_manifest(result, tmp_path))
     assert applied.changed
-    differences = drop_doubles(read_facts(db)) ^ drop_doubles(read_facts(elsewhere))
+    differences = drop_redundant(read_facts(db)) ^ drop_redundant(read_facts(elsewhere))
     assert [str(fact) for fact in sorted(differences) if not any(entry.explains(fact) for entry in skipped)] == []
     assert [
         entry.entry for entry in skipped if not entry.leaves_no_difference and not any(map(entry.explains, differences))
@@ -145,9 +145,8 @@ def test_export_creates_the_same_access_on_another_server(
         assert export(elsewhere).yaml == result.yaml
 
 
-def drop_doubles(facts: set[Fact]) -> set[Fact]:
-    """Omit redundant privileges: schema USAGE that PUBLIC also has, and a role's privileges on its own future objects.
-    """
+def drop_redundant(facts: set[Fact]) -> set[Fact]:
+    """Omit redundant privileges: schema USAGE that PUBLIC also has, and an owner's default privileges for itself."""
     return {
         fact
         for fact in facts

@@ -55,7 +55,7 @@ def test_changed_privileges_of_predefined_roles_are_exported(db: Database, tmp_p
 
 def test_only_changed_objects_of_extensions_are_exported(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE r; CREATE ROLE x; CREATE SCHEMA s; CREATE EXTENSION pg_trgm SCHEMA s")
-    assert [rule for rule in get_rules(db.export(tmp_path)) if rule[2] == "s"] == []
+    assert [entry for entry in get_rules(db.export(tmp_path)) if entry[2] == "s"] == []
     functions = "SELECT oid::regprocedure::text FROM pg_proc WHERE pronamespace = 's'::regnamespace AND prokind = 'f'"
     one, two = [row[0] for row in db.query(f"{functions} ORDER BY oid LIMIT 2")]
     db.sql(f"GRANT EXECUTE ON FUNCTION {one} TO r; REVOKE EXECUTE ON FUNCTION {two} FROM PUBLIC")
@@ -67,7 +67,7 @@ def test_only_changed_objects_of_extensions_are_exported(db: Database, tmp_path:
         ("PUBLIC", "EXECUTE", "absent"), ("r", "EXECUTE"), ("x", "EXECUTE")
     }  # fmt: skip
     assert len(exported) == 3
-    assert not [rule for rule in exported if rule[1] == "*"]
+    assert not [entry for entry in exported if entry[1] == "*"]
 
 
 def test_schema_of_an_extension_is_not_declared(db: Database, tmp_path: Path) -> None:
@@ -115,9 +115,9 @@ def test_privilege_that_an_extension_revoked_and_an_admin_restored_is_exported(d
     )
     db.sql("ALTER EXTENSION plpgsql ADD FUNCTION s.f(); ALTER EXTENSION plpgsql ADD FUNCTION s.g()")
     try:
-        assert [rule for rule in get_rules(db.export(tmp_path)) if rule[2] == "s"] == []
+        assert [entry for entry in get_rules(db.export(tmp_path)) if entry[2] == "s"] == []
         db.sql("GRANT EXECUTE ON FUNCTION s.f() TO PUBLIC; GRANT EXECUTE ON FUNCTION s.f() TO r")
-        assert [rule for rule in get_rules(db.export(tmp_path)) if rule[2] == "s"] == [
+        assert [entry for entry in get_rules(db.export(tmp_path)) if entry[2] == "s"] == [
             ("PUBLIC", "function", "s", "f()", "EXECUTE"),
             ("pg_monitor", "function", "s", "f()", "EXECUTE"),
             ("r", "function", "s", "f()", "EXECUTE"),
@@ -135,11 +135,11 @@ def test_column_privilege_that_public_lost_is_absent(db: Database, tmp_path: Pat
     """Without entries, the column has no ACL, so only pg_init_privs shows the difference."""
     db.sql("CREATE ROLE m; REVOKE SELECT (subname) ON pg_subscription FROM PUBLIC")
     result = db.export(tmp_path)
-    rule = ("PUBLIC", "table", "pg_catalog", "pg_subscription", "SELECT", "(subname)", "absent")
-    assert rule in get_rules(result)
+    entry = ("PUBLIC", "table", "pg_catalog", "pg_subscription", "SELECT", "(subname)", "absent")
+    assert entry in get_rules(result)
     db.sql("GRANT SELECT (subname) ON pg_subscription TO PUBLIC")
     assert db.value(SUBNAME)
-    assert rule not in get_rules(db.export(tmp_path))
+    assert entry not in get_rules(db.export(tmp_path))
     db.converge(result["manifest"])
     assert not db.value(SUBNAME)
 
@@ -151,9 +151,9 @@ def test_revoked_column_privilege_on_an_extensions_table_is_absent(db: Database,
         "ALTER EXTENSION plpgsql ADD TABLE s.t",
     )
     try:
-        assert [rule for rule in get_rules(db.export(tmp_path)) if rule[2] == "s"] == []
+        assert [entry for entry in get_rules(db.export(tmp_path)) if entry[2] == "s"] == []
         db.sql("REVOKE SELECT (a) ON s.t FROM m, PUBLIC; REVOKE SELECT (b) ON s.t FROM m; ALTER TABLE s.t DROP gone")
-        exported = [rule for rule in get_rules(db.export(tmp_path)) if rule[2] == "s"]
+        exported = [entry for entry in get_rules(db.export(tmp_path)) if entry[2] == "s"]
         assert exported == [
             ("PUBLIC", "table", "s", "t", "SELECT", "(a)", "absent"),
             ("m", "table", "s", "t", "SELECT", "(a, b)", "absent"),

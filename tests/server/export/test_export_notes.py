@@ -13,9 +13,9 @@ from tests.support.harness import Database
 WEIRD = "CREATE FUNCTION {s}.\"Weird(Name)\"() RETURNS int LANGUAGE sql AS 'SELECT 1'"
 
 
-def read_warnings(db: Database, folder: Path) -> list[str]:
+def read_warnings(db: Database, directory: Path) -> list[str]:
     """Export the database and return the warnings without their location."""
-    return [text.split(": ", 1)[1] for text in db.export(folder)["warnings"]]
+    return [text.split(": ", 1)[1] for text in db.export(directory)["warnings"]]
 
 
 def test_missing_schema_is_reported(db: Database, tmp_path: Path) -> None:

@@ -16,21 +16,21 @@ from tests.support import servers
 from tests.support.harness import Cluster, Database, Runner, start_another_server
 
 #: The oldest and newest versions, which span every relevant change in PostgreSQL.
-ENDS = (servers.SUPPORTED[0], servers.list_available()[-1])
+OLDEST_AND_NEWEST = (servers.SUPPORTED[0], servers.list_available()[-1])
 
 
 @pytest.fixture(scope="module")
-def other_end(server: Cluster) -> Iterator[Cluster]:
+def other_server(server: Cluster) -> Iterator[Cluster]:
     """Start a server on the other side of version 16, which introduced membership options."""
-    version = ENDS[1] if server.version < 16 else ENDS[0]
+    version = OLDEST_AND_NEWEST[1] if server.version < 16 else OLDEST_AND_NEWEST[0]
     with start_another_server(version) as cluster:
         yield cluster
 
 
 @pytest.fixture
-def target(other_end: Cluster, runner: Runner) -> Iterator[Database]:
+def target(other_server: Cluster, runner: Runner) -> Iterator[Database]:
     """Create a database on that server."""
-    database = Database(other_end, runner)
+    database = Database(other_server, runner)
     yield database
     database.close()
 

@@ -203,9 +203,9 @@ def test_result_is_documented(db: Database, tmp_path: Path, documented: Mapping[
 
 
 def test_every_reason_is_documented(documented: Mapping[str, Any]) -> None:
-    folder = CHECKOUT
+    directory = CHECKOUT
     description = str(documented["not_exported"]["contains"]["reason"]["description"])
-    page = (folder / "docs/adoption.md").read_text(encoding="utf-8")
+    page = (directory / "docs/adoption.md").read_text(encoding="utf-8")
     reasons = {
         "password", "database_setting", "secret", "unknown_setting", "text", "valid_until", "connection_limit", "name",
         "dangling_grantee", "owner_privileges", "uncovered_type", "toast_table", "untrusted_language", "unknown_kind",

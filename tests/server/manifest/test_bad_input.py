@@ -175,7 +175,7 @@ def test_bad_input_changes_nothing_in_check_mode(db: Database, outcomes: Counter
             refused.append(whole)
 
     property_()
-    assert db.snapshot() == before, "a check run wrote something"
+    assert db.snapshot() == before, "check mode changed the database"
     with db.statements() as sent:
         for whole in refused[:50]:
             run_reconcile(db, whole, check=False)
@@ -195,7 +195,7 @@ def test_bad_input_is_applied_completely_or_refused(
             before = fresh.snapshot()
             result = run_reconcile(fresh, whole, check=False)
             if count_outcome(result, outcomes) != "success":
-                assert fresh.snapshot() == before, (result, "a failed run left something behind")
+                assert fresh.snapshot() == before, (result, "a failed run changed the database")
             elif whole.get("update_password") != "always":
                 again = run_reconcile(fresh, whole, check=True)
                 assert again.sql == [], again

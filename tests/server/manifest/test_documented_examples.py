@@ -55,7 +55,7 @@ def _prepare_database(db: Database, example: Example) -> None:
         db.sql(before)
 
 
-def _adapt(db: Database, folder: Path, text: str) -> str:
+def _adapt(db: Database, directory: Path, text: str) -> str:
     """Replace the server, database and directories in a block with those of the test."""
     text = adapt_to_database(db, text)
     text = re.sub(r"(?<=type: database, name: )shop\b", db.name, text)
@@ -63,7 +63,7 @@ def _adapt(db: Database, folder: Path, text: str) -> str:
     text = re.sub(r"(?<=login_user: )access_(admin|reader)", "postgres", text)
     text = text.replace("ssl_mode: verify-full", "ssl_mode: prefer")
     text = re.sub(r"login_unix_socket: /\S+", f"login_unix_socket: {db.server.socket_directory}", text)
-    text = text.replace("/etc/access", str(folder / "files"))
+    text = text.replace("/etc/access", str(directory / "files"))
     # The integration target password_lookups tests the real one.
     text = re.sub(r"lookup\('community\.hashi_vault\.[^)]*\)\.secret\.password", "lookup('env', 'APP_PASSWORD')", text)
     return re.sub(r"^( *)hosts: db$", r"\1hosts: localhost", text, flags=re.M)
@@ -73,25 +73,25 @@ def _adapt(db: Database, folder: Path, text: str) -> str:
 LEGACY_LOGIN = "DO $$ BEGIN IF to_regrole('pgloader_pg') IS NULL THEN CREATE ROLE pgloader_pg; END IF; END $$"
 
 
-def _prepare_folder(db: Database, folder: Path) -> None:
+def _prepare_directory(db: Database, directory: Path) -> None:
     db.sql(LEGACY_LOGIN)
-    (folder / "inventory").write_text("localhost ansible_connection=local\n", encoding="utf-8")
+    (directory / "inventory").write_text("localhost ansible_connection=local\n", encoding="utf-8")
     for name in ("access", "files"):
-        (folder / name).mkdir(exist_ok=True)
-        (folder / name / "shop.yml").write_text(SHOP, encoding="utf-8")
-        (folder / name / "pgroles.yml").write_text(f"auth_providers: []\n{SHOP}", encoding="utf-8")
+        (directory / name).mkdir(exist_ok=True)
+        (directory / name / "shop.yml").write_text(SHOP, encoding="utf-8")
+        (directory / name / "pgroles.yml").write_text(f"auth_providers: []\n{SHOP}", encoding="utf-8")
 
 
-def _play_twice(db: Database, folder: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Played, Played]:
+def _play_twice(db: Database, directory: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Played, Played]:
     monkeypatch.setenv("APP_PASSWORD", "a password for the application")
     words = ("example.yml", "-i", "inventory", "-e", f"ansible_python_interpreter={sys.executable}")
     # Some tasks apply only a plan that was saved in check mode.
-    planned = play(db, folder, *words, "--check")
+    planned = play(db, directory, *words, "--check")
     assert planned.status == 0, planned.output
-    runs = play(db, folder, *words), play(db, folder, *words)
+    runs = play(db, directory, *words), play(db, directory, *words)
     for run in runs:
         assert run.status == 0, run.output
-    assert runs[1].changed == 0 or "check_mode: true" in (folder / "example.yml").read_text(encoding="utf-8"), runs[
+    assert runs[1].changed == 0 or "check_mode: true" in (directory / "example.yml").read_text(encoding="utf-8"), runs[
         1
     ].output
     return runs
@@ -107,7 +107,7 @@ def test_documented_manifests_run(db: Database, example: Example) -> None:
         return
     result = db.converge(manifest, fingerprint_key="a key that is long enough for it")
     shows = result.changed or result.suppressed_revokes or "assertions" in manifest
-    assert shows, "it does nothing, so it shows nothing"
+    assert shows, "the example changes nothing"
 
 
 @pytest.mark.slow
@@ -115,9 +115,9 @@ def test_documented_manifests_run(db: Database, example: Example) -> None:
 @pytest.mark.parametrize("example", _parametrize({"tasks"}))
 def test_documented_tasks_run(db: Database, example: Example, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     _prepare_database(db, example)
-    _prepare_folder(db, tmp_path)
+    _prepare_directory(db, tmp_path)
     tasks = yaml.safe_load(_adapt(db, tmp_path, example.text))
-    assert any({RECONCILE, EXPORT} & set(task) for task in tasks), "it is about nothing of ours"
+    assert any({RECONCILE, EXPORT} & set(task) for task in tasks), "the example does not use this collection"
     playbook = [{"hosts": "localhost", "gather_facts": False, "vars": VARIABLES, "tasks": tasks}]
     (tmp_path / "example.yml").write_text(yaml.safe_dump(playbook, sort_keys=False), encoding="utf-8")
     _play_twice(db, tmp_path, monkeypatch)
@@ -130,13 +130,13 @@ def test_documented_playbooks_run(
     db: Database, example: Example, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     _prepare_database(db, example)
-    _prepare_folder(db, tmp_path)
+    _prepare_directory(db, tmp_path)
     plays = yaml.safe_load(_adapt(db, tmp_path, example.text))
     for single_play in plays:
         single_play["vars"] = {**VARIABLES, **single_play.get("vars", {})}
     (tmp_path / "example.yml").write_text(yaml.safe_dump(plays, sort_keys=False), encoding="utf-8")
     first, _second = _play_twice(db, tmp_path, monkeypatch)
-    assert first.changed, "it does nothing, so it shows nothing"
+    assert first.changed, "the example changes nothing"
     if "roles" in plays[0]:
         assert ROLE in example.text
 

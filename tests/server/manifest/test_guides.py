@@ -15,7 +15,7 @@ from tests.support.harness import Database
 from tests.support.playbooks import SHOP, Played, adapt_to_database, play, read_fences
 
 #: Each guide, with the database that it assumes.
-PAGES = {
+GUIDES = {
     "get-started.md": """
         CREATE SCHEMA inventory; CREATE TABLE inventory.products (id int); CREATE TABLE inventory.stock (id int);
         CREATE ROLE old_dev LOGIN; GRANT USAGE ON SCHEMA inventory TO old_dev;
@@ -44,13 +44,13 @@ def test_readme_shows_real_output(db: Database, tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.versions(min=18)
-@pytest.mark.parametrize("page", PAGES)
-def test_guide_shows_real_output(db: Database, tmp_path: Path, page: str) -> None:
-    if PAGES[page]:
-        db.sql(PAGES[page])
+@pytest.mark.parametrize("guide", GUIDES)
+def test_guide_shows_real_output(db: Database, tmp_path: Path, guide: str) -> None:
+    if GUIDES[guide]:
+        db.sql(GUIDES[guide])
     played: Played | None = None
     shown = 0
-    for fence in read_fences(page):
+    for fence in read_fences(guide):
         if fence.language == "sql":
             db.sql(fence.text)
         elif fence.file and fence.file.startswith("exported-"):

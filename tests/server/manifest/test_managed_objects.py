@@ -93,8 +93,8 @@ def test_predefined_role_gets_declared_privileges(db: Database) -> None:
 
 def test_absent_entry_revokes_from_a_predefined_role_despite_keep(db: Database) -> None:
     db.sql("CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO pg_monitor")
-    rule = "schemas: [{name: s}]\ngrants: [{role: pg_monitor, privileges: [USAGE], object: {type: schema, name: s}, state: absent}]"
-    result = db.converge(rule, ignore_roles="*")
+    entry = "schemas: [{name: s}]\ngrants: [{role: pg_monitor, privileges: [USAGE], object: {type: schema, name: s}, state: absent}]"
+    result = db.converge(entry, ignore_roles="*")
     assert result.sql == ['REVOKE USAGE ON SCHEMA "s" FROM "pg_monitor"']
 
 

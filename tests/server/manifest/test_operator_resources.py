@@ -199,8 +199,8 @@ default_privileges:
 """
 
 
-def write_file(folder: Path, text: str, name: str = "access.yml") -> str:
-    path = folder / name
+def write_file(directory: Path, text: str, name: str = "access.yml") -> str:
+    path = directory / name
     path.write_text(text, encoding="utf-8")
     return str(path)
 

@@ -49,7 +49,7 @@ BACKLOG: list[dict[str, Any]] = [
      "grant": [{"role": "pgloader_pg", "privileges": ["SELECT", "INSERT"], "on_type": "table"}]},
 ]  # fmt: skip
 COUNT = 9
-LATER = "unknown: it applies to future objects"
+FUTURE = "unknown: it applies to future objects"
 UNKNOWN = "unknown: pg_stat_statements is not in shared_preload_libraries"
 
 MANIFEST = """
@@ -117,7 +117,7 @@ def test_override_keeps_and_counts_legacy_grants(brownfield: Database, mode: str
     # Other roles are reconciled in the same run.
     assert list_privileges(db, "batch") == {"schema inventory U", "relation inventory.stock r"}
     # Every part of the result reports the suppressed revokes.
-    assert result.suppressed_revokes == [dict(line, usage=LATER if "grant" in line else UNKNOWN) for line in BACKLOG]
+    assert result.suppressed_revokes == [dict(line, usage=FUTURE if "grant" in line else UNKNOWN) for line in BACKLOG]
     assert result.suppressed_revoke_count == COUNT
     assert result.counts["suppressed_revokes"] == {"pgloader_pg": COUNT}
     facts = result.ansible_facts["pg_role_reconcile"]

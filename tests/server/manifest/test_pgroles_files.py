@@ -125,9 +125,9 @@ NATIVE = """
 PASSWORDS = {"passwords": {"app": "un-guess-able-7"}}
 
 
-def write_file(folder: Path, name: str, text: str) -> str:
-    folder.chmod(0o755)
-    path = folder / name
+def write_file(directory: Path, name: str, text: str) -> str:
+    directory.chmod(0o755)
+    path = directory / name
     path.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
     path.write_text(textwrap.dedent(text), encoding="utf-8")
     return str(path)

@@ -59,7 +59,7 @@ def test_undeclared_privileges_in_a_managed_schema_are_revoked(db: Database) -> 
     assert db.acl("shop", "schema") == {"boss=UC/boss", "bi=UC/boss", "web=U/boss"}
     assert db.acl("shop.orders") == {f"boss={db.full}/boss", "web=r/boss"}
     assert db.acl("shop.cache") == {f"bi={db.full}/bi"}
-    assert db.acl("shop.f()", "function") is None, "PostgreSQL itself gives EXECUTE to PUBLIC"
+    assert db.acl("shop.f()", "function") is None, "PostgreSQL grants EXECUTE to PUBLIC by default"
 
 
 def test_grants_outside_managed_schemas_are_additive(db: Database) -> None:
@@ -161,7 +161,7 @@ def test_except_excludes_objects_and_future_controls_future_tables(db: Database)
     db.converge(f"{{schemas: [{{name: shop}}], grants: [{line}, future: true}}]}}")
     db.sql("SET ROLE boss; CREATE TABLE shop.later (a int); CREATE TABLE shop.customer_2 (a int); RESET ROLE")
     assert can(db, "bi", "SELECT", "shop.later")
-    assert can(db, "bi", "SELECT", "shop.customer_2"), "open until the next run"
+    assert can(db, "bi", "SELECT", "shop.customer_2"), "PUBLIC has EXECUTE until the next run"
     db.converge(f"{{schemas: [{{name: shop}}], grants: [{line}, future: true}}]}}")
     assert not can(db, "bi", "SELECT", "shop.customer_2")
 
@@ -495,7 +495,7 @@ def test_future_objects_of_ignored_roles_are_covered(db: Database) -> None:
         """
     )
     assert db.defaults() == {("boss", "shop", "r"): {"bi=r/boss"}}
-    assert "web=U/boss" not in (db.acl("shop", "schema") or ()), "a line that gives nothing brings nothing"
+    assert "web=U/boss" not in (db.acl("shop", "schema") or ()), "an entry that grants nothing implies no USAGE"
 
 
 def test_deleted_entry_still_expires(db: Database) -> None:

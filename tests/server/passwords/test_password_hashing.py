@@ -192,32 +192,32 @@ def networked(
     """Create a database on a server that also accepts network connections, with and without TLS."""
     address = _find_network_address()
     if address is None:
-        pytest.skip("this machine has no address but loopback")
-    folder = tmp_path_factory.mktemp("tls")
+        pytest.skip("this machine has only a loopback address")
+    directory = tmp_path_factory.mktemp("tls")
     subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "3650", "-subj", "/CN=localhost",
          "-keyout", "server.key", "-out", "server.crt"],
-        check=True, cwd=folder, capture_output=True,
+        check=True, cwd=directory, capture_output=True,
     )  # fmt: skip
     user = servers._find_server_user()
-    folder_for_key = Path(os.path.realpath("/tmp")) / f"pgar-tls-{os.getpid()}-{server.version}"
-    folder_for_key.mkdir(mode=0o755)
+    key_directory = Path(os.path.realpath("/tmp")) / f"pgar-tls-{os.getpid()}-{server.version}"
+    key_directory.mkdir(mode=0o755)
     for name in ("server.key", "server.crt"):
-        (folder_for_key / name).write_bytes((folder / name).read_bytes())
-        (folder_for_key / name).chmod(0o600)
+        (key_directory / name).write_bytes((directory / name).read_bytes())
+        (key_directory / name).chmod(0o600)
         if user:
-            os.chown(folder_for_key / name, user.pw_uid, user.pw_gid)
+            os.chown(key_directory / name, user.pw_uid, user.pw_gid)
     settings = (
-        f"listen_addresses = '127.0.0.1,{address}'\nssl = on\nssl_cert_file = '{folder_for_key}/server.crt'\n"
-        f"ssl_key_file = '{folder_for_key}/server.key'\n"
+        f"listen_addresses = '127.0.0.1,{address}'\nssl = on\nssl_cert_file = '{key_directory}/server.crt'\n"
+        f"ssl_key_file = '{key_directory}/server.key'\n"
     )
     with start_another_server(server.version, settings, f"host all all {address}/32 scram-sha-256\n") as cluster:
         database = Database(cluster, runner)
         yield database, address
         database.close()
     for name in ("server.key", "server.crt"):
-        (folder_for_key / name).unlink()
-    folder_for_key.rmdir()
+        (key_directory / name).unlink()
+    key_directory.rmdir()
 
 
 def test_clear_text_is_refused_over_an_insecure_network(networked: tuple[Database, str]) -> None:

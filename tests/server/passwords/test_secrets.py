@@ -598,15 +598,15 @@ def test_pg_stat_statements_contains_no_password(
 @pytest.mark.parametrize("manifest", ["options", "files"])
 def test_run_writes_no_file(watch: Watch, tmp_path: Path, manifest: str) -> None:
     """Only Ansible's own payload contains secrets."""
-    folder = tmp_path / "tmp"
-    folder.mkdir()
+    directory = tmp_path / "tmp"
+    directory.mkdir()
     path = tmp_path / "access.yml"
     path.write_text("roles: [{name: r, login: true}]")
     in_file = {"manifest": [str(path)], "passwords": {"r": SECRET}}
     source: Any = in_file if manifest == "files" else declare_password(SECRET)
     options: dict[str, Any] = {
-        "environment": {"TMPDIR": str(folder), "HOME": str(folder), "PYTHONDONTWRITEBYTECODE": "1"},
-        "remote_tmp": str(folder / "remote"),
+        "environment": {"TMPDIR": str(directory), "HOME": str(directory), "PYTHONDONTWRITEBYTECODE": "1"},
+        "remote_tmp": str(directory / "remote"),
     }
     seen = tmp_path / "writes"
     prelude = partial(preludes.log_writes, str(seen))
@@ -617,7 +617,7 @@ def test_run_writes_no_file(watch: Watch, tmp_path: Path, manifest: str) -> None
     # An integer is a file descriptor.
     written = [line for line in seen.read_text().splitlines() if not re.fullmatch(r"open (/dev/null|\d+)", line)]
     assert written == []
-    assert list(folder.iterdir()) == []
+    assert list(directory.iterdir()) == []
     watch.check_hidden_everywhere(SECRET)
 
 

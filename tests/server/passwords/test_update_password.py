@@ -139,7 +139,7 @@ def run(db: Database, manifest: dict[str, Any], expected: int, **options: Any) -
     """Check how many times check mode and the apply send the password. A second run sends it only with `always`."""
     before = db.snapshot()
     predicted = db.reconcile(manifest, check=True, **options)
-    assert db.snapshot() == before, "the check run wrote something"
+    assert db.snapshot() == before, "check mode changed the database"
     result = db.reconcile(manifest, **options)
     assert not result.failed, result
     assert result.sql == predicted.sql

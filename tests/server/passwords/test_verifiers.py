@@ -114,7 +114,9 @@ def is_stored(text: str, version: int) -> bool:
     stored, server = split_field(rest, ":", version)
     if version >= 18:
         count, salt = count or "0", salt or "AAAA"
-    return scheme == "SCRAM-SHA-256" and verifiers._parse_scram(format_verifier(count, salt, stored, server)) is not None
+    return (
+        scheme == "SCRAM-SHA-256" and verifiers._parse_scram(format_verifier(count, salt, stored, server)) is not None
+    )
 
 
 def compare_with_server(server: Cluster, text: str) -> bool:

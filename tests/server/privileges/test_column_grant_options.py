@@ -61,7 +61,7 @@ grants:
     assert db.column_acl("s.t", "a") == {"x=r/postgres"}
 
 
-def build_column_rule(role: str, privilege: str, *, option: bool = False) -> dict[str, object]:
+def build_column_entry(role: str, privilege: str, *, option: bool = False) -> dict[str, object]:
     return {
         "role": role,
         "privileges": [privilege],
@@ -84,7 +84,7 @@ def test_table_grant_option_is_not_enough_for_a_column_grant_option(db: Database
         db.sql("GRANT o TO adm" + (" WITH INHERIT FALSE, SET TRUE" if db.version >= 16 else ""))
         db.sql("ALTER ROLE adm NOINHERIT")
     adm = {"name": "adm", "external": True, "privilege_reconciliation": "additive"}
-    manifest = {"roles": [{"name": "app"}, adm], "grants": [build_column_rule("app", "SELECT", option=True)]}
+    manifest = {"roles": [{"name": "app"}, adm], "grants": [build_column_entry("app", "SELECT", option=True)]}
     if may_act_as_owner:
         db.converge(manifest, **options)
         assert db.column_acl("s.t", "a") == {"app=r*/o"}
@@ -108,7 +108,7 @@ def test_column_grants_through_a_group_are_revoked(db: Database) -> None:
         {"name": "jb", "external": True, "privilege_reconciliation": "additive"},
         {"name": "adm", "external": True, "privilege_reconciliation": "additive"},
     ]
-    db.converge({"roles": roles, "grants": [build_column_rule("app", "UPDATE")]}, **options)
+    db.converge({"roles": roles, "grants": [build_column_entry("app", "UPDATE")]}, **options)
     db.converge({"roles": roles, "schemas": [{"name": "s"}]}, **options)
     assert not db.column_acl("s.t", "a")
 
@@ -118,14 +118,14 @@ def test_column_grants_through_a_group_are_revoked(db: Database) -> None:
     "leaves", ["roles: [{name: app}]", "roles: [{name: app}, {name: leg, privilege_reconciliation: additive}]"]
 )
 @pytest.mark.parametrize(
-    "rules", ["{role: app, privileges: [SELECT], columns: [a], object: {type: table, schema: s, name: t}}", ""]
+    "entries", ["{role: app, privileges: [SELECT], columns: [a], object: {type: table, schema: s, name: t}}", ""]
 )
-def test_table_and_column_grants_of_one_grantee_are_revoked(db: Database, leaves: str, rules: str) -> None:
+def test_table_and_column_grants_of_one_grantee_are_revoked(db: Database, leaves: str, entries: str) -> None:
     """The table grants must be revoked before their grantor loses the column."""
     db.sql(
         "CREATE ROLE app; CREATE ROLE leg; CREATE SCHEMA s; CREATE TABLE s.t (a int, b int); GRANT USAGE ON SCHEMA s TO leg, app"
     )
     db.sql("GRANT SELECT (a), SELECT ON s.t TO leg WITH GRANT OPTION")
     db.sql("SET ROLE leg; GRANT SELECT (a), SELECT ON s.t TO app; RESET ROLE")
-    db.converge(f"{leaves}\nschemas: [{{name: s}}]\ngrants: [{rules}]")
+    db.converge(f"{leaves}\nschemas: [{{name: s}}]\ngrants: [{entries}]")
     assert "app=r/leg" not in (db.column_acl("s.t", "a") or ())

@@ -356,7 +356,7 @@ def test_columns_of_many_tables_need_few_statements(db: Database) -> None:
     assert result.counts["grants"]["granted"] == 2 * 20 * 30
     assert len(result.sql) <= 3
     result = db.converge(R)
-    assert result.counts["grants"]["revoked"] == 2 * 20 * 30 + 1, "also USAGE on the schema"
+    assert result.counts["grants"]["revoked"] == 2 * 20 * 30 + 1, "includes USAGE on the schema"
     assert len(result.sql) <= 3
 
 

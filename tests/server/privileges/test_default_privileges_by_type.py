@@ -77,8 +77,8 @@ def test_undeclared_defaults_are_revoked_only_in_managed_schemas(db: Database, s
     kinds_ = list_kinds(db, schema)
     for kind, (_letter, privilege, *_rest) in kinds_.items():
         alter_defaults(db, f"GRANT {privilege} ON TO x WITH GRANT OPTION", kind, schema)
-    rules = "".join(format_grant("r", words[1], kind) for kind, words in kinds_.items())
-    result = db.converge(format_manifest(format_defaults(rules, schema)))
+    entries = "".join(format_grant("r", words[1], kind) for kind, words in kinds_.items())
+    result = db.converge(format_manifest(format_defaults(entries, schema)))
     assert read_other_entries(db) == {
         (schema, words[0]): {f"r={words[2]}/o"} | (set() if schema else {f"x={words[2]}*/o"})
         for words in kinds_.values()
@@ -99,15 +99,15 @@ def test_kept_defaults_are_counted(db: Database) -> None:
     for kind, (_letter, privilege, *_rest) in kinds_.items():
         alter_defaults(db, f"GRANT {privilege} ON TO x WITH GRANT OPTION", kind, schema)
     keep = HEAD.replace("{name: x}", "{name: x, privilege_reconciliation: additive}")
-    rules = "".join(format_grant("r", words[1], kind) for kind, words in kinds_.items())
-    result = db.converge(format_manifest(format_defaults(rules, schema), head=keep))
+    entries = "".join(format_grant("r", words[1], kind) for kind, words in kinds_.items())
+    result = db.converge(format_manifest(format_defaults(entries, schema), head=keep))
     assert read_other_entries(db) == {(schema, w[0]): {f"r={w[2]}/o", f"x={w[2]}*/o"} for w in kinds_.values()}
     assert {(kept.role, kept.owner, kept.option) for kept in list_kept(result)} == {("x", "o", True)}
     assert result.suppressed_revoke_count == len(kinds_)
     # The grant option of a declared privilege is counted separately.
     options = db.reconcile(
         format_manifest(
-            format_defaults(rules + "".join(format_grant("x", w[1], kind) for kind, w in kinds_.items()), schema),
+            format_defaults(entries + "".join(format_grant("x", w[1], kind) for kind, w in kinds_.items()), schema),
             head=keep,
         ),
         check=True,
@@ -116,7 +116,7 @@ def test_kept_defaults_are_counted(db: Database) -> None:
     assert all(kept.option for kept in list_kept(options))
     # An explicit state: absent still applies.
     absent = "".join(format_grant("x", w[1], kind, ", state: absent") for kind, w in kinds_.items())
-    gone = db.converge(format_manifest(format_defaults(rules + absent, schema), head=keep))
+    gone = db.converge(format_manifest(format_defaults(entries + absent, schema), head=keep))
     assert gone.suppressed_revoke_count == 0
     assert read_other_entries(db) == {(schema, w[0]): {f"r={w[2]}/o"} for w in kinds_.values()}
 
@@ -143,8 +143,8 @@ def test_built_in_default_of_public_is_revoked_and_restored(db: Database, kind: 
 @pytest.mark.parametrize("schema", [None, "s"], ids=["global", "schema"])
 def test_public_can_get_more_than_its_built_in_defaults(db: Database, schema: str | None) -> None:
     setup(db)
-    rules = format_grant("PUBLIC", "SELECT", "table") + format_grant("PUBLIC", "USAGE", "sequence")
-    db.converge(format_manifest(format_defaults(rules, schema), schema=False))
+    entries = format_grant("PUBLIC", "SELECT", "table") + format_grant("PUBLIC", "USAGE", "sequence")
+    db.converge(format_manifest(format_defaults(entries, schema), schema=False))
     assert {key[2]: [e for e in acl if e.startswith("=")] for key, acl in db.defaults().items()} == {
         "r": ["=r/o"],
         "S": ["=U/o"],
@@ -153,7 +153,7 @@ def test_public_can_get_more_than_its_built_in_defaults(db: Database, schema: st
     db.changes_nothing(
         format_manifest(format_defaults(format_grant("PUBLIC", "SELECT", "table"), schema), schema=False)
     )
-    db.converge(format_manifest(format_defaults(rules.replace("}\n", ", state: absent}\n"), schema), schema=False))
+    db.converge(format_manifest(format_defaults(entries.replace("}\n", ", state: absent}\n"), schema), schema=False))
     assert db.defaults() == {}
 
 
@@ -181,8 +181,8 @@ def test_revoking_all_defaults_removes_the_row(db: Database) -> None:
     setup(db)
     for kind, (_letter, privilege, *_rest) in list_kinds(db).items():
         alter_defaults(db, f"GRANT {privilege} ON TO r", kind, None)
-    rules = "".join(format_grant("r", words[1], kind, ", state: absent") for kind, words in list_kinds(db).items())
-    db.converge(format_manifest(format_defaults(rules)))
+    entries = "".join(format_grant("r", words[1], kind, ", state: absent") for kind, words in list_kinds(db).items())
+    db.converge(format_manifest(format_defaults(entries)))
     assert db.defaults() == {}
 
 

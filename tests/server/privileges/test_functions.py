@@ -180,20 +180,20 @@ def test_grant_on_a_system_function_does_not_affect_the_others(db: Database) -> 
 
 def test_invalid_argument_types_are_reported_with_their_entry(db: Database) -> None:
     db.sql("CREATE SCHEMA s; CREATE FUNCTION s.f(int) RETURNS int LANGUAGE sql AS 'SELECT 1'")
-    rule = "{role: r, privileges: [EXECUTE], object: {type: function, schema: s, name: 'f(%s)'}}"
-    manifest = f"roles: [{{name: r}}]\ngrants: [{rule % 'int'}, {rule % 'ty, s.T y[]'}]"
+    entry = "{role: r, privileges: [EXECUTE], object: {type: function, schema: s, name: 'f(%s)'}}"
+    manifest = f"roles: [{{name: r}}]\ngrants: [{entry % 'int'}, {entry % 'ty, s.T y[]'}]"
     result = db.fails(manifest, "object_missing", "T y")
     assert [problem["path"] for problem in result.problems] == ["grants[1].object.name"]
 
 
 def test_parenthesis_in_a_quoted_argument_name_is_part_of_it(db: Database) -> None:
     db.sql("""CREATE SCHEMA s; CREATE FUNCTION s.f("x(" int) RETURNS int LANGUAGE sql AS 'SELECT 1'""")
-    rule = """
+    entry = """
 roles: [{name: r}]
 schemas: [{name: s}]
 grants: [{role: r, privileges: [EXECUTE], object: {type: function, schema: s, name: 'f("x(" integer)'}}]
 """
-    db.converge(rule)
+    db.converge(entry)
     assert "r=X/postgres" in (db.acl("s.f(int)", "function") or set())
 
 
@@ -230,9 +230,9 @@ def test_routine_in_an_inaccessible_schema_is_recognized(db: Database) -> None:
     db.sql(
         "GRANT USAGE ON SCHEMA s TO r; GRANT EXECUTE ON FUNCTION s.f TO r; CREATE FUNCTION s.g(int) RETURNS int LANGUAGE sql AS 'SELECT 1'"
     )
-    rule = "{{role: r, privileges: [EXECUTE], object: {{type: function, schema: s, name: {}(int4)}}}}"
-    db.changes_nothing(f"grants: [{rule.format('f')}]", login_user="plain")
-    db.fails(f"grants: [{rule.format('g')}]", "insufficient_privilege", "g(integer)", login_user="plain")
+    entry = "{{role: r, privileges: [EXECUTE], object: {{type: function, schema: s, name: {}(int4)}}}}"
+    db.changes_nothing(f"grants: [{entry.format('f')}]", login_user="plain")
+    db.fails(f"grants: [{entry.format('g')}]", "insufficient_privilege", "g(integer)", login_user="plain")
 
 
 #: Overloaded routines. Ignoring argument modes, the input arguments of one match all arguments of another.
@@ -277,8 +277,7 @@ def test_wildcards_skip_range_constructors(db: Database) -> None:
 
 
 def test_functions_with_inaccessible_argument_types_are_granted(db: Database) -> None:
-    """Naming such a type requires USAGE on its schema, so the run omits the arguments if the function name is unique.
-    """
+    """Naming such a type requires USAGE on its schema, so the run omits the arguments if the name is unique."""
     db.sql("CREATE ROLE adm LOGIN CREATEROLE; CREATE SCHEMA s AUTHORIZATION adm; CREATE SCHEMA hidden",
            f"CREATE TYPE hidden.t AS ENUM ('a'); CREATE FUNCTION s.f(hidden.t) {SQL}; ALTER ROUTINE s.f OWNER TO adm",
            f"CREATE FUNCTION s.g() {SQL}; ALTER ROUTINE s.g OWNER TO adm")  # fmt: skip

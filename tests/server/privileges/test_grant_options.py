@@ -39,7 +39,9 @@ def test_undeclared_dependents_are_revoked(db: Database) -> None:
     assert db.acl("s.t") == {f"o={db.full}/o"}
     revokes = result.find_statements("REVOKE")
     assert any(re.search(r'FROM "?r"?', statement) for statement in revokes)
-    assert result.counts["grants"] == {"granted": 1, "revoked": 3}, "also USAGE of PUBLIC, which the owner keeps"
+    assert result.counts["grants"] == {"granted": 1, "revoked": 3}, (
+        "includes the USAGE of PUBLIC, which the owner keeps"
+    )
 
 
 def test_revoke_fails_if_undeclared_access_depends_on_it(db: Database) -> None:
@@ -141,9 +143,9 @@ def test_declared_grant_without_a_valid_grantor_is_kept(db: Database) -> None:
     )
     db.sql("SET ROLE d; GRANT SELECT ON s.t TO r; RESET ROLE; ALTER ROLE d SUPERUSER; REVOKE SELECT ON s.t FROM d")
     assert "r=r/d" in (db.acl("s.t") or ())
-    rule = "{role: r, privileges: [SELECT], object: {type: table, schema: s, name: t}}"
+    entry = "{role: r, privileges: [SELECT], object: {type: table, schema: s, name: t}}"
     db.converge(
-        f"roles: [{{name: r}}, {{name: d, external: true}}, {{name: x}}]\nschemas: [{{name: s}}]\ngrants: [{rule}]"
+        f"roles: [{{name: r}}, {{name: d, external: true}}, {{name: x}}]\nschemas: [{{name: s}}]\ngrants: [{entry}]"
     )
     assert db.acl("s.t") == {f"o={db.full}/o", "r=r/d"}
 
@@ -155,10 +157,10 @@ def test_grant_of_a_role_that_only_inherits_its_option_stops_the_run(db: Databas
     db.sql("CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO o; GRANT SELECT ON s.t TO d, g WITH GRANT OPTION")
     db.sql("SET ROLE d; GRANT SELECT ON s.t TO r; RESET ROLE; GRANT g TO d; REVOKE SELECT ON s.t FROM d")
     assert "r=r/d" in (db.acl("s.t") or ())
-    rule = "{role: g, privileges: [SELECT], with_grant_option: true, object: {type: table, schema: s, name: t}}"
+    entry = "{role: g, privileges: [SELECT], with_grant_option: true, object: {type: table, schema: s, name: t}}"
     db.fails(
         "roles: [{name: r}, {name: d}, {name: g}]\nschemas: [{name: s}]\nmemberships: [{role: g, members: d}]\n"
-        f"grants: [{rule}]",
+        f"grants: [{entry}]",
         "dependent_privileges",
         "r",
         "d",

@@ -31,9 +31,9 @@ def grant_as(db: Database, grantor: str, text: str) -> None:
 USAGE = "  - {role: PUBLIC, privileges: USAGE, object: {type: schema, name: s}}\n"
 
 
-def format_manifest(*rules: str, declared: str = "o d e f r x", usage: bool = True) -> str:
+def format_manifest(*entries: str, declared: str = "o d e f r x", usage: bool = True) -> str:
     roles = ", ".join(f"{{name: {role}}}" for role in declared.split())
-    return f"roles: [{roles}]\nschemas: [{{name: s}}]\ngrants:\n" + (USAGE if usage else "") + "".join(rules)
+    return f"roles: [{roles}]\nschemas: [{{name: s}}]\ngrants:\n" + (USAGE if usage else "") + "".join(entries)
 
 
 def format_rule(
@@ -107,7 +107,7 @@ def test_declared_end_of_a_chain_is_granted_by_the_owner(db: Database) -> None:
     result = db.converge(format_manifest(format_rule("r")))
     assert db.acl("s.t") == get_owner_entry(db) | {"r=r/o"}
     texts = [text for _role, text in list_statements(result)]
-    assert texts[0].startswith("GRANT SELECT ON"), "r is granted by the owner before its grantor goes"
+    assert texts[0].startswith("GRANT SELECT ON"), "the owner grants to r before its grantor loses the privilege"
 
 
 def test_declared_middle_of_a_chain_is_granted_by_the_owner(db: Database) -> None:
@@ -376,8 +376,8 @@ def create_plain_login(db: Database, *, joins: str = "") -> None:
 ASSUMED = "schemas: [{name: s}]\n"
 
 
-def format_assumed(*rules: str) -> str:
-    return ASSUMED + "grants:\n" + USAGE + "".join(rules)
+def format_assumed(*entries: str) -> str:
+    return ASSUMED + "grants:\n" + USAGE + "".join(entries)
 
 
 def test_member_of_the_owner_grants_as_the_owner(db: Database) -> None:
@@ -456,8 +456,8 @@ def test_owner_revokes_column_grants_with_several_grantors(db: Database) -> None
     grant_as(db, "d", "SELECT (a) ON s.t TO r WITH GRANT OPTION")
     grant_as(db, "e", "UPDATE (b), SELECT (a) ON s.t TO r")
     grant_as(db, "r", "SELECT (a) ON s.t TO x")
-    rules = (format_rule("r", "UPDATE", ", columns: [b]"), format_rule("e", "UPDATE", ", columns: [b]" + OPTION))
-    db.converge(format_assumed(*rules), login_user="ex")
+    entries = (format_rule("r", "UPDATE", ", columns: [b]"), format_rule("e", "UPDATE", ", columns: [b]" + OPTION))
+    db.converge(format_assumed(*entries), login_user="ex")
     assert not db.column_acl("s.t", "a")
     assert db.column_acl("s.t", "b") == {"e=w*/o", "r=w/e"}
 
@@ -515,11 +515,11 @@ def test_owner_grants_although_the_login_has_another_grant_option(db: Database, 
     if other == "d":
         grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "o", "SELECT ON s.t TO r, e")
-    rules = [format_rule("x"), format_rule("e")]
+    entries = [format_rule("x"), format_rule("e")]
     if other == "new":
         # It gets the option in this run.
-        rules.append(format_rule("d", more=OPTION))
-    db.converge(format_assumed(*rules), login_user="ex")
+        entries.append(format_rule("d", more=OPTION))
+    db.converge(format_assumed(*entries), login_user="ex")
     kept = {"d=r*/o"} if other == "new" else set()
     assert db.acl("s.t") == get_owner_entry(db) | {"x=r/o", "e=r/o"} | kept
 

@@ -212,7 +212,7 @@ class ObjectSet:
             text += "schemas: [{name: s_*}]\n"
         return text
 
-    def format_rules(self, role: str = "r", more: str = "", *, every: bool = False) -> str:
+    def format_entries(self, role: str = "r", more: str = "", *, every: bool = False) -> str:
         """Return a manifest entry for each object type, with either one privilege or all of them."""
         return "".join(
             self.fill_in(
@@ -411,7 +411,7 @@ def test_type_wildcard_covers_only_types_with_privileges(db: Database) -> None:
     )
     granted = {row[0] for row in db.query("SELECT typname FROM pg_type WHERE typacl::text LIKE '%r=U/postgres%'")}
     assert granted == {"en", "d", "c", "ra"}
-    assert result.counts["grants"]["granted"] == 4 + 1, "also USAGE on the schema"
+    assert result.counts["grants"]["granted"] == 4 + 1, "includes USAGE on the schema"
     # Once the entry is removed, the privileges are revoked. PUBLIC keeps its built-in ones.
     db.converge("roles: [{name: r}]\nschemas: [{name: s}]")
     assert db.acl("s.en", "type") == {"=U/postgres", "postgres=U/postgres"}
@@ -490,11 +490,11 @@ def test_overloaded_routines_are_distinguished_by_arguments(db: Database) -> Non
         "CREATE PROCEDURE s.o(text, INOUT a int) LANGUAGE sql AS 'SELECT 1'",
         "CREATE AGGREGATE s.o(bigint) (SFUNC = int8pl, STYPE = bigint); REVOKE ALL ON ALL ROUTINES IN SCHEMA s FROM PUBLIC",
     )
-    rules = "\n".join(
+    entries = "\n".join(
         f"  - {{role: r, privileges: [EXECUTE], object: {{type: function, schema: s, name: '{name}'}}}}"
         for name in ("o(text, int4)", "o(int8)")
     )
-    db.converge("roles: [{name: r}]\nschemas: [{name: s}]\ngrants:\n" + rules)
+    db.converge("roles: [{name: r}]\nschemas: [{name: s}]\ngrants:\n" + entries)
     assert db.acl("s.o(int)", "function") == {"postgres=X/postgres"}
     assert db.acl("s.o(text, int)", "function") == {"postgres=X/postgres", "r=X/postgres"}
     assert db.acl("s.o(bigint)", "function") == {"postgres=X/postgres", "r=X/postgres"}
@@ -538,11 +538,11 @@ def test_routine_with_types_from_an_inaccessible_schema_is_recognized(db: Databa
         "CREATE ROLE auditor LOGIN",
     )
     name = 'f(hidden."Odd, Type", hidden."Odd, Type"[])'
-    rule = {"role": "reader", "privileges": ["EXECUTE"], "object": {"type": "function", "schema": "s", "name": name}}
+    entry = {"role": "reader", "privileges": ["EXECUTE"], "object": {"type": "function", "schema": "s", "name": name}}
     for _run in range(2):
-        result = db.reconcile({"roles": [{"name": "reader"}], "grants": [rule]}, login_user="auditor")
+        result = db.reconcile({"roles": [{"name": "reader"}], "grants": [entry]}, login_user="auditor")
         assert not result.failed, result
         assert result.sql == []
     db.sql("REVOKE EXECUTE ON FUNCTION s.f FROM reader")
-    result = db.reconcile({"roles": [{"name": "reader"}], "grants": [rule]}, check=True)
+    result = db.reconcile({"roles": [{"name": "reader"}], "grants": [entry]}, check=True)
     assert len(result.sql) == 1

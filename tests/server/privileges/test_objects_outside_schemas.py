@@ -57,12 +57,12 @@ def test_languages_and_tablespaces_are_granted(db: Database) -> None:
 
 
 def test_absent_privilege_on_a_tablespace_is_revoked(db: Database) -> None:
-    folder = db.server.directory / "space"
-    folder.mkdir()
+    directory = db.server.directory / "space"
+    directory.mkdir()
     # The directory must be owned by the server's operating system user.
     data = db.server.directory.stat()
-    os.chown(folder, data.st_uid, data.st_gid)
-    db.sql("CREATE ROLE r; CREATE ROLE x", f"CREATE TABLESPACE \"Fast-1\" LOCATION '{folder}'")
+    os.chown(directory, data.st_uid, data.st_gid)
+    db.sql("CREATE ROLE r; CREATE ROLE x", f"CREATE TABLESPACE \"Fast-1\" LOCATION '{directory}'")
     try:
         db.sql('GRANT CREATE ON TABLESPACE "Fast-1" TO x WITH GRANT OPTION')
         db.converge(
@@ -77,7 +77,7 @@ def test_absent_privilege_on_a_tablespace_is_revoked(db: Database) -> None:
         )
     finally:
         db.sql('DROP TABLESPACE "Fast-1"')
-        folder.rmdir()
+        directory.rmdir()
 
 
 def test_grant_on_another_database_revokes_nothing(db: Database) -> None:
@@ -98,7 +98,7 @@ def test_missing_database_is_reported(db: Database) -> None:
 @pytest.mark.each_version
 def test_shared_objects_of_other_owners_are_reported(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE ROLE ex LOGIN; SELECT lo_create(5); CREATE FOREIGN DATA WRAPPER w")
-    rules = [
+    entries = [
         format_rule("CREATE", "{type: tablespace, name: pg_default}"),
         format_rule("USAGE", "{type: language, name: plpgsql}"),
         format_rule("SELECT", "{type: large_object, name: '5'}"),
@@ -107,7 +107,7 @@ def test_shared_objects_of_other_owners_are_reported(db: Database) -> None:
     ]
     words = ["pg_default", "plpgsql", "5", "w", "postgres"]
     if db.version >= 15:
-        rules.append(format_rule("SET", "{type: parameter, name: work_mem}"))
+        entries.append(format_rule("SET", "{type: parameter, name: work_mem}"))
         words.append("work_mem")
-    result = db.fails("" + format_grants(*rules), "insufficient_privilege", *words, login_user="ex")
-    assert len(result.problems) == len(rules)
+    result = db.fails("" + format_grants(*entries), "insufficient_privilege", *words, login_user="ex")
+    assert len(result.problems) == len(entries)

@@ -37,24 +37,24 @@ def test_grants_to_public_in_a_managed_schema_are_revoked(db: Database, grant: s
     assert statement.startswith("REVOKE ") and "PUBLIC" in statement
 
 
-def format_public_rule(privileges: str, target: str, state: str = "absent") -> str:
+def format_public_entry(privileges: str, target: str, state: str = "absent") -> str:
     return f"{{role: PUBLIC, privileges: [{privileges}], object: {target}, state: {state}}}"
 
 
 def test_revoke_from_public_needs_one_run(db: Database) -> None:
     usual = db.value("SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'public'")
     result = db.converge(
-        f"grants: [{format_public_rule('CONNECT, TEMPORARY', '{type: database}')}, {format_public_rule('ALL', '{type: schema, name: public}')}]"
+        f"grants: [{format_public_entry('CONNECT, TEMPORARY', '{type: database}')}, {format_public_entry('ALL', '{type: schema, name: public}')}]"
     )
     assert db.acl(db.name, "database") == {"postgres=CTc/postgres"}
     assert db.acl("public", "schema") == {f"{usual}=UC/{usual}"}
     assert len(result.sql) == 2
-    assert not result.counts["managed"], "rules for PUBLIC manage nothing"
+    assert not result.counts["managed"], "entries for PUBLIC manage nothing"
 
 
 @pytest.mark.parametrize("name", ["PUBLIC", "public", "Public"])
 def test_public_is_recognized_in_any_case(db: Database, name: str) -> None:
-    db.converge(f"grants: [{format_public_rule('TEMPORARY', '{type: database}').replace('PUBLIC', name)}]")
+    db.converge(f"grants: [{format_public_entry('TEMPORARY', '{type: database}').replace('PUBLIC', name)}]")
     assert "=c/postgres" in (db.acl(db.name, "database") or ())
 
 
@@ -62,7 +62,7 @@ def test_declared_connect_survives_a_revoke_from_public(db: Database) -> None:
     manifest = (
         "roles: [{name: dba, login: true}]\n"
         f"grants: [{{role: dba, privileges: [CONNECT, TEMPORARY], object: {{type: database}}}},"
-        f" {format_public_rule('CONNECT, TEMPORARY', '{type: database}')}]"
+        f" {format_public_entry('CONNECT, TEMPORARY', '{type: database}')}]"
     )
     result = db.converge(manifest)
     for _run in range(3):
@@ -75,7 +75,7 @@ def test_declared_connect_survives_a_revoke_from_public(db: Database) -> None:
 def test_new_owner_and_revokes_from_public_need_one_run(db: Database) -> None:
     db.converge(
         "roles: [{name: o}]\n"
-        f"grants: [{format_public_rule('TEMPORARY', '{type: database}')}]\n"
+        f"grants: [{format_public_entry('TEMPORARY', '{type: database}')}]\n"
         + format_default(format_grant("EXECUTE", "function", "PUBLIC", "absent"), schema=None)
     )
     assert db.defaults() == {("o", None, "f"): {"o=X/o"}}
@@ -105,20 +105,20 @@ def test_grant_option_and_retirement_are_refused_for_public(db: Database) -> Non
 def test_undeclared_grants_to_public_are_kept_outside_managed_schemas(db: Database) -> None:
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE TABLE s.u (a int); GRANT SELECT ON s.t, s.u TO PUBLIC")
     db.sql("GRANT USAGE ON SCHEMA s TO PUBLIC")
-    db.converge(f"grants: [{format_public_rule('SELECT', '{type: table, schema: s, name: t}')}]")
+    db.converge(f"grants: [{format_public_entry('SELECT', '{type: table, schema: s, name: t}')}]")
     assert db.acl("s.t") == {f"postgres={db.full}/postgres"}
     assert db.acl("s.u") == {f"postgres={db.full}/postgres", "=r/postgres"}
 
 
 def test_declared_grant_to_public_is_made(db: Database) -> None:
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (a int)")
-    result = db.converge(f"grants: [{format_public_rule('SELECT', '{type: table, schema: s, name: t}', 'present')}]")
+    result = db.converge(f"grants: [{format_public_entry('SELECT', '{type: table, schema: s, name: t}', 'present')}]")
     assert db.acl("s.t") == {f"postgres={db.full}/postgres", "=r/postgres"}
     assert not result.counts["managed"]
 
 
 def test_additive_mode_revokes_nothing_from_public(db: Database) -> None:
     result = db.changes_nothing(
-        f"grants: [{format_public_rule('TEMPORARY', '{type: database}')}]", reconciliation_mode="additive"
+        f"grants: [{format_public_entry('TEMPORARY', '{type: database}')}]", reconciliation_mode="additive"
     )
     assert [change["privileges"] for change in result.find_skipped(reason="mode")] == [["TEMPORARY"]]

@@ -96,7 +96,9 @@ def test_missing_table_is_reported(db: Database) -> None:
         ("view", "m", "materialized"),
     ],
 )
-def test_object_of_the_wrong_type_is_refused_with_its_actual_type(db: Database, kind: str, name: str, word: str) -> None:
+def test_object_of_the_wrong_type_is_refused_with_its_actual_type(
+    db: Database, kind: str, name: str, word: str
+) -> None:
     db.sql(
         "CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE VIEW s.v AS SELECT 1 AS a; "
         "CREATE SEQUENCE s.q",

@@ -61,7 +61,7 @@ def format_flag(flag: str, value: bool) -> str:
 
 
 @st.composite
-def scenes(draw: st.DrawFn, version: int) -> dict[str, Any]:
+def scenarios(draw: st.DrawFn, version: int) -> dict[str, Any]:
     """Draw roles, memberships, objects and a manifest for them."""
     rarely = st.sampled_from([False] * 9 + [True])
     sometimes = st.sampled_from([False, False, True])
@@ -189,10 +189,10 @@ def manifests(draw: st.DrawFn, version: int, attributes: dict[str, dict[str, boo
     return manifest
 
 
-def begin_example(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str | None:
+def begin_example(scenario: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str | None:
     """Begin a transaction, create the example and become the admin login. Return a session_role that it can use."""
     connection.execute("BEGIN; SET LOCAL search_path = pg_catalog; SET LOCAL client_min_messages = warning")
-    for statement in scene["setup"]:
+    for statement in scenario["setup"]:
         statement = statement.replace("@", database)
         if "CURRENT_OWNER" in statement:
             owner = connection.execute(
@@ -202,13 +202,13 @@ def begin_example(scene: dict[str, Any], connection: psycopg.Connection[Any], da
             statement = statement.replace("CURRENT_OWNER", quote(owner[0]))
         if run_under_savepoint(connection, statement) is None:
             note(statement + ";")
-    if scene["self_grant"]:
-        connection.execute(f"SET LOCAL createrole_self_grant = '{scene['self_grant']}'")
+    if scenario["self_grant"]:
+        connection.execute(f"SET LOCAL createrole_self_grant = '{scenario['self_grant']}'")
     connection.execute(f"SET LOCAL SESSION AUTHORIZATION {EXECUTOR}")
-    session_role: str | None = scene["session_role"]
+    session_role: str | None = scenario["session_role"]
     if session_role and run_under_savepoint(connection, f"SET LOCAL ROLE {quote(session_role)}") is not None:
         session_role = None
-    note(f"self_grant={scene['self_grant']!r} session_role={session_role!r}\n{scene['manifest']}")
+    note(f"self_grant={scenario['self_grant']!r} session_role={session_role!r}\n{scenario['manifest']}")
     return session_role
 
 
@@ -231,14 +231,14 @@ def plan_example(
     return outcome, [statement.text for statement in statements], reported
 
 
-def compare_with_server(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
+def compare_with_server(scenario: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
     """Check that the server refuses exactly the statements that the plan predicts, and return the kind of outcome."""
     try:
-        build_policy(scene["manifest"])
+        build_policy(scenario["manifest"])
     except ManifestInvalid as invalid:
         return f"not valid: {invalid.problems[0].message[:30]}"
-    session_role = begin_example(scene, connection, database)
-    outcome, sql, _reported = plan_example(scene["manifest"], connection, session_role)
+    session_role = begin_example(scenario, connection, database)
+    outcome, sql, _reported = plan_example(scenario["manifest"], connection, session_role)
     other = [problem for problem in outcome.problems if problem.code != "insufficient_privilege"]
     if other:
         return f"another problem: {other[0].code}"
@@ -268,17 +268,17 @@ def compare_with_server(scene: dict[str, Any], connection: psycopg.Connection[An
     return "allowed, in another's name" if any("SET LOCAL ROLE" in statement for statement in sql) else "allowed"
 
 
-def follow_hints(scene: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
+def follow_hints(scenario: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
     """Follow the hints once, literally.
 
     Check that the plan then runs and revokes none of the privileges just granted.
     """
-    manifest = copy.deepcopy(scene["manifest"])
+    manifest = copy.deepcopy(scenario["manifest"])
     try:
         build_policy(manifest)
     except ManifestInvalid:
         return "not valid"
-    session_role = begin_example(scene, connection, database)
+    session_role = begin_example(scenario, connection, database)
     _outcome, planned, problems = plan_example(manifest, connection, session_role)
     if any(problem.code != "insufficient_privilege" for problem in problems):
         return "another problem"
@@ -298,7 +298,7 @@ def follow_hints(scene: dict[str, Any], connection: psycopg.Connection[Any], dat
     for section, entries in yaml.safe_load(f"{{{problem_summary.format_declarations(problems)}}}").items():
         manifest[section] = [*manifest.get(section, []), *entries]
     _outcome, sql, problems = plan_example(manifest, connection, session_role)
-    assert not problems, "the next run asks for more"
+    assert not problems, "the next run requires more privileges"
     for statement in sql:
         note(f"run: {statement}")
         connection.execute(statement)
@@ -307,7 +307,7 @@ def follow_hints(scene: dict[str, Any], connection: psycopg.Connection[Any], dat
     # Ignore revokes that were already planned before the hints were followed.
     new = [statement for statement in sql if statement not in planned]
     lost = [statement for statement in new if statement.startswith("REVOKE") and f"FROM {quote(EXECUTOR)}" in statement]
-    assert not lost, f"given by {given}, and taken away: {lost}"
+    assert not lost, f"granted by {given}, then revoked: {lost}"
     return "followed"
 
 
@@ -320,15 +320,15 @@ def count_outcomes(
     outcomes: Counter[str] = Counter()
 
     @SETTINGS
-    @given(scenes(server.version))
-    def check_scene(scene: dict[str, Any]) -> None:
+    @given(scenarios(server.version))
+    def check_scenario(scenario: dict[str, Any]) -> None:
         try:
-            outcomes[check(scene, connection, database.name)] += 1
+            outcomes[check(scenario, connection, database.name)] += 1
         finally:
             connection.execute("ROLLBACK")
 
     try:
-        check_scene()
+        check_scenario()
     finally:
         database.close()
     print(outcomes)

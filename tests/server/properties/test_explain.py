@@ -35,7 +35,7 @@ from tests.support.properties import Trial, examples
 from tests.support.strategies import cases
 
 #: Kind, schema, name, column and privilege.
-Right: TypeAlias = "tuple[str, str | None, str, str | None, str]"
+ObjectPrivilege: TypeAlias = "tuple[str, str | None, str, str | None, str]"
 
 TABLE = ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"]
 
@@ -97,7 +97,7 @@ FROM pg_largeobject_metadata m CROSS JOIN unnest('{{SELECT,UPDATE}}'::text[]) p
 OURS = r"n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'role_reconcile')"
 
 
-class ServerRights:
+class ServerPrivileges:
     """Every role's privileges according to the server."""
 
     def __init__(self, db: Database) -> None:
@@ -111,17 +111,19 @@ class ServerRights:
             cursor.execute("SET search_path = pg_catalog")
             cursor.execute(query.replace("%(table)s", "'{" + ",".join(words) + "}'"))
             asked = cursor.fetchall()
-            self.rights: list[Right] = [(row[0], row[1], row[2], row[3], row[4]) for row in asked]
+            self.candidates: list[ObjectPrivilege] = [(row[0], row[1], row[2], row[3], row[4]) for row in asked]
             cursor.execute("SELECT rolname, oid FROM pg_roles ORDER BY oid")
             roles = cursor.fetchall()
-            self.of: dict[str, set[Right]] = {}
+            self.of: dict[str, set[ObjectPrivilege]] = {}
             # Use OIDs, which need no quoting.
             for name, oid in [*roles, ("PUBLIC", None)]:
                 who = "'public'" if oid is None else f"{oid}::oid"
                 tests = [row[5].replace("%s", who, 1).replace("%s", f"'{row[4]}'") for row in asked]
                 cursor.execute(f"SELECT ARRAY[{', '.join(tests)}]")
                 (answers,) = cursor.fetchone() or ((),)
-                self.of[name] = {right for right, granted in zip(self.rights, answers, strict=True) if granted}
+                self.of[name] = {
+                    candidate for candidate, granted in zip(self.candidates, answers, strict=True) if granted
+                }
             word = "SET" if version >= 16 else "MEMBER"
             cursor.execute(
                 "SELECT m.rolname, g.rolname, pg_has_role(m.oid, g.oid, 'USAGE'), pg_has_role(m.oid, g.oid, %s), "
@@ -146,28 +148,28 @@ class ServerRights:
         return [name for name in self.of if name in own or not name.startswith("pg_")]
 
 
-def expand(entries: list[dict[str, Any]], rights: list[Right]) -> set[Right]:
+def expand(entries: list[dict[str, Any]], candidates: list[ObjectPrivilege]) -> set[ObjectPrivilege]:
     """Return the individual privileges that the entries represent."""
-    rights_: set[Right] = set()
+    covered: set[ObjectPrivilege] = set()
     for entry in entries:
         target, privilege = entry["object"], entry["privilege"]
         kind, schema, columns = target["type"], target["schema"], target["columns"]
         if kind == "*":
-            return set(rights)
+            return set(candidates)
         names = set(map(_strip_modes, entry["objects"]))
         seen: set[str] = set()
-        for right in rights:
-            if right[0] != kind or right[4] != privilege or (schema is not None and right[1] != schema):
+        for candidate in candidates:
+            if candidate[0] != kind or candidate[4] != privilege or (schema is not None and candidate[1] != schema):
                 continue
-            if columns and right[3] not in columns:
+            if columns and candidate[3] not in columns:
                 continue
             # A privilege on a relation covers its columns.
-            if (target["name"] == "*" and not names) or _strip_modes(right[2]) in names:
-                rights_.add(right)
-                seen.add(_strip_modes(right[2]))
+            if (target["name"] == "*" and not names) or _strip_modes(candidate[2]) in names:
+                covered.add(candidate)
+                seen.add(_strip_modes(candidate[2]))
         asked_about = kind not in ("database", "large_object") and schema not in ("pg_catalog", "information_schema")
         assert names <= seen or not asked_about, f"there are no {names - seen}: {entry}"
-    return rights_
+    return covered
 
 
 def _strip_modes(name: str) -> str:
@@ -175,12 +177,14 @@ def _strip_modes(name: str) -> str:
     return name.replace("(IN ", "(").replace(", IN ", ", ")
 
 
-def check_explanation(result: Result, truth: ServerRights, plan: str, names: list[str]) -> None:
+def check_explanation(result: Result, truth: ServerPrivileges, plan: str, names: list[str]) -> None:
     """Check that the entries for this side of the plan match the server's answers."""
     assert not result.get("truncated")
     # Large objects are explained only if an entry names them, because there can be millions.
     large = {name for entry in result.explain if entry["object"]["type"] == "large_object" for name in entry["objects"]}
-    rights = [right for right in truth.rights if right[0] != "large_object" or right[2] in large]
+    candidates = [
+        candidate for candidate in truth.candidates if candidate[0] != "large_object" or candidate[2] in large
+    ]
     for name in names:
         entries = [entry for entry in result.explain if entry["role"] == name and entry["plan"] in ("unchanged", plan)]
         own = [entry for entry in entries if entry["set_role"] is None]
@@ -189,9 +193,9 @@ def check_explanation(result: Result, truth: ServerRights, plan: str, names: lis
             if entry["object"]["type"] == "role":
                 groups[entry["privilege"]].update(entry["objects"])
         plain = [entry for entry in own if entry["object"]["type"] != "role" and entry["privilege"] != "OWNER"]
-        explained = expand(plain, rights)
-        expected = truth.of[name] & set(rights)
-        assert explained == expected, f"{name}: not said {expected - explained}, not so {explained - expected}"
+        explained = expand(plain, candidates)
+        expected = truth.of[name] & set(candidates)
+        assert explained == expected, f"{name}: missing {expected - explained}, unexpected {explained - expected}"
         if name == "PUBLIC" or name in truth.superusers:
             assert name == "PUBLIC" or any(entry["source"] == "superuser" for entry in plain)
             continue
@@ -199,9 +203,11 @@ def check_explanation(result: Result, truth: ServerRights, plan: str, names: lis
         assert groups["SET"] == truth.sets[name] - {name}
         assert groups["INHERIT"] | groups["SET"] | groups["MEMBER"] | groups["ADMIN"] >= truth.member[name] - {name}
         assert groups["MEMBER"] <= truth.member[name]
-        later = [entry for entry in entries if entry["object"]["type"] != "role" and entry["privilege"] != "OWNER"]
-        reached = set().union(*(truth.of[other] for other in {name, *truth.sets[name]})) & set(rights)
-        assert expand(later, rights) == reached, f"{name}, by SET ROLE"
+        after_set_role = [
+            entry for entry in entries if entry["object"]["type"] != "role" and entry["privilege"] != "OWNER"
+        ]
+        reached = set().union(*(truth.of[other] for other in {name, *truth.sets[name]})) & set(candidates)
+        assert expand(after_set_role, candidates) == reached, f"{name}, by SET ROLE"
 
 
 def explain_roles(trial: Trial, names: list[str], **options: Any) -> Result:
@@ -223,7 +229,7 @@ def test_explanations_equal_what_the_server_says(
     server: Cluster, runner: Runner, plain: bool, data: st.DataObject
 ) -> None:
     with Trial(data.draw(cases(server.version, plain=plain)), server, runner) as trial:
-        before = ServerRights(trial.db)
+        before = ServerPrivileges(trial.db)
         names = before.relevant_roles
         predicted = explain_roles(trial, names)
         event(f"refused: {predicted.error_code}")
@@ -240,33 +246,33 @@ def test_explanations_equal_what_the_server_says(
             event(f"apply: {result.error_code}")
             return
         assert result.explain == [entry for entry in predicted.explain if entry["role"] in names[:5]]
-        after = ServerRights(trial.db)
+        after = ServerPrivileges(trial.db)
         check_explanation(predicted, after, "gained", names)
         again = explain_roles(trial, after.relevant_roles)
         assert {entry["plan"] for entry in again.explain} <= {"unchanged"}
         check_explanation(again, after, "gained", after.relevant_roles)
 
 
-@pytest.mark.parametrize("heir", [True, False], ids=["heir", "destroyed"])
-def test_explanations_of_retirements_equal_the_result(db: Database, heir: bool) -> None:
-    db.sql("CREATE ROLE old; CREATE ROLE heir; CREATE ROLE reader; CREATE ROLE member; GRANT old TO member")
+@pytest.mark.parametrize("reassign", [True, False], ids=["reassigned", "destroyed"])
+def test_explanations_of_retirements_equal_the_result(db: Database, reassign: bool) -> None:
+    db.sql("CREATE ROLE old; CREATE ROLE new_owner; CREATE ROLE reader; CREATE ROLE member; GRANT old TO member")
     db.sql("CREATE ROLE boss; GRANT boss TO old; CREATE SCHEMA s; GRANT CREATE, USAGE ON SCHEMA s TO old, reader")
     db.sql("CREATE TABLE s.theirs (a int, b int); GRANT SELECT, UPDATE (b) ON s.theirs TO old")
-    db.sql("SET ROLE old; CREATE TABLE s.own (a int, b int); GRANT SELECT, UPDATE (a) ON s.own TO reader, heir;"
+    db.sql("SET ROLE old; CREATE TABLE s.own (a int, b int); GRANT SELECT, UPDATE (a) ON s.own TO reader, new_owner;"
            "CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE TYPE s.e AS ENUM ('x');"
            "REVOKE SELECT ON s.own FROM old; RESET ROLE")  # fmt: skip
     # The new owner also receives the schema, where the privileges of both roles are merged.
-    db.sql("CREATE SCHEMA o; GRANT USAGE ON SCHEMA o TO heir, reader; ALTER SCHEMA o OWNER TO old")
-    end = "reassign_owned_to: heir, drop_owned: true" if heir else "drop_owned: true"
-    manifest = "roles: [{name: heir}, {name: reader}, {name: member}, {name: boss}]\n"
+    db.sql("CREATE SCHEMA o; GRANT USAGE ON SCHEMA o TO new_owner, reader; ALTER SCHEMA o OWNER TO old")
+    end = "reassign_owned_to: new_owner, drop_owned: true" if reassign else "drop_owned: true"
+    manifest = "roles: [{name: new_owner}, {name: reader}, {name: member}, {name: boss}]\n"
     manifest += f"retirements: [{{role: old, {end}}}]"
-    before = ServerRights(db)
+    before = ServerPrivileges(db)
     names = before.relevant_roles
     predicted = db.reconcile(manifest, check=True, explain=names)
     assert not predicted.failed, predicted.text
     check_explanation(predicted, before, "lost", names)
     assert db.converge(manifest).changed
-    check_explanation(predicted, ServerRights(db), "gained", [name for name in names if name != "old"])
+    check_explanation(predicted, ServerPrivileges(db), "gained", [name for name in names if name != "old"])
     assert {entry["plan"] for entry in predicted.explain if entry["role"] == "old"} == {"lost"}
 
 

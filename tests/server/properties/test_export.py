@@ -93,7 +93,7 @@ _SCHEMAS = st.lists(st.sampled_from([*SCHEMAS, "p*"]), min_size=1, max_size=3, u
 def test_run_with_an_export_changes_nothing(
     server: Cluster, runner: Runner, data: st.DataObject, tmp_path_factory: Any
 ) -> None:
-    folder: Path = tmp_path_factory.mktemp("export")
+    directory: Path = tmp_path_factory.mktemp("export")
     case = data.draw(databases(server.version))
     options: dict[str, Any] = data.draw(
         st.fixed_dictionaries({}, optional={"roles": _ROLES, "schemas": _SCHEMAS, "ignore_roles": _ROLES})
@@ -122,7 +122,7 @@ def test_run_with_an_export_changes_nothing(
         assert yaml.safe_load(result["yaml"]) == result["manifest"]
         assert trial.db.run_export(**options)["yaml"] == result["yaml"]
         before = oracle.read_catalog(trial.db.connection)
-        file = folder / "access.yml"
+        file = directory / "access.yml"
         file.write_text(result["yaml"], encoding="utf-8")
         by_file: dict[str, Any] = {"manifest": [str(file)]}
         runs: list[dict[str, Any]] = [result["manifest"] or {"roles": []}]

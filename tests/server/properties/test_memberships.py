@@ -200,19 +200,19 @@ def check_and_run(case: Case, db: Database) -> Result:
     """Run check mode and an apply. Check mode must write nothing and predict the result."""
     before = db.snapshot()
     predicted = db.reconcile(case.manifest, check=True, diff=True, login_user=case.admin_login, approve=True)
-    assert db.snapshot() == before, "the check run wrote something"
+    assert db.snapshot() == before, "check mode changed the database"
     result = db.reconcile(case.manifest, diff=True, login_user=case.admin_login, approve=True)
     note(f"{result.error_code} {result.msg}\n" + "\n".join(result.sql or result.planned_sql))
     if result.failed:
-        assert db.snapshot() == before, "a failed run left something behind"
+        assert db.snapshot() == before, "a failed run changed the database"
         check_prediction(predicted, result)
         return result
     for key in ("sql", "counts", "skipped_changes", "diff", "plan_digest"):
-        assert result[key] == predicted[key], f"the check run predicted another {key}"
+        assert result[key] == predicted[key], f"check mode predicted a different {key}"
     after = db.snapshot()
     again = db.reconcile(case.manifest, login_user=case.admin_login, approve=True)
     assert not again.failed, again
-    assert again.sql == [], "a second run had something to do"
+    assert again.sql == [], "the second run was not a no-op"
     assert db.snapshot() == after
     return result
 
@@ -233,7 +233,7 @@ def test_superusers_run_ends_as_declared(db: Database, data: st.DataObject) -> N
     result = check_and_run(case, db)
     event(f"refused: {expected.refused}")
     if expected.refused:
-        assert result.failed, "it should have been refused"
+        assert result.failed, "the run should have been refused"
         assert result.error_code == "manifest_invalid", result
         assert expected.refused != "cycle" or "cycle" in result.msg
         return
@@ -255,16 +255,16 @@ def test_run_without_superuser_ends_as_declared_or_changes_nothing(db: Database,
             assert expected.refused, result
             return
         assert result.error_code == "insufficient_privilege", result
-        assert result.get("sqlstate") is None, "the server had to say no"
-        sailing = not expected.refused and has_obvious_rights(expected, rows, attributes, db.version)
-        assert not sailing, "nothing stood in the way"
+        assert result.get("sqlstate") is None, "the failure was not predicted"
+        should_succeed = not expected.refused and is_clearly_authorized(expected, rows, attributes, db.version)
+        assert not should_succeed, "the run failed although the login had all required privileges"
         return
     event("converged")
-    assert not expected.refused, "it should have been refused"
+    assert not expected.refused, "the run should have been refused"
     check_memberships(expected, case, db)
 
 
-def has_obvious_rights(
+def is_clearly_authorized(
     expected: Expected, rows: list[Row], attributes: dict[str, dict[str, bool]], version: int
 ) -> bool:
     """Return whether `cr` clearly has all the privileges it needs. Uncertain cases return False."""

@@ -192,18 +192,18 @@ class Walk:
         target: dict[str, Any] = {"type": kind, "name": name}
         if schema is not None:
             target["schema"] = schema
-        rule: dict[str, Any] = {"role": self.choose_role(PUBLIC, "pg_monitor"), "object": target}
+        entry: dict[str, Any] = {"role": self.choose_role(PUBLIC, "pg_monitor"), "object": target}
         if kind in RELATIONS and self.random.random() < 0.5:
-            rule["columns"] = self.random.choice([["a"], ["b"], ["a", "b"]])
-        rule["privileges"] = self.choose_privileges(kind, "columns" in rule)
+            entry["columns"] = self.random.choice([["a"], ["b"], ["a", "b"]])
+        entry["privileges"] = self.choose_privileges(kind, "columns" in entry)
         if name == "*" and self.random.random() < 0.5:
-            rule["future"] = False
+            entry["future"] = False
         if self.random.random() < 0.2:
-            rule["state"] = "absent"
-        elif rule["role"] != PUBLIC and self.random.random() < 0.4:
-            rule["with_grant_option"] = True
-        self.grants.append(rule)
-        self.log.append(f"# with {rule}")
+            entry["state"] = "absent"
+        elif entry["role"] != PUBLIC and self.random.random() < 0.4:
+            entry["with_grant_option"] = True
+        self.grants.append(entry)
+        self.log.append(f"# with {entry}")
 
     def edit_defaults(self) -> None:
         if self.defaults and self.random.random() < 0.4:
@@ -288,11 +288,11 @@ class Walk:
         self.log += [f"-- {result.error_code or 'ran'} {result.text}", *(f"--   {sql}" for sql in result.sql)]
         after = oracle.read_catalog(self.db.connection)
         if expected.refused or (expected.may_refuse and result.failed):
-            assert result.failed, f"it should have been refused: {expected.refused}"
+            assert result.failed, f"the run should have been refused: {expected.refused}"
             assert result.error_code in {*expected.refused, "dependent_privileges"} or "cycle" in result.msg, (
                 result.text
             )
-            assert after == before, "a failed run left something behind"
+            assert after == before, "a failed run changed the database"
             # A grant that depends on an ignored role can only be changed by naming this role.
             self.ignore = []
             return False
@@ -301,7 +301,7 @@ class Walk:
         assert not wrong, "\n".join(["not as the oracle says", *wrong])
         again = self.db.reconcile(manifest, **self.options)
         assert not again.failed, again.text
-        assert again.sql == [], "a second run still had something to do"
+        assert again.sql == [], "the second run was not a no-op"
         assert oracle.read_catalog(self.db.connection) == after
         return bool(result.changed)
 
@@ -319,6 +319,6 @@ def test_every_step_of_a_random_walk_is_reconciled(server: Cluster, runner: Runn
             except AssertionError as error:
                 tail = "\n".join(walk.log[-80:])
                 pytest.fail(f"step {number} of seed {SEED}: {error}\n{walk.build_manifest()}\n{walk.options}\n{tail}")
-        assert changed > STEPS / 4, "too many steps without anything to do"
+        assert changed > STEPS / 4, "too many steps changed nothing"
     finally:
         db.close()

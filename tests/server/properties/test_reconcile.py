@@ -55,7 +55,7 @@ def _check_outcome(expected: oracle.Expected, result: Result, trial: Trial) -> b
     after = trial.catalog()
     codes = {*expected.refused, *(["dependent_privileges"] if expected.may_refuse else [])}
     if expected.refused or (result.failed and codes):
-        assert result.failed, f"it should have been refused: {expected.refused}"
+        assert result.failed, f"the run should have been refused: {expected.refused}"
         assert result.error_code in codes or ("cycle" in codes and "cycle" in result.msg), result.text
         assert after == trial.before
         return False
@@ -88,20 +88,20 @@ def test_check_mode_predicts_the_run_and_a_second_one_changes_nothing(
     with _start_trial(data, server, runner) as trial:
         before = trial.db.snapshot()
         predicted = trial.run(check=True, diff=True)
-        assert trial.db.snapshot() == before, "the check run wrote something"
+        assert trial.db.snapshot() == before, "check mode changed the database"
         result = trial.run(diff=True)
         if result.failed:
-            assert trial.db.snapshot() == before, "a failed run left something behind"
+            assert trial.db.snapshot() == before, "a failed run changed the database"
             check_prediction(predicted, result)
             return
         for key in ("changed", "sql", "plan_digest", "counts", "suppressed_revokes", "skipped_changes", "diff"):
-            assert result[key] == predicted[key], f"the check run predicted another {key}"
+            assert result[key] == predicted[key], f"check mode predicted a different {key}"
         after = trial.db.snapshot()
         assert result.changed == (after != before)
         for check in (True, False):
             again = trial.run(check=check)
             assert not again.failed, again.text
-            assert again.sql == [], "a second run still had something to do"
+            assert again.sql == [], "the second run was not a no-op"
             # The same changes are skipped as before.
             if not trial.has_foreign_grants:
                 assert again.suppressed_revokes == result.suppressed_revokes
@@ -130,7 +130,7 @@ def test_additive_override_keeps_exactly_the_undeclared_revokes(
     server: Cluster, runner: Runner, data: st.DataObject
 ) -> None:
     case = data.draw(cases(server.version))
-    _leave_out_later_objects(case.manifest)
+    _exclude_future_objects(case.manifest)
     with Trial(case, server, runner) as trial:
         roles = trial.case.manifest["roles"]
         plain = [{key: value for key, value in role.items() if key != "privilege_reconciliation"} for role in roles]
@@ -156,7 +156,7 @@ def test_additive_override_keeps_exactly_the_undeclared_revokes(
                 connection.execute(statement)
             looser = oracle.read_catalog(connection)
         mildly, strictly = _list_privileges(looser, looser.roles), _list_privileges(stricter, looser.roles)
-        assert not strictly - mildly, "the override took something away"
+        assert not strictly - mildly, "the override revoked a privilege"
         kept, listed = _join_options(map(_as_kept, mildly - strictly)), _list_kept(overridden)
         assert {one.role for one in kept} <= carriers
         assert kept == listed
@@ -167,9 +167,8 @@ def test_additive_override_keeps_exactly_the_undeclared_revokes(
         assert overridden.counts["default_privileges"]["granted"] == without.counts["default_privileges"]["granted"]
 
 
-def _leave_out_later_objects(manifest: dict[str, Any]) -> None:
-    """Restrict wildcard entries to existing objects, because the creators of future objects depend on who keeps CREATE.
-    """
+def _exclude_future_objects(manifest: dict[str, Any]) -> None:
+    """Restrict wildcards to existing objects, because future objects depend on which roles keep CREATE."""
     for section in [manifest, *manifest.get("profiles", {}).values()]:
         for line in section.get("grants", []):
             line["future"] = False
@@ -231,7 +230,7 @@ def test_grants_of_several_grantors_are_reconciled(server: Cluster, runner: Runn
             assert result.problems
             return
         again = trial.run()
-        assert again.sql == [], "a second run still had something to do"
+        assert again.sql == [], "the second run was not a no-op"
 
 
 @examples()
@@ -264,7 +263,7 @@ def test_limited_admin_login_applies_all_or_nothing(server: Cluster, runner: Run
         # The run may have revoked CONNECT from PUBLIC.
         if again.error_code != "connection_failed":
             assert not again.failed, again.text
-            assert again.sql == [], "a second run still had something to do"
+            assert again.sql == [], "the second run was not a no-op"
 
 
 def _keep_defaults(expected: oracle.Catalog, before: oracle.Catalog, owner: str) -> None:
@@ -285,7 +284,7 @@ def test_additive_mode_never_reduces_access(server: Cluster, runner: Runner, dat
             for statement in predicted.sql:
                 connection.execute(statement)
                 after = _read_access(connection)
-                assert not before - after, f"{statement} takes {before - after}"
+                assert not before - after, f"{statement} revokes {before - after}"
                 before = after
 
 

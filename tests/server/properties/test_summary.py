@@ -48,7 +48,7 @@ _LINE = re.compile(
 )
 
 
-class Right(NamedTuple):
+class RolePrivilege(NamedTuple):
     """A privilege of a role on an object."""
 
     role: str
@@ -59,28 +59,30 @@ class Right(NamedTuple):
 class Answers(NamedTuple):
     """The privileges that roles hold, and those that they can use without SET ROLE."""
 
-    held: set[Right]
-    usable: set[Right]
+    held: set[RolePrivilege]
+    usable: set[RolePrivilege]
 
 
 def ask_server(db: Database) -> Answers:
-    held: set[Right] = set()
+    held: set[RolePrivilege] = set()
     for name, (function, privileges) in _OBJECTS.items():
         query = f"SELECT r, p FROM unnest(%s::text[]) r, unnest(%s::text[]) p WHERE {function}(r, %s::text, p)"
-        held.update(Right(role, privilege, name) for role, privilege in db.query(query, ROLES, privileges, name))
+        held.update(
+            RolePrivilege(role, privilege, name) for role, privilege in db.query(query, ROLES, privileges, name)
+        )
     usable = set()
-    for right in held:
-        schema, dot, _name = right.name.partition(".")
-        if right.name in _VIEWS:
+    for item in held:
+        schema, dot, _name = item.name.partition(".")
+        if item.name in _VIEWS:
             with suppress(psycopg.errors.InsufficientPrivilege), db.connection.transaction(force_rollback=True):
-                db.sql(f"SET LOCAL SESSION AUTHORIZATION {right.role}; SELECT a FROM {right.name}")
-                usable.add(right)
-        elif not dot or Right(right.role, "USAGE", schema) in held:
-            usable.add(right)
+                db.sql(f"SET LOCAL SESSION AUTHORIZATION {item.role}; SELECT a FROM {item.name}")
+                usable.add(item)
+        elif not dot or RolePrivilege(item.role, "USAGE", schema) in held:
+            usable.add(item)
     return Answers(held, usable)
 
 
-def read_summary(summary: list[str]) -> Iterator[tuple[str, Right]]:
+def read_summary(summary: list[str]) -> Iterator[tuple[str, RolePrivilege]]:
     """Yield the gains and losses of direct access that the printed lines state."""
     for line in summary:
         match = _LINE.fullmatch(line)
@@ -90,7 +92,7 @@ def read_summary(summary: list[str]) -> Iterator[tuple[str, Right]]:
         privileges = _TABLE_PRIVILEGES if match["privileges"] == "ALL PRIVILEGES" else match["privileges"].split(", ")
         for role, privilege, name in product(roles, privileges, match["objects"].split(", ")):
             if privilege in _OBJECTS.get(name, ("", ()))[1]:
-                yield match["verb"], Right(role, privilege, name)
+                yield match["verb"], RolePrivilege(role, privilege, name)
 
 
 def compare(summary: list[str], before: Answers, after: Answers, text: str) -> int:
@@ -98,21 +100,21 @@ def compare(summary: list[str], before: Answers, after: Answers, text: str) -> i
     stated = set(read_summary(summary))
     # A role that gains or loses SUPERUSER has one line for everything that follows from that.
     superusers = {role for role in ROLES for line in summary if "SUPERUSER" in line and role in line}
-    changes = [("gain", right) for right in after.usable - before.usable]
-    changes += [("lose", right) for right in before.usable - after.usable]
-    for verb, right in changes:
-        through_public = verb == "gain" and (verb, right._replace(role="PUBLIC")) in stated
+    changes = [("gain", item) for item in after.usable - before.usable]
+    changes += [("lose", item) for item in before.usable - after.usable]
+    for verb, item in changes:
+        through_public = verb == "gain" and (verb, item._replace(role="PUBLIC")) in stated
         # Privileges on all columns amount to the privilege on the table, but the server tests them separately.
-        by_columns = f"{right.privilege} on column" in text and right.name.endswith(".t")
-        is_listed = (verb, right) in stated or through_public or by_columns or right.role in superusers
-        assert is_listed, f"the summary omits that {right.role} will {verb} {right.privilege} on {right.name}"
+        by_columns = f"{item.privilege} on column" in text and item.name.endswith(".t")
+        is_listed = (verb, item) in stated or through_public or by_columns or item.role in superusers
+        assert is_listed, f"the summary omits that {item.role} will {verb} {item.privilege} on {item.name}"
 
-    for verb, right in stated:
-        if right.role == "PUBLIC" or right.role not in ROLES or right.role in superusers:
+    for verb, item in stated:
+        if item.role == "PUBLIC" or item.role not in ROLES or item.role in superusers:
             continue
         old, new = (before, after) if verb == "gain" else (after, before)
-        happens = right in new.usable - old.usable or right in new.held - old.held
-        assert happens, f"the summary wrongly says that {right.role} will {verb} {right.privilege} on {right.name}"
+        happens = item in new.usable - old.usable or item in new.held - old.held
+        assert happens, f"the summary wrongly says that {item.role} will {verb} {item.privilege} on {item.name}"
     return len(changes)
 
 

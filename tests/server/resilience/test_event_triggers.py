@@ -52,8 +52,8 @@ def test_event_trigger_without_privileges_is_reported(db: Database) -> None:
     )
     options = db.create_admin("o")
     db.sql("GRANT o TO adm" + (" WITH SET TRUE" if db.version >= 16 else ""))
-    rule = {"role": "r", "privileges": ["SELECT"], "object": {"type": "table", "schema": "s", "name": "t"}}
+    entry = {"role": "r", "privileges": ["SELECT"], "object": {"type": "table", "schema": "s", "name": "t"}}
     failed = db.fails(
-        {"roles": [{"name": "r"}], "grants": [rule]}, "insufficient_privilege", check_too=False, **options
+        {"roles": [{"name": "r"}], "grants": [entry]}, "insufficient_privilege", check_too=False, **options
     )
     assert "event trigger audit, which fires for this statement" in failed.hint

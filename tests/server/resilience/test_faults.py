@@ -72,10 +72,10 @@ def is_selected(trial: Trial, name: str, stop: Stop) -> bool:
     """Select every stop near the COMMIT, and otherwise a sample that differs from version to version."""
     if stop.number >= trial.last - 1:
         return True
-    turn, step = stop.number + trial.db.version, 15
+    position, step = stop.number + trial.db.version, 15
     if name in ALWAYS:
-        turn, step = turn + ALWAYS.index(name), 2 if stop.number >= trial.first - 1 else 10
-    return turn % step == 0
+        position, step = position + ALWAYS.index(name), 2 if stop.number >= trial.first - 1 else 10
+    return position % step == 0
 
 
 @pytest.mark.slow
@@ -234,20 +234,20 @@ def test_plan_converges_for_each_admin_login(db: Database) -> None:
 def test_interrupted_run_reports_completed_databases(db: Database, step: str, when: str) -> None:
     other = db.cluster.create_database()
     try:
-        db.sql("CREATE ROLE old; CREATE ROLE heir; CREATE SCHEMA mine AUTHORIZATION old")
+        db.sql("CREATE ROLE old; CREATE ROLE new_owner; CREATE SCHEMA mine AUTHORIZATION old")
         session = db.connect(dbname=other)
         session.execute("CREATE SCHEMA mine AUTHORIZATION old")
-        retirement = {"role": "old", "reassign_owned_to": "heir", "drop_owned": True}
-        manifest = {"roles": [{"name": "heir"}], "retirements": [retirement]}
+        retirement = {"role": "old", "reassign_owned_to": "new_owner", "drop_owned": True}
+        manifest = {"roles": [{"name": "new_owner"}], "retirements": [retirement]}
         result = db.reconcile(manifest, patch=partial(patches.send_sigterm, step, when))
         assert result.error_code == "partially_applied", result
         assert result.committed_databases == [other]
         assert "SIGTERM" in result.msg
         owner = "SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'mine'"
-        assert session.execute(owner).fetchall() == [("heir",)]
+        assert session.execute(owner).fetchall() == [("new_owner",)]
         assert db.value(owner) == "old"
         assert not db.reconcile(manifest).failed
-        assert db.roles() == {"heir"}
+        assert db.roles() == {"new_owner"}
         db.changes_nothing(manifest)
     finally:
         db.cluster.drop_database(other)

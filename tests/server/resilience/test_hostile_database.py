@@ -99,8 +99,8 @@ def test_check_after_a_lost_commit_avoids_the_traps(hostile: Database, deliver: 
 
 
 def test_invalid_argument_types_avoid_the_traps(hostile: Database) -> None:
-    rule = {"role": "r", "privileges": ["EXECUTE"], "object": {"type": "function", "schema": "s", "name": "f(a b c)"}}
-    result = hostile.reconcile({"roles": [{"name": "r"}], "schemas": [{"name": "s"}], "grants": [rule]})
+    entry = {"role": "r", "privileges": ["EXECUTE"], "object": {"type": "function", "schema": "s", "name": "f(a b c)"}}
+    result = hostile.reconcile({"roles": [{"name": "r"}], "schemas": [{"name": "s"}], "grants": [entry]})
     assert result.error_code == "object_missing", result
 
 
@@ -161,4 +161,4 @@ def test_settings_that_are_too_large_to_read_can_be_reset(db: Database) -> None:
     db.connect(user="fat").execute(f"ALTER ROLE fat SET application_name = '{'x' * 3_000_000}'")
     result = db.reconcile({"roles": [{"name": "fat", "login": True, "config": {}}]}, check=True, diff=True)
     assert result.sql == ['ALTER ROLE "fat" RESET "application_name"']
-    assert result.diff, "it would be left out if the result were too large"
+    assert result.diff, "it would be omitted if the result were too large"

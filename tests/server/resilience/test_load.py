@@ -224,7 +224,7 @@ def test_twenty_runs_at_once(db: Database, databases: list[str], capsys: pytest.
         with capsys.disabled():
             print_row(db.version, outcomes, disturbances, slowest)
     assert unclear == []
-    assert disturbances["committed"] > 10 * ROUNDS, "nobody disturbed the runs"
+    assert disturbances["committed"] > 10 * ROUNDS, "no session interfered with the runs"
     assert outcomes["changed"] > 5 * ROUNDS, "the runs had nothing to do"
 
 
@@ -348,7 +348,7 @@ def converge(db: Database, databases: list[str], manifests: list[dict[str, Any]]
         for check in (True, False):
             again = db.reconcile(declared, login_db=name, check=check, **OPTIONS)
             assert not again.failed, again
-            assert again.sql == [], f"{name} is not what it declares"
+            assert again.sql == [], f"{name} does not match its manifest"
     # Check this independently of the module.
     assert db.logs_in("load_app", "password-of-the-app")
     assert db.logs_in("load_report", "password-of-reports")

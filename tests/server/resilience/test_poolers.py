@@ -66,10 +66,10 @@ def refuse_default_privileges(db: Database) -> None:
 
 
 #: Options, preparation and error code of each run.
-ENDS: dict[str, tuple[dict[str, Any], Callable[[Database], None] | None, str | None]] = {
+OUTCOMES: dict[str, tuple[dict[str, Any], Callable[[Database], None] | None, str | None]] = {
     "applied": ({}, None, None),
     "checked": ({"check": True}, None, None),
-    "rehearsed": ({"check": True, "trial_apply": True}, None, None),
+    "trial apply": ({"check": True, "trial_apply": True}, None, None),
     "session role": ({"login_user": "login", "session_role": "boss"}, None, None),
     "refused by the server": ({}, refuse_default_privileges, "server_error"),
     "not approved": ({"plan": {}}, None, "not_approved"),
@@ -78,9 +78,9 @@ ENDS: dict[str, tuple[dict[str, Any], Callable[[Database], None] | None, str | N
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("end", ENDS)
-def test_session_state_is_restored(shop: Database, tmp_path: Path, end: str) -> None:
-    options, before, code = ENDS[end]
+@pytest.mark.parametrize("outcome", OUTCOMES)
+def test_session_state_is_restored(shop: Database, tmp_path: Path, outcome: str) -> None:
+    options, before, code = OUTCOMES[outcome]
     if before:
         before(shop)
     path = tmp_path / "sessions"
@@ -96,7 +96,7 @@ def test_session_state_is_restored(shop: Database, tmp_path: Path, end: str) -> 
     assert result.error_code == code, result
     sessions = [json.loads(line) for line in path.read_text().splitlines()]
     # The state store has its own session, unless the run fails before it needs one.
-    assert len(sessions) == (1 if end == "no such session role" else 2)
+    assert len(sessions) == (1 if outcome == "no such session role" else 2)
     for first, last, status in sessions:
         assert status == "IDLE", "the transaction is still open"
         assert last == first
@@ -174,12 +174,12 @@ def test_five_runs_share_two_connections(shop: Database, pooled: Pooled) -> None
     shop.changes_nothing(MANIFEST, **KEY, **pooler.options)
 
 
-def wait_for_turn(db: Database, run: Background) -> int:
+def wait_for_lock_waiter(db: Database, run: Background) -> int:
     """Return the process ID of the server connection that is waiting for the advisory lock."""
     return run.wait_for(db, "SELECT pid FROM pg_locks WHERE NOT granted AND locktype = 'advisory'")
 
 
-def hold_turn(db: Database) -> psycopg.Connection[Any]:
+def hold_advisory_lock(db: Database) -> psycopg.Connection[Any]:
     other = db.connect(autocommit=False)
     other.execute("SELECT pg_advisory_xact_lock(1885823346, 1953854062)")
     return other
@@ -187,9 +187,9 @@ def hold_turn(db: Database) -> psycopg.Connection[Any]:
 
 def test_terminated_server_connection_rolls_back_the_run(shop: Database, pooled: Pooled) -> None:
     pooler = pooled(1)
-    other = hold_turn(shop)
+    other = hold_advisory_lock(shop)
     run = shop.start_reconcile(MANIFEST, **KEY, **pooler.options)
-    shop.sql(f"SELECT pg_terminate_backend({wait_for_turn(shop, run)})")
+    shop.sql(f"SELECT pg_terminate_backend({wait_for_lock_waiter(shop, run)})")
     result = run.result()
     other.rollback()
     assert result.error_code == "connection_failed", result
@@ -202,9 +202,9 @@ def test_terminated_server_connection_rolls_back_the_run(shop: Database, pooled:
 
 def test_killed_module_rolls_back_the_run(shop: Database, pooled: Pooled) -> None:
     pooler = pooled(1)
-    other = hold_turn(shop)
+    other = hold_advisory_lock(shop)
     run = shop.start_reconcile(MANIFEST, **KEY, **pooler.options)
-    number = wait_for_turn(shop, run)
+    number = wait_for_lock_waiter(shop, run)
     run.program.kill()
     run.program.wait()
     # The server notices when the session acquires the advisory lock and tries to reply.

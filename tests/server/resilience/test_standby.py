@@ -22,7 +22,7 @@ from tests.support.servers import PASSWORD
 from tests.support.standbys import open_session, wait_for_replay
 
 STANDBY = "the plan has changes, but the server is a standby"
-ALONE = "synchronous_standby_names is set but no synchronous standby is connected, so COMMIT will wait"
+NO_STANDBY_WARNING = "synchronous_standby_names is set but no synchronous standby is connected, so COMMIT will wait"
 KEY = {"fingerprint_key": "the key of the standby's tests"}
 MANIFEST = """
 roles:
@@ -138,7 +138,7 @@ def test_run_with_changes_fails_on_a_standby(db: Database, standby: servers.Serv
     result = db.fails(MANIFEST, "read_only_server", "standby", check_too=False, **KEY, **connect_to(standby))
     assert [problem["message"] for problem in result.problems] == [STANDBY]
     assert result.planned_sql == predicted.sql
-    assert "sqlstate" not in result, "it found out from the server's refusal"
+    assert "sqlstate" not in result, "the standby was detected only through a server error"
 
 
 def test_trial_apply_on_a_standby_reports_what_would_stop_it(db: Database, standby: servers.Server) -> None:
@@ -311,21 +311,25 @@ def test_check_mode_warns_if_commit_would_wait_for_a_standby(db: Database, stand
     with require_standbys(db, "nope"):
         result = db.reconcile(MANIFEST, check=True, **KEY)
         assert result.changed
-        assert has_warning(result, ALONE)
-        assert not has_warning(db.reconcile({"roles": [{"name": "postgres", "external": True}]}, check=True), ALONE)
+        assert has_warning(result, NO_STANDBY_WARNING)
+        assert not has_warning(
+            db.reconcile({"roles": [{"name": "postgres", "external": True}]}, check=True), NO_STANDBY_WARNING
+        )
         db.sql("CREATE ROLE local SUPERUSER LOGIN; ALTER ROLE local SET synchronous_commit = local")
-        assert not has_warning(db.reconcile(MANIFEST, check=True, login_user="local", **KEY), ALONE)
+        assert not has_warning(db.reconcile(MANIFEST, check=True, login_user="local", **KEY), NO_STANDBY_WARNING)
         # This login can see that a standby exists, but not which one is synchronous.
-        assert not has_warning(db.reconcile({"roles": [{"name": "r"}]}, check=True, **db.create_admin()), ALONE)
+        assert not has_warning(
+            db.reconcile({"roles": [{"name": "r"}]}, check=True, **db.create_admin()), NO_STANDBY_WARNING
+        )
     with require_standbys(db, "standby"):
         for _attempt in range(400):
             if db.query("SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'"):
                 break
             time.sleep(0.01)
-        assert not has_warning(db.reconcile(MANIFEST, check=True, **KEY), ALONE)
+        assert not has_warning(db.reconcile(MANIFEST, check=True, **KEY), NO_STANDBY_WARNING)
         result = db.reconcile(MANIFEST, approve=True, **KEY)
         assert result.changed
-        assert not has_warning(result, ALONE)
+        assert not has_warning(result, NO_STANDBY_WARNING)
         with open_session(standby) as asked:
             assert asked.execute("SELECT 1 FROM pg_roles WHERE rolname = 'app'").fetchone() == (1,)
 
@@ -338,7 +342,7 @@ def test_statement_timeout_limits_the_wait_for_a_standby(db: Database) -> None:
         assert result.changed
         assert 1 <= time.monotonic() - start < 20
         assert has_warning(result, NOT_CONFIRMED)
-        assert has_warning(result, ALONE)
+        assert has_warning(result, NO_STANDBY_WARNING)
         # A run without changes has nothing to confirm.
         again = db.reconcile(MANIFEST, **KEY)
         assert (again.failed, again.changed, has_warning(again, NOT_CONFIRMED)) == (False, False, False)
@@ -398,8 +402,7 @@ def test_read_write_run_finds_the_primary_among_several_hosts(db: Database, stan
 
 
 def test_run_does_not_continue_on_another_server(db: Database, pair: Pair) -> None:
-    """The session is terminated while the run waits for the advisory lock, and another server would accept a connection.
-    """
+    """The session is terminated while it waits for the advisory lock, and another server is available."""
     other = pair.start_standby(name="elsewhere")
     wait_for_replay(db, other)
     promote(other)

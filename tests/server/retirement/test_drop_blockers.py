@@ -104,7 +104,7 @@ DEPENDENCIES = [
         "ALTER DEFAULT PRIVILEGES FOR ROLE other IN SCHEMA {s} GRANT SELECT ON TABLES TO {o}",
     )),
     Dependency("default privileges of a named owner", (
-        "ALTER DEFAULT PRIVILEGES FOR ROLE heir IN SCHEMA {s} GRANT SELECT ON TABLES TO {o}, mid",
+        "ALTER DEFAULT PRIVILEGES FOR ROLE new_owner IN SCHEMA {s} GRANT SELECT ON TABLES TO {o}, mid",
     ), managed=True),
     Dependency("policy", ("CREATE TABLE {s}.t (a int)", "CREATE POLICY p ON {s}.t TO {o}", "CREATE POLICY q ON {s}.t TO {o}, mid")),
     Dependency("privilege", ("CREATE TABLE {s}.t (a int)", "GRANT SELECT ON {s}.t TO {o}")),
@@ -130,12 +130,12 @@ DEPENDENCIES = [
     Dependency("privilege on a tablespace", ("GRANT CREATE ON TABLESPACE pg_default TO {o}",)),
     Dependency("privilege on a parameter", ("GRANT SET ON PARAMETER work_mem TO {o}",), since=15),
     Dependency("privilege from another grantor", (
-        "CREATE TABLE {s}.t (a int)", "GRANT USAGE ON SCHEMA {s} TO lender", "GRANT SELECT ON {s}.t TO lender WITH GRANT OPTION",
-        "SET ROLE lender", "GRANT SELECT ON {s}.t TO {o}", "RESET ROLE",
+        "CREATE TABLE {s}.t (a int)", "GRANT USAGE ON SCHEMA {s} TO grantor", "GRANT SELECT ON {s}.t TO grantor WITH GRANT OPTION",
+        "SET ROLE grantor", "GRANT SELECT ON {s}.t TO {o}", "RESET ROLE",
     )),
     Dependency("privilege from another grantor in a managed schema", (
-        "CREATE TABLE {s}.t (a int)", "GRANT USAGE ON SCHEMA {s} TO lender", "GRANT SELECT ON {s}.t TO lender WITH GRANT OPTION",
-        "SET ROLE lender", "GRANT SELECT ON {s}.t TO {o}", "RESET ROLE",
+        "CREATE TABLE {s}.t (a int)", "GRANT USAGE ON SCHEMA {s} TO grantor", "GRANT SELECT ON {s}.t TO grantor WITH GRANT OPTION",
+        "SET ROLE grantor", "GRANT SELECT ON {s}.t TO {o}", "RESET ROLE",
     ), managed=True),
     Dependency("a grant option that it used", (
         "CREATE TABLE {s}.t (a int)", "GRANT USAGE ON SCHEMA {s} TO {o}", "GRANT SELECT ON {s}.t TO {o} WITH GRANT OPTION",
@@ -185,9 +185,9 @@ DEPENDENCIES = [
 
 RETIREMENTS: dict[str, dict[str, Any]] = {
     "plain": {},
-    "heir": {"reassign_owned_to": "heir", "drop_owned": False},
+    "reassign": {"reassign_owned_to": "new_owner", "drop_owned": False},
     "drop_owned": {"drop_owned": True},
-    "both": {"reassign_owned_to": "heir", "drop_owned": True},
+    "both": {"reassign_owned_to": "new_owner", "drop_owned": True},
 }
 
 #: The server would drop these objects even though their owner is not being retired.
@@ -196,13 +196,13 @@ OF_OTHERS = {"a partitioned table with another's partition"}
 #: At least these must be refused or accepted, so that the comparison cannot pass by giving one answer for everything.
 REFUSED = {
     "plain": {"table", "database", "policy", "privilege", "user mapping", "own default privileges"},
-    "heir": {"user mapping", "policy", "wrapper", "event trigger", "privilege", "default privileges of another"},
+    "reassign": {"user mapping", "policy", "wrapper", "event trigger", "privilege", "default privileges of another"},
     "drop_owned": {"database", "subscription", "a view of another's on its table", "extension's member", *OF_OTHERS},
     "both": {"privilege from another grantor", "wrapper"},
 }
 ACCEPTED = {
     "plain": {"nothing", "settings and a comment", "member and group", "privilege in a managed schema"},
-    "heir": {"table", "schema", "operator", "database", "extension", "a key of another's to its table"},
+    "reassign": {"table", "schema", "operator", "database", "extension", "a key of another's to its table"},
     "drop_owned": {"table", "extension", "policy", "privilege", "its own key and view", "a partitioned table"},
     "both": {"database", "user mapping", "privilege on a temporary table", "extension's member"},
 }
@@ -210,8 +210,8 @@ ACCEPTED = {
 
 def manifest(options: dict[str, Any], roles: list[str], schemas: list[str]) -> dict[str, Any]:
     return {
-        "roles": [{"name": "heir", "superuser": False}],
-        "schemas": [{"name": schema, "owner": "heir"} for schema in schemas],
+        "roles": [{"name": "new_owner", "superuser": False}],
+        "schemas": [{"name": schema, "owner": "new_owner"} for schema in schemas],
         "retirements": [{"role": role, **options} for role in roles],
     }
 
@@ -221,7 +221,7 @@ def find_server_objection(
 ) -> str | None:
     """Return the error with which the server refuses the plan or, without a plan, the statements of a retirement."""
     own = [
-        *([f"REASSIGN OWNED BY {role} TO heir"] if "reassign_owned_to" in options else []),
+        *([f"REASSIGN OWNED BY {role} TO new_owner"] if "reassign_owned_to" in options else []),
         *([f"DROP OWNED BY {role}"] if options.get("drop_owned") else []),
         f"DROP ROLE {role}",
     ]
@@ -246,19 +246,19 @@ def find_server_objection(
 @pytest.fixture
 def dependent_roles(db: Database) -> Iterator[Database]:
     """Create a role `oldN` and a schema `sN` for each dependency. The new owner already owns the managed schemas."""
-    db.sql("CREATE ROLE heir", "CREATE ROLE mid", "CREATE ROLE other", "CREATE ROLE lender")
+    db.sql("CREATE ROLE new_owner", "CREATE ROLE mid", "CREATE ROLE other", "CREATE ROLE grantor")
     if db.version >= 17:
         db.sql("SET allow_system_table_mods = on")
     for number, dependency in list_dependencies(db):
         names = {"o": f"old{number}", "s": f"s{number}", "n": number, "db": db.name}
         db.sql(
             f"CREATE ROLE old{number}",
-            f"CREATE SCHEMA s{number}" + (" AUTHORIZATION heir" if dependency.managed else ""),
+            f"CREATE SCHEMA s{number}" + (" AUTHORIZATION new_owner" if dependency.managed else ""),
         )
         for statement in dependency.setup:
             db.sql(statement.format(**names))
             if dependency.managed and statement.startswith("CREATE TABLE"):
-                db.sql(f"ALTER TABLE s{number}.t OWNER TO heir")
+                db.sql(f"ALTER TABLE s{number}.t OWNER TO new_owner")
     yield db
     db.sql("ALTER LANGUAGE plpgsql OWNER TO postgres")
     for number, dependency in list_dependencies(db):
@@ -298,12 +298,12 @@ def compare_with_server(
         if (admin_login and names[role] in CAUTIOUS) or names[role] in OF_OTHERS:
             continue
         if find_server_objection(connection, options, role, plan) is None:
-            said_of = [
+            reported = [
                 problem["message"]
                 for problem in failure.problems
                 if role in (problem["role"], *problem["message"].split())
             ]
-            wrongly_refused.append(f"{names[role]}: {said_of}")
+            wrongly_refused.append(f"{names[role]}: {reported}")
     assert wrongly_refused == []
     # All other roles are dropped.
     going = [role for role in names if role not in refused]
@@ -323,33 +323,33 @@ def test_module_and_server_agree_on_what_blocks_a_drop(dependent_roles: Database
 #: For non-superuser admin logins: their membership options in the retired roles and in the new owner, and whether the
 #: new owner has the privileges required to own the objects.
 ADMIN_LOGINS: dict[str, tuple[str, str, bool]] = {
-    "all rights": ("ADMIN TRUE, INHERIT TRUE, SET TRUE", "INHERIT TRUE, SET TRUE", True),
+    "all privileges": ("ADMIN TRUE, INHERIT TRUE, SET TRUE", "INHERIT TRUE, SET TRUE", True),
     "only memberships": ("ADMIN TRUE, INHERIT TRUE, SET TRUE", "INHERIT TRUE, SET TRUE", False),
-    "no SET on the heir": ("ADMIN TRUE, INHERIT TRUE, SET TRUE", "INHERIT TRUE, SET FALSE", True),
-    "nothing of the role inherited": ("ADMIN TRUE, INHERIT FALSE, SET TRUE", "INHERIT TRUE, SET TRUE", True),
+    "no SET on the new owner": ("ADMIN TRUE, INHERIT TRUE, SET TRUE", "INHERIT TRUE, SET FALSE", True),
+    "no INHERIT on the role": ("ADMIN TRUE, INHERIT FALSE, SET TRUE", "INHERIT TRUE, SET TRUE", True),
     "no ADMIN": ("INHERIT TRUE, SET TRUE", "INHERIT TRUE, SET TRUE", True),
 }
 
 
 def create_limited_admin(db: Database, memberships: tuple[str, str, bool]) -> None:
     """Create `adm`. Before PostgreSQL 16, memberships have no options, so it gets none if the options matter."""
-    role_options, heir_options, rights = memberships
+    role_options, new_owner_options, can_own = memberships
     db.sql("CREATE ROLE adm LOGIN CREATEROLE")
-    for role in (*(f"old{number}" for number, _tie in list_dependencies(db)), "heir"):
-        options = heir_options if role == "heir" else role_options
+    for role in (*(f"old{number}" for number, _tie in list_dependencies(db)), "new_owner"):
+        options = new_owner_options if role == "new_owner" else role_options
         if db.version >= 16:
             db.sql(f"GRANT {role} TO adm WITH {options}")
         elif "INHERIT FALSE" not in options and "SET FALSE" not in options:
             db.sql(f"GRANT {role} TO adm")
-    if rights:
+    if can_own:
         schemas = ", ".join(f"s{number}" for number, _tie in list_dependencies(db))
         wrappers = [row[0] for row in db.query("SELECT fdwname FROM pg_foreign_data_wrapper")]
         db.sql(
             "ALTER ROLE adm CREATEDB",
-            f"GRANT USAGE, CREATE ON SCHEMA {schemas} TO heir",
-            f"GRANT CREATE ON DATABASE {db.name} TO heir",
+            f"GRANT USAGE, CREATE ON SCHEMA {schemas} TO new_owner",
+            f"GRANT CREATE ON DATABASE {db.name} TO new_owner",
         )
-        db.sql(*(f"GRANT USAGE ON FOREIGN DATA WRAPPER {wrapper} TO heir" for wrapper in wrappers))
+        db.sql(*(f"GRANT USAGE ON FOREIGN DATA WRAPPER {wrapper} TO new_owner" for wrapper in wrappers))
 
 
 @pytest.mark.slow
@@ -357,12 +357,12 @@ def create_limited_admin(db: Database, memberships: tuple[str, str, bool]) -> No
 @pytest.mark.parametrize(
     ("admin_login", "retirement"),
     [
-        ("all rights", "heir"),
-        ("all rights", "both"),
-        ("all rights", "drop_owned"),
-        ("only memberships", "heir"),
-        ("no SET on the heir", "heir"),
-        ("nothing of the role inherited", "both"),
+        ("all privileges", "reassign"),
+        ("all privileges", "both"),
+        ("all privileges", "drop_owned"),
+        ("only memberships", "reassign"),
+        ("no SET on the new owner", "reassign"),
+        ("no INHERIT on the role", "both"),
         ("no ADMIN", "plain"),
     ],
 )
@@ -375,18 +375,18 @@ def test_module_and_server_agree_on_missing_privileges(
     # The November 2026 minor releases require SET on the new owner for any transfer, including the table of a policy.
     release = dependent_roles.value("SELECT current_setting('server_version_num')::int")
     strict = release >= {14: 140025, 15: 150020, 16: 160016, 17: 170012, 18: 180007}.get(dependent_roles.version, 0)
-    if admin_login == "all rights":
+    if admin_login == "all privileges":
         expected = {
-            "heir": {"table", "operator", "schema", "publication", "foreign server"},
+            "reassign": {"table", "operator", "schema", "publication", "foreign server"},
             "both": {"table", "policy"},
         }
         assert {name for name in expected.get(retirement, {"view", "policy"}) if not dropped[name]} == (
-            {"policy"} if strict and retirement != "heir" else set()
+            {"policy"} if strict and retirement != "reassign" else set()
         )
     elif admin_login == "only memberships":
         assert {name for name in ("operator", "schema", "publication", "foreign server") if dropped[name]} == set()
         assert dropped["table"]
     elif dependent_roles.version >= 16 or "inherited" in admin_login:
-        assert (dependent_roles.version >= 16 and admin_login == "no SET on the heir" and not strict) == dropped[
+        assert (dependent_roles.version >= 16 and admin_login == "no SET on the new owner" and not strict) == dropped[
             "table"
         ]

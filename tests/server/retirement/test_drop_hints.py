@@ -38,7 +38,7 @@ TIED["everything"] = "; ".join(text for name, text in TIED.items() if name != "s
 HERE, ELSEWHERE = "here", "elsewhere"
 
 
-class Leaver(NamedTuple):
+class RetiredRole(NamedTuple):
     """A role to retire, with its objects, its other dependencies, and the databases that contain them."""
 
     name: str
@@ -54,8 +54,8 @@ class Leaver(NamedTuple):
 
 
 DATABASES = ((HERE,), (ELSEWHERE,), (HERE, ELSEWHERE))
-LEAVERS = [
-    Leaver(f"r{number}", owned, owns, tied, ties)
+RETIRED_ROLES = [
+    RetiredRole(f"r{number}", owned, owns, tied, ties)
     for number, (owned, owns, tied, ties) in enumerate(
         [
             *product(OWNED, DATABASES, TIED, DATABASES),
@@ -65,24 +65,24 @@ LEAVERS = [
         1000,
     )
 ]
-BY_NAME = {leaver.name: leaver for leaver in LEAVERS}
+BY_NAME = {retired.name: retired for retired in RETIRED_ROLES}
 
 
 @pytest.fixture
-def leavers(db: Database) -> Iterator[tuple[Database, str]]:
+def databases(db: Database) -> Iterator[tuple[Database, str]]:
     """Return a database and the name of a second one. Every role has objects in both."""
     other = db.cluster.create_database()
-    db.sql("CREATE ROLE heir", "CREATE ROLE other", *(f"CREATE ROLE {leaver.name}" for leaver in LEAVERS))
+    db.sql("CREATE ROLE new_owner", "CREATE ROLE other", *(f"CREATE ROLE {retired.name}" for retired in RETIRED_ROLES))
     for database, session in ((HERE, db.connection), (ELSEWHERE, db.connect(dbname=other))):
         session.execute("CREATE TABLE public.common (); CREATE FOREIGN DATA WRAPPER w")
         session.execute("CREATE SERVER srv FOREIGN DATA WRAPPER w")
-        session.execute("; ".join(text for leaver in LEAVERS for text in leaver.statements(database)))
+        session.execute("; ".join(text for retired in RETIRED_ROLES for text in retired.statements(database)))
     yield db, other
 
 
 def retire(roles: list[str], **options: Any) -> dict[str, Any]:
     return {
-        "roles": [{"name": "heir"}],
+        "roles": [{"name": "new_owner"}],
         "retirements": [{"role": role, **options} for role in roles],
     }
 
@@ -90,13 +90,12 @@ def retire(roles: list[str], **options: Any) -> dict[str, Any]:
 def read_advised_options(hint: str) -> dict[str, Any]:
     """Return the options that a hint asks for."""
     first = hint.split(". ")[0]
-    options: dict[str, Any] = {"reassign_owned_to": "heir"} if "reassign_owned_to" in first else {}
+    options: dict[str, Any] = {"reassign_owned_to": "new_owner"} if "reassign_owned_to" in first else {}
     return {**options, **dict.fromkeys(re.findall(r"(drop_owned): true", first), True)}
 
 
 def summarize(hint: str) -> list[str]:
-    """Return the contents of a hint in order: the options, and the objects that would be dropped without a new owner.
-    """
+    """Return a hint's options, followed by the objects that would be dropped without a new owner."""
     sentences = hint.removesuffix(".").split(". ")
     (advice,) = [text for text in sentences if "Retire the role with" in text]
     parts = re.findall("reassign_owned_to|drop_owned", advice)
@@ -110,27 +109,27 @@ def summarize(hint: str) -> list[str]:
     return parts
 
 
-def expect_summary(leaver: Leaver, elsewhere: bool, other: str) -> list[str]:
+def expect_summary(retired: RetiredRole, elsewhere: bool, other: str) -> list[str]:
     """Return what the hint must say about one of the two databases."""
     database = ELSEWHERE if elsewhere else HERE
-    risk = leaver.owns
-    needs_drop_owned = database in leaver.ties
+    risk = retired.owns
+    needs_drop_owned = database in retired.ties
     parts = ["reassign_owned_to"] if risk else ["drop_owned"] if needs_drop_owned else []
-    name = leaver.name
+    name = retired.name
     objects = {
         "table": f"table public.{name}_t",
         "schema": f"schema {name}_s",
         "large object": f"large object {name[1:]}",
     }
-    lost = [objects[leaver.owned] if where == HERE else f'1 object in database "{other}"' for where in risk]
+    lost = [objects[retired.owned] if where == HERE else f'1 object in database "{other}"' for where in risk]
     parts += [", ".join(lost)] if lost else []
-    if needs_drop_owned and leaver.tied in ("policy", "everything") and HERE in leaver.ties:
+    if needs_drop_owned and retired.tied in ("policy", "everything") and HERE in retired.ties:
         parts.append(f"deletes policies: {name}_p on public.common")
     return parts
 
 
-def test_following_the_hints_loses_nothing(leavers: tuple[Database, str]) -> None:
-    db, other = leavers
+def test_following_the_hints_loses_nothing(databases: tuple[Database, str]) -> None:
+    db, other = databases
     failure = db.fails(retire(list(BY_NAME)), "drop_blocked")
     by_role: dict[str, list[dict[str, Any]]] = {}
     for problem in failure.problems:

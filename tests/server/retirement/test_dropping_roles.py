@@ -174,16 +174,16 @@ def test_sessions_of_dropped_roles_cause_a_warning(db: Database, privileged: boo
 
 
 @pytest.mark.each_version
-@pytest.mark.parametrize("heir", [True, False])
-def test_all_missing_privileges_for_a_drop_are_reported_at_once(old: Database, heir: bool) -> None:
+@pytest.mark.parametrize("reassign", [True, False])
+def test_all_missing_privileges_for_a_drop_are_reported_at_once(old: Database, reassign: bool) -> None:
     old.sql("CREATE TABLE public.t (a int); ALTER TABLE public.t OWNER TO old", "CREATE ROLE adm LOGIN CREATEROLE")
     before = old.edges()
-    want = retire(drop_owned=True, **({"reassign_owned_to": "new"} if heir else {}))
+    want = retire(drop_owned=True, **({"reassign_owned_to": "new"} if reassign else {}))
     failed = old.fails(want, "insufficient_privilege", login_user="adm")
     helps = {problem["hint"] for problem in failed.problems}
     inherit = " WITH INHERIT TRUE" if old.version >= 16 else ""
     expected = {f'GRANT "old" TO "adm"{inherit}'}
-    if heir:
+    if reassign:
         expected.add(f'GRANT "new" TO "adm"{inherit}')
     if old.version >= 16:
         expected.add('GRANT "old" TO "adm" WITH ADMIN TRUE')

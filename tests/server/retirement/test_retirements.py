@@ -14,7 +14,7 @@ from tests.support.harness import Database
 from tests.support.strategies import quote
 
 OLD = """
-CREATE ROLE old LOGIN; CREATE ROLE heir; CREATE ROLE r; CREATE ROLE o; CREATE ROLE g; CREATE SCHEMA s AUTHORIZATION o;
+CREATE ROLE old LOGIN; CREATE ROLE new_owner; CREATE ROLE r; CREATE ROLE o; CREATE ROLE g; CREATE SCHEMA s AUTHORIZATION o;
 GRANT USAGE, CREATE ON SCHEMA s TO old;
 SET ROLE o; CREATE TABLE s.theirs (a int, b int); RESET ROLE;
 SET ROLE old; CREATE TABLE s.mine (a int); CREATE SEQUENCE s.q; CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1';
@@ -27,7 +27,7 @@ GRANT g TO old; GRANT old TO r;
 """
 
 WANT: dict[str, Any] = {
-    "roles": [{"name": "heir"}, {"name": "r"}, {"name": "o"}, {"name": "g"}],
+    "roles": [{"name": "new_owner"}, {"name": "r"}, {"name": "o"}, {"name": "g"}],
     "schemas": [{"name": "s", "owner": "o"}],
     "grants": [
         {"role": "r", "privileges": "SELECT", "object": {"type": "table", "schema": "s", "name": "*"}, "future": False}
@@ -42,12 +42,15 @@ def build_manifest(**options: Any) -> dict[str, Any]:
 @pytest.mark.each_version
 def test_owned_objects_are_reassigned_to_the_new_owner(db: Database) -> None:
     db.sql(OLD)
-    result = db.converge(build_manifest(reassign_owned_to="heir", drop_owned=True))
-    assert result.sql[-3:] == ['REASSIGN OWNED BY "old" TO "heir"', 'DROP OWNED BY "old"', 'DROP ROLE "old"']
+    result = db.converge(build_manifest(reassign_owned_to="new_owner", drop_owned=True))
+    assert result.sql[-3:] == ['REASSIGN OWNED BY "old" TO "new_owner"', 'DROP OWNED BY "old"', 'DROP ROLE "old"']
     assert result.counts["roles"]["dropped"] == 1
     assert "old" not in db.roles()
-    assert db.acl("s.mine") == {"heir=arwdDxt/heir" if db.server.version < 17 else "heir=arwdDxtm/heir", "r=r/heir"}
-    assert db.value("SELECT pg_get_userbyid(relowner) FROM pg_class WHERE oid = 's.q'::regclass") == "heir"
+    assert db.acl("s.mine") == {
+        "new_owner=arwdDxt/new_owner" if db.server.version < 17 else "new_owner=arwdDxtm/new_owner",
+        "r=r/new_owner",
+    }
+    assert db.value("SELECT pg_get_userbyid(relowner) FROM pg_class WHERE oid = 's.q'::regclass") == "new_owner"
     assert "r=r/o" in (db.acl("s.theirs") or ())
     assert db.defaults() == {("o", None, "r"): {"r=r/o", *(db.defaults()["o", None, "r"] - {"r=r/o"})}}
     assert not any("old" in entry for entries in db.defaults().values() for entry in entries)
@@ -85,16 +88,16 @@ def test_retired_roles_can_have_odd_names(db: Database, name: str) -> None:
 
 
 @pytest.mark.parametrize("superuser", [True, False], ids=["superuser", "admin"])
-@pytest.mark.parametrize("heir", [True, False])
-def test_user_mappings_are_dropped_with_or_without_a_new_owner(db: Database, heir: bool, superuser: bool) -> None:
+@pytest.mark.parametrize("reassign", [True, False])
+def test_user_mappings_are_dropped_with_or_without_a_new_owner(db: Database, reassign: bool, superuser: bool) -> None:
     """REASSIGN OWNED skips them. Their passwords are lost."""
-    db.sql("CREATE ROLE old; CREATE ROLE heir; CREATE FOREIGN DATA WRAPPER w")
+    db.sql("CREATE ROLE old; CREATE ROLE new_owner; CREATE FOREIGN DATA WRAPPER w")
     db.sql("CREATE SERVER srv FOREIGN DATA WRAPPER w; CREATE TABLE public.t (a int); ALTER TABLE public.t OWNER TO old")
-    options = {"drop_owned": True, **({"reassign_owned_to": "heir"} if heir else {})}
-    manifest = {"roles": [{"name": "heir", "external": True}], "retirements": [{"role": "old", **options}]}
+    options = {"drop_owned": True, **({"reassign_owned_to": "new_owner"} if reassign else {})}
+    manifest = {"roles": [{"name": "new_owner", "external": True}], "retirements": [{"role": "old", **options}]}
     admin_login = {} if superuser else db.create_admin()
     if not superuser:
-        db.sql("GRANT old, heir TO adm WITH ADMIN OPTION; GRANT CREATE ON SCHEMA public TO heir")
+        db.sql("GRANT old, new_owner TO adm WITH ADMIN OPTION; GRANT CREATE ON SCHEMA public TO new_owner")
     empty = db.reconcile(manifest, check=True, **admin_login)
     db.sql("CREATE USER MAPPING FOR old SERVER srv OPTIONS (password 'hidden')")
     result = db.converge(manifest, diff=True, **admin_login)
@@ -103,7 +106,7 @@ def test_user_mappings_are_dropped_with_or_without_a_new_owner(db: Database, hei
     (warning,) = [text for text in result.warnings if "destroys what no role inherits" in text]
     for text in (statement, warning, str(result.diff)):
         assert lost in text
-        assert ("table public.t" in text) is not heir
+        assert ("table public.t" in text) is not reassign
     assert db.value("SELECT count(*) FROM pg_user_mapping") == 0
     # An approval from before the mapping was created does not cover this plan.
     assert result.plan_digest != empty.plan_digest
@@ -115,7 +118,7 @@ def test_grants_made_by_the_role_are_first_reissued_by_the_owner(db: Database) -
     db.sql("SET ROLE old; GRANT SELECT ON s.theirs TO r; RESET ROLE")
     assert db.acl("s.theirs") is not None
     assert "r=r/old" in (db.acl("s.theirs") or ())
-    result = db.converge(build_manifest(reassign_owned_to="heir", drop_owned=True))
+    result = db.converge(build_manifest(reassign_owned_to="new_owner", drop_owned=True))
     assert "r=r/o" in (db.acl("s.theirs") or ())
     granted = next(n for n, statement in enumerate(result.sql) if statement.startswith("GRANT SELECT ON TABLE"))
     revoked = next(n for n, statement in enumerate(result.sql) if statement.startswith("REVOKE"))
@@ -222,38 +225,42 @@ def test_destroyed_objects_get_no_grants(db: Database) -> None:
 
 
 def test_default_privileges_of_the_new_owner_permit_existing_grants(db: Database) -> None:
-    db.sql("CREATE ROLE old; CREATE ROLE heir; CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int)")
+    db.sql("CREATE ROLE old; CREATE ROLE new_owner; CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int)")
     db.sql("ALTER TABLE s.t OWNER TO old; GRANT SELECT ON s.t TO r")
     want = {
-        "roles": [{"name": "heir"}, {"name": "r"}],
+        "roles": [{"name": "new_owner"}, {"name": "r"}],
         "schemas": [{"name": "s"}],
         "default_privileges": [
-            {"owner": "heir", "schema": "s", "grant": [{"role": "r", "privileges": ["SELECT"], "on_type": "table"}]}
+            {
+                "owner": "new_owner",
+                "schema": "s",
+                "grant": [{"role": "r", "privileges": ["SELECT"], "on_type": "table"}],
+            }
         ],
-        "retirements": [{"role": "old", "reassign_owned_to": "heir"}],
+        "retirements": [{"role": "old", "reassign_owned_to": "new_owner"}],
     }
     db.converge(want)
-    assert "r=r/heir" in (db.acl("s.t") or ())
+    assert "r=r/new_owner" in (db.acl("s.t") or ())
 
 
 def test_diff_shows_dropped_roles_and_their_objects(db: Database) -> None:
-    db.sql("CREATE ROLE old; CREATE ROLE gone; CREATE ROLE heir; CREATE TABLE public.t (a int)")
+    db.sql("CREATE ROLE old; CREATE ROLE gone; CREATE ROLE new_owner; CREATE TABLE public.t (a int)")
     db.sql("ALTER TABLE public.t OWNER TO gone")
     want = {
-        "roles": [{"name": "heir"}],
-        "retirements": [{"role": "old", "reassign_owned_to": "heir"}, {"role": "gone", "drop_owned": True}],
+        "roles": [{"name": "new_owner"}],
+        "retirements": [{"role": "old", "reassign_owned_to": "new_owner"}, {"role": "gone", "drop_owned": True}],
     }
     (diff,) = db.reconcile(want, check=True, diff=True).diff
     assert diff["before"] == (
         "roles:\n  - {name: gone}\n  - {name: old}\nretirements:\n  - {role: gone, objects: [table public.t]}\n"
     )
-    assert diff["after"] == "retirements:\n  - {role: old, reassign_owned_to: heir}\n"
+    assert diff["after"] == "retirements:\n  - {role: old, reassign_owned_to: new_owner}\n"
 
 
 def test_trial_apply_of_a_retirement_keeps_the_role(db: Database) -> None:
     db.sql(OLD)
     before = db.snapshot()
-    result = db.reconcile(build_manifest(reassign_owned_to="heir", drop_owned=True), check=True, trial_apply=True)
+    result = db.reconcile(build_manifest(reassign_owned_to="new_owner", drop_owned=True), check=True, trial_apply=True)
     assert result.changed
     assert db.snapshot() == before
 
@@ -364,8 +371,8 @@ def test_entry_for_an_object_that_the_plan_drops_is_refused(
 ) -> None:
     db.sql("CREATE ROLE old; CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.kept (a int)")
     db.sql("CREATE TABLE s.orders (b int); ALTER TABLE s.orders OWNER TO old; CREATE SCHEMA mine AUTHORIZATION old")
-    rule = {"role": "r", "privileges": ["ALL"], "object": object_, **more}
-    wanted = {"roles": [{"name": "r"}], "grants": [rule], "retirements": [{"role": "old", "drop_owned": True}]}
+    entry = {"role": "r", "privileges": ["ALL"], "object": object_, **more}
+    wanted = {"roles": [{"name": "r"}], "grants": [entry], "retirements": [{"role": "old", "drop_owned": True}]}
     db.fails(wanted, "drop_blocked", f"after DROP OWNED BY old, {missing}", "reassign_owned_to")
 
 
@@ -399,12 +406,12 @@ def test_roles_that_would_lose_their_last_admin_cause_a_warning(db: Database) ->
 
 
 def test_temporary_functions_of_a_session_are_reported_before_changes(db: Database) -> None:
-    db.sql("CREATE ROLE old LOGIN; CREATE ROLE heir")
-    options = db.create_admin("old", "heir")
-    db.sql("GRANT old, heir TO adm; GRANT pg_signal_backend TO adm")
+    db.sql("CREATE ROLE old LOGIN; CREATE ROLE new_owner")
+    options = db.create_admin("old", "new_owner")
+    db.sql("GRANT old, new_owner TO adm; GRANT pg_signal_backend TO adm")
     db.connect(user="old").execute("CREATE FUNCTION pg_temp.f() RETURNS int LANGUAGE sql AS 'SELECT 1'")
-    retire = {"role": "old", "reassign_owned_to": "heir", "terminate_sessions": True}
-    manifest = {"roles": [{"name": "heir"}], "retirements": [retire]}
+    retire = {"role": "old", "reassign_owned_to": "new_owner", "terminate_sessions": True}
+    manifest = {"roles": [{"name": "new_owner"}], "retirements": [retire]}
     db.fails(
         manifest,
         "insufficient_privilege",

@@ -23,7 +23,7 @@ from tests.support.other_databases import MANIFEST, RETIRE, Others, Session, cre
 from tests.support.output_files import OutputFiles
 
 #: The statements for MANIFEST in the connected database.
-HERE = ['REASSIGN OWNED BY "old" TO "heir"', 'DROP OWNED BY "old"', 'DROP ROLE "old"']
+HERE = ['REASSIGN OWNED BY "old" TO "new_owner"', 'DROP OWNED BY "old"', 'DROP ROLE "old"']
 
 ENDING = [*HERE[:-1], 'DROP ROLE "old" /* ends the sessions of old */']
 
@@ -45,7 +45,7 @@ def expect_statements(session: Session, *, swept: bool = True) -> list[str]:
     """Return the statements for MANIFEST in a database with objects of every type."""
     where = f'/* in database "{session.info.dbname}" */ '
     remark = SWEPT if swept else ""
-    return [f'{where}REASSIGN OWNED BY "old" TO "heir"', f'{where}DROP OWNED BY "old"{remark}']
+    return [f'{where}REASSIGN OWNED BY "old" TO "new_owner"', f'{where}DROP OWNED BY "old"{remark}']
 
 
 def get_owner(session: Session, table: str = "s.t") -> str:
@@ -95,7 +95,7 @@ def test_other_databases_are_processed_first(db: Database, others: Others) -> No
     ]
     assert result.counts["roles"]["dropped"] == 1
     where = f"  - in database {db.name}_b,"
-    reassigned = "objects owned by old were reassigned to heir: table s.t, large object 4711, schema s"
+    reassigned = "objects owned by old were reassigned to new_owner: table s.t, large object 4711, schema s"
     assert any(line.startswith(f"{where} {reassigned}") for line in result.summary), result.summary
     assert any(
         f"{where} all privileges of old were revoked (DROP OWNED): table public.kept, column a" in line
@@ -103,7 +103,7 @@ def test_other_databases_are_processed_first(db: Database, others: Others) -> No
     )
     assert any(f"in database {db.name}_b deletes row-level security policies: mine on" in w for w in result.warnings)
     for session in (other, db.connection):
-        assert get_owner(session) == "heir"
+        assert get_owner(session) == "new_owner"
         acl = session.execute("SELECT relacl::text FROM pg_class WHERE oid = 'public.kept'::regclass").fetchone()
         assert acl
         assert "old" not in acl[0]
@@ -111,13 +111,13 @@ def test_other_databases_are_processed_first(db: Database, others: Others) -> No
         assert session.execute("SELECT defaclacl::text FROM pg_default_acl").fetchall() == []
         assert session.execute("SELECT FROM pg_user_mapping").fetchall() == []
         assert session.execute("SELECT pg_get_userbyid(lomowner) FROM pg_largeobject_metadata").fetchall() == [
-            ("heir",)
+            ("new_owner",)
         ]
     check_nothing_remains(db)
 
 
 def test_two_roles_are_retired_in_three_databases(db: Database, others: Others) -> None:
-    db.sql('CREATE ROLE "Old 2"', "GRANT heir TO old")
+    db.sql('CREATE ROLE "Old 2"', "GRANT new_owner TO old")
     sessions = [others("_b"), others("_c"), others("_d")]
     create_objects(sessions[0])
     sessions[1].execute("CREATE TABLE mine (); ALTER TABLE mine OWNER TO old")
@@ -128,13 +128,13 @@ def test_two_roles_are_retired_in_three_databases(db: Database, others: Others) 
     c, d = f'/* in database "{db.name}_c" */ ', f'/* in database "{db.name}_d" */ '
     assert result.sql[:6] == [
         *expect_statements(sessions[0]),
-        f'{c}REASSIGN OWNED BY "old", "Old 2" TO "heir"',
+        f'{c}REASSIGN OWNED BY "old", "Old 2" TO "new_owner"',
         f'{c}DROP OWNED BY "old"',
         f'{c}DROP OWNED BY "Old 2"',
         f'{d}DROP OWNED BY "Old 2"',
     ]
-    assert [get_owner(sessions[1], table) for table in ("mine", "theirs")] == ["heir", "heir"]
-    assert db.roles() == {"heir", "friend"}
+    assert [get_owner(sessions[1], table) for table in ("mine", "theirs")] == ["new_owner", "new_owner"]
+    assert db.roles() == {"new_owner", "friend"}
 
 
 ODD = [' "quoted" */ DROP', "/* nested\nline\r\t", "\u00fcn\u00ef\\x '{0}' 100% $1", "dbname=postgres host=nowhere"]
@@ -145,7 +145,7 @@ def test_roles_and_databases_with_odd_names_work(db: Database, others: Others) -
     role = "".join(names)[:60]
     sessions = [others(name) for name in names]
     db.connection.execute(sql.SQL("ALTER ROLE old RENAME TO {}").format(sql.Identifier(role)))
-    db.connection.execute(sql.SQL("ALTER ROLE heir RENAME TO {}").format(sql.Identifier(ODD[0])))
+    db.connection.execute(sql.SQL("ALTER ROLE new_owner RENAME TO {}").format(sql.Identifier(ODD[0])))
     for session in sessions:
         create_objects(session, role)
     manifest = {
@@ -185,7 +185,7 @@ def test_databases_of_a_retired_role_are_reassigned_to_the_new_owner(db: Databas
     db.sql(f'ALTER DATABASE "{db.name}_b" OWNER TO old', f'ALTER DATABASE "{db.name}_c" OWNER TO old')
     db.converge(MANIFEST)
     owners = "SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = ANY(%s)"
-    assert db.query(owners, [f"{db.name}_b", f"{db.name}_c"]) == [("heir",), ("heir",)]
+    assert db.query(owners, [f"{db.name}_b", f"{db.name}_c"]) == [("new_owner",), ("new_owner",)]
 
 
 def test_owner_of_a_database_is_retired_from_the_connected_one(db: Database, others: Others) -> None:
@@ -193,7 +193,7 @@ def test_owner_of_a_database_is_retired_from_the_connected_one(db: Database, oth
     db.sql(f'ALTER DATABASE "{db.name}_b" OWNER TO old')
     result = db.converge(MANIFEST)
     assert result.sql == HERE
-    assert db.value("SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = %s", f"{db.name}_b") == "heir"
+    assert db.value("SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = %s", f"{db.name}_b") == "new_owner"
 
 
 def test_dropped_objects_are_listed_if_there_is_no_new_owner(db: Database, others: Others) -> None:
@@ -222,11 +222,11 @@ def test_subscription_in_another_database_is_reassigned_to_the_new_owner(db: Dat
     other.execute(
         f"CREATE SUBSCRIPTION {name} CONNECTION 'dbname=x' PUBLICATION p WITH (connect = false, slot_name = NONE)"
     )
-    other.execute(f"ALTER ROLE old SUPERUSER; ALTER SUBSCRIPTION {name} OWNER TO old; ALTER ROLE heir SUPERUSER")
+    other.execute(f"ALTER ROLE old SUPERUSER; ALTER SUBSCRIPTION {name} OWNER TO old; ALTER ROLE new_owner SUPERUSER")
     try:
-        manifest = {**MANIFEST, "roles": [{"name": "heir", "superuser": True}]}
+        manifest = {**MANIFEST, "roles": [{"name": "new_owner", "superuser": True}]}
         db.converge(manifest)
-        assert db.value("SELECT subowner::regrole::text FROM pg_subscription") == "heir"
+        assert db.value("SELECT subowner::regrole::text FROM pg_subscription") == "new_owner"
     finally:
         other.execute(f"DROP SUBSCRIPTION {name}")
 
@@ -237,7 +237,7 @@ def test_drop_owned_is_omitted_if_there_is_nothing_to_drop(db: Database, others:
     manifest = {**MANIFEST, "retirements": [{**RETIRE, "drop_owned": False}]}
     result = db.converge(manifest)
     assert result.sql == [*expect_statements(other)[:1], HERE[0], HERE[2]]
-    assert get_owner(other, "mine") == "heir"
+    assert get_owner(other, "mine") == "new_owner"
 
 
 def test_privileges_in_another_database_need_drop_owned(db: Database, others: Others) -> None:
@@ -255,8 +255,8 @@ def test_inaccessible_databases_are_reported(db: Database, others: Others) -> No
     sessions = [others("_closed"), others("_denied"), others("_full"), others("_open")]
     for session in sessions:
         create_objects(session)
-    admin = db.create_admin("old", "heir")
-    db.sql("GRANT old, heir TO adm", "GRANT pg_signal_backend TO adm")
+    admin = db.create_admin("old", "new_owner")
+    db.sql("GRANT old, new_owner TO adm", "GRANT pg_signal_backend TO adm")
     for session in sessions[:3]:
         session.close()
     db.sql(
@@ -287,7 +287,7 @@ def test_new_owner_in_another_database_must_exist(db: Database, others: Others) 
     result = db.fails(manifest, "object_missing", "new", f"{db.name}_b")
     assert result.problems[0]["path"] == "retirements[0].reassign_owned_to"
     # The role no longer owns anything there, so the run can create the new owner first.
-    other.execute("ALTER TABLE mine OWNER TO heir; GRANT SELECT ON mine TO old")
+    other.execute("ALTER TABLE mine OWNER TO new_owner; GRANT SELECT ON mine TO old")
     db.converge(manifest)
 
 
@@ -309,7 +309,7 @@ def test_grants_on_transferred_objects_are_kept(db: Database, others: Others) ->
     db.converge(MANIFEST)
     acl = other.execute("SELECT relacl::text FROM pg_class WHERE oid = 's.t'::regclass").fetchone()
     assert acl
-    assert "friend=r/heir" in acl[0]
+    assert "friend=r/new_owner" in acl[0]
 
 
 def test_trial_apply_is_refused(db: Database, others: Others) -> None:
@@ -354,22 +354,24 @@ def test_check_mode_writes_nothing_in_any_database(db: Database, others: Others)
 @pytest.mark.each_version
 def test_admin_without_superuser_retires_roles_everywhere(db: Database, others: Others) -> None:
     other = others("_b")
-    other.execute("CREATE SCHEMA s; CREATE TABLE s.t (); ALTER TABLE s.t OWNER TO old; GRANT USAGE ON SCHEMA s TO heir")
+    other.execute(
+        "CREATE SCHEMA s; CREATE TABLE s.t (); ALTER TABLE s.t OWNER TO old; GRANT USAGE ON SCHEMA s TO new_owner"
+    )
     other.execute("CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; ALTER FUNCTION s.f() OWNER TO old")
-    admin = db.create_admin("old", "heir")
+    admin = db.create_admin("old", "new_owner")
     manifest = {**MANIFEST, "retirements": [{**RETIRE, "terminate_sessions": True}]}
-    missing = db.fails(manifest, "insufficient_privilege", "old", "heir", **admin)
+    missing = db.fails(manifest, "insufficient_privilege", "old", "new_owner", **admin)
     assert "GRANT" in missing.text
     inherit = " WITH INHERIT TRUE, SET TRUE" if db.version >= 16 else ""
-    db.sql(f"GRANT old, heir TO adm{inherit}", "GRANT pg_signal_backend TO adm")
+    db.sql(f"GRANT old, new_owner TO adm{inherit}", "GRANT pg_signal_backend TO adm")
     # Unless a superuser runs it, REASSIGN OWNED requires the new owner to have CREATE on the schema.
     db.fails(manifest, "insufficient_privilege", f"{db.name}_b", "schema s", **admin)
     assert get_owner(other) == "old"
-    other.execute("GRANT CREATE ON SCHEMA s TO heir")
+    other.execute("GRANT CREATE ON SCHEMA s TO new_owner")
     session = db.connect(user="old", dbname=f"{db.name}_b")
     result = db.converge(manifest, **admin)
     assert result.sql == [*expect_statements(other, swept=False), *ENDING]
-    assert get_owner(other) == "heir"
+    assert get_owner(other) == "new_owner"
     with pytest.raises(psycopg.OperationalError):
         session.execute("SELECT 1")
 
@@ -418,7 +420,7 @@ def test_failure_in_a_later_database_reports_completed_ones(db: Database, others
     assert result.detail == "it is Friday"
     assert result.statement == expect_statements(second)[1]
     assert f'database "{db.name}_c": not today' in result.msg
-    assert [get_owner(session) for session in (first, second, db.connection)] == ["heir", "old", "old"]
+    assert [get_owner(session) for session in (first, second, db.connection)] == ["new_owner", "old", "old"]
     allow_statements(second)
     assert db.reconcile(MANIFEST).sql == before.sql[2:]
     assert db.reconcile(MANIFEST).changed is False
@@ -434,7 +436,7 @@ def test_failure_in_the_connected_database_reports_completed_ones(db: Database, 
     check_partial_result(result, db, cause="server_error")
     assert "not today" in result.msg
     assert "app" not in db.roles()
-    assert (get_owner(first), get_owner(db.connection)) == ("heir", "old")
+    assert (get_owner(first), get_owner(db.connection)) == ("new_owner", "old")
     allow_statements(db.connection)
     assert db.reconcile(manifest).sql == result.planned_sql[2:]
 
@@ -549,8 +551,10 @@ def test_two_runs_that_wait_for_each_other_do_not_hang(db: Database, others: Oth
     assert {result.error_code for result in results} <= {None, "lock_timeout"}, results
     for role, name in names.items():
         assert not db.reconcile(manifests[role], login_db=name).failed
-    assert db.roles() == {"heir", "friend"}
-    assert [get_owner(session, table) for session in (other, db.connection) for table in ("t", "t2")] == ["heir"] * 4
+    assert db.roles() == {"new_owner", "friend"}
+    assert [get_owner(session, table) for session in (other, db.connection) for table in ("t", "t2")] == [
+        "new_owner"
+    ] * 4
 
 
 def test_next_run_finishes_after_a_kill_between_two_databases(db: Database, others: Others) -> None:
@@ -565,7 +569,7 @@ def test_next_run_finishes_after_a_kill_between_two_databases(db: Database, othe
     run.program.kill()
     run.program.wait()
     holder.commit()
-    assert (get_owner(first), get_owner(second), get_owner(db.connection)) == ("heir", "old", "old")
+    assert (get_owner(first), get_owner(second), get_owner(db.connection)) == ("new_owner", "old", "old")
     for _attempt in range(100):
         if not db.query("SELECT FROM pg_stat_activity WHERE application_name = 'pg_access.reconcile'"):
             break
@@ -628,7 +632,7 @@ def create_shared_grants(db: Database) -> dict[str, Any]:
     connect = {"role": "friend", "privileges": ["CONNECT"], "object": {"type": "database", "name": db.name}}
     return {
         **MANIFEST,
-        "roles": [{"name": "heir"}, {"name": "friend"}, {"name": "team"}],
+        "roles": [{"name": "new_owner"}, {"name": "friend"}, {"name": "team"}],
         "memberships": [{"role": "team", "members": [{"name": "friend"}]}],
         "grants": [connect],
     }  # fmt: skip
@@ -750,7 +754,7 @@ def test_script_retires_roles_in_all_databases(db: Database, others: Others, out
     assert "old" not in db.roles()
     assert db.changes_nothing(MANIFEST).sql == []
     left = output.undo.read_text(encoding="utf-8")
-    assert left.count("belongs to heir") == len(sessions) + 1
+    assert left.count("belongs to new_owner") == len(sessions) + 1
 
 
 def test_script_for_another_cluster_stops_in_the_first_database(
@@ -775,14 +779,14 @@ def test_missing_privileges_are_reported_for_each_database(db: Database, others:
     for session_ in (db.connection, session):
         session_.execute("CREATE SCHEMA s; CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'")
         session_.execute("ALTER FUNCTION s.f() OWNER TO old")
-    adm = db.create_admin("old", "heir")
+    adm = db.create_admin("old", "new_owner")
     inherit = " WITH INHERIT TRUE, SET TRUE" if db.server.version >= 16 else ""
-    db.sql(f"GRANT old, heir TO adm{inherit}")
-    manifest = {**MANIFEST, "roles": [{"name": "heir", "external": True}]}
+    db.sql(f"GRANT old, new_owner TO adm{inherit}")
+    manifest = {**MANIFEST, "roles": [{"name": "new_owner", "external": True}]}
     result = db.fails(manifest, "insufficient_privilege", **adm)
     assert [problem["message"] for problem in result.problems] == [
-        'role "heir" lacks CREATE on schema "s", which is required to reassign the objects of "old"',
-        f'in database "{db.name}_b", role "heir" lacks CREATE on schema "s", which is required to reassign the objects of "old"',
+        'role "new_owner" lacks CREATE on schema "s", which is required to reassign the objects of "old"',
+        f'in database "{db.name}_b", role "new_owner" lacks CREATE on schema "s", which is required to reassign the objects of "old"',
     ]
 
 
@@ -801,7 +805,7 @@ def test_retirement_that_revokes_the_logins_connect_is_refused(db: Database, oth
     others("_b").execute("CREATE TABLE t (); ALTER TABLE t OWNER TO old")
     db.sql("CREATE ROLE adm LOGIN; CREATE ROLE boss SUPERUSER; GRANT boss, old TO adm")
     db.sql(f"REVOKE CONNECT ON DATABASE {db.name} FROM PUBLIC; GRANT CONNECT ON DATABASE {db.name} TO old")
-    manifest = {**MANIFEST, "roles": [{"name": "heir", "external": True}]}
+    manifest = {**MANIFEST, "roles": [{"name": "new_owner", "external": True}]}
     db.fails(manifest, "self_protection", login_user="adm", session_role="boss")
 
 
@@ -834,11 +838,11 @@ def test_partitions_of_other_owners_are_never_destroyed(
     assert session.execute("SELECT a FROM s.theirs").fetchall() == [(2,)]
 
 
-@pytest.mark.parametrize("how", [{"reassign_owned_to": "heir"}, {"drop_owned": True}])
+@pytest.mark.parametrize("how", [{"reassign_owned_to": "new_owner"}, {"drop_owned": True}])
 def test_state_store_survives_its_owner(db: Database, others: Others, how: dict[str, Any]) -> None:
     """The superuser that created the store can be retired only if the new owner is also trusted."""
     db.sql("ALTER ROLE old SUPERUSER")
-    roles = [{"name": "app", "login": True, "password": "correct horse"}, {"name": "heir"}]
+    roles = [{"name": "app", "login": True, "password": "correct horse"}, {"name": "new_owner"}]
     manifest: dict[str, Any] = {"roles": roles}
     key = {"fingerprint_key": "k" * 32}
     assert not db.reconcile(manifest, login_user="old", **key).failed

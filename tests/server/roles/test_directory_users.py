@@ -16,13 +16,13 @@ from tests.support.harness import Database
 from tests.support.state_store import pass_expiries
 
 
-def people(*names: str, more: str = "", ends: bool = False) -> str:
+def build_manifest(*names: str, more: str = "", terminate: bool = False) -> str:
     """Return a manifest as generated from the directory, in which all users are editors."""
     listed = ", ".join(names)
     return f"""
 roles: [{{name: staff}}, {{name: editor}}]
 memberships:
-  - {{role: staff, members: [{listed}], manage_logins: true, terminate_sessions: {str(ends).lower()}}}
+  - {{role: staff, members: [{listed}], manage_logins: true, terminate_sessions: {str(terminate).lower()}}}
   - {{role: editor, members: [{listed}]}}
 {more}"""
 
@@ -30,31 +30,31 @@ memberships:
 @pytest.mark.each_version
 def test_removed_user_loses_login_and_all_memberships(db: Database) -> None:
     db.sql("CREATE ROLE other")
-    db.converge(people("alice", "bob", more="  - {role: other, members: [bob]}"))
+    db.converge(build_manifest("alice", "bob", more="  - {role: other, members: [bob]}"))
     db.sql("ALTER ROLE bob CREATEDB")
-    result = db.converge(people("alice"))
+    result = db.converge(build_manifest("alice"))
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
     # Everything else is kept in case the user returns.
     assert db.query("SELECT rolcanlogin, rolcreatedb FROM pg_roles WHERE rolname = 'bob'") == [(False, True)]
     assert "bob lost LOGIN" in "\n".join(result.summary)
-    db.converge(people("alice", "bob"))
+    db.converge(build_manifest("alice", "bob"))
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
 
 
 def test_sessions_of_a_removed_user_can_be_terminated(db: Database) -> None:
-    db.reconcile(people("alice", "bob"))
+    db.reconcile(build_manifest("alice", "bob"))
     bob = db.connect("bob")
-    assert not db.reconcile(people("alice")).failed
+    assert not db.reconcile(build_manifest("alice")).failed
     bob.execute("SELECT 1")
-    db.reconcile(people("alice", "bob"))
-    assert not db.reconcile(people("alice", ends=True)).failed
+    db.reconcile(build_manifest("alice", "bob"))
+    assert not db.reconcile(build_manifest("alice", terminate=True)).failed
     with pytest.raises(psycopg.OperationalError):
         bob.execute("SELECT 1")
 
 
 def test_declared_login_loses_only_its_membership(db: Database) -> None:
-    db.reconcile(people("alice", "bob"))
-    result = db.reconcile(people("alice").replace("roles: [", "roles: [{name: bob, login: true}, "))
+    db.reconcile(build_manifest("alice", "bob"))
+    result = db.reconcile(build_manifest("alice").replace("roles: [", "roles: [{name: bob, login: true}, "))
     assert not result.failed, result
     assert any("bob has left staff, but keeps LOGIN" in text for text in result.warnings)
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
@@ -62,9 +62,9 @@ def test_declared_login_loses_only_its_membership(db: Database) -> None:
 
 
 def test_additive_mode_disables_no_login(db: Database) -> None:
-    db.reconcile(people("alice", "bob"))
+    db.reconcile(build_manifest("alice", "bob"))
     for mode in ("additive", "expired_only"):
-        assert db.reconcile(people("alice"), reconciliation_mode=mode).sql == []
+        assert db.reconcile(build_manifest("alice"), reconciliation_mode=mode).sql == []
 
 
 @pytest.mark.parametrize(
@@ -73,43 +73,46 @@ def test_additive_mode_disables_no_login(db: Database) -> None:
 )
 def test_incomplete_list_revokes_nothing(db: Database, left: int, message: str) -> None:
     names = [f"p{number}" for number in range(40)]
-    assert not db.reconcile(people(*names)).failed
-    refused = db.fails(people(*names[:left]), "plan_too_large", message, check_too=False)
+    assert not db.reconcile(build_manifest(*names)).failed
+    refused = db.fails(build_manifest(*names[:left]), "plan_too_large", message, check_too=False)
     assert 'role "editor" would lose' in refused.text
-    assert not db.reconcile(people(*names[:31])).failed
-    assert not db.reconcile(people(*names[:left]), approve=True).failed
+    assert not db.reconcile(build_manifest(*names[:31])).failed
+    assert not db.reconcile(build_manifest(*names[:left]), approve=True).failed
 
 
 def test_max_member_removals_is_enforced(db: Database) -> None:
-    assert not db.reconcile(people("a", "b", "c", "d", "e")).failed
-    assert db.reconcile(people("c", "d", "e"), max_member_removals=1).error_code == "plan_too_large"
-    assert not db.reconcile(people("c", "d", "e")).failed
-    assert 'role "staff" would lose all of its 3 members' in db.reconcile(people()).text
-    assert not db.reconcile(people(), max_member_removals=3).failed
-    db.reconcile(people("a"))
-    assert 'role "staff" would lose its only member' in db.reconcile(people()).text
+    assert not db.reconcile(build_manifest("a", "b", "c", "d", "e")).failed
+    assert db.reconcile(build_manifest("c", "d", "e"), max_member_removals=1).error_code == "plan_too_large"
+    assert not db.reconcile(build_manifest("c", "d", "e")).failed
+    assert 'role "staff" would lose all of its 3 members' in db.reconcile(build_manifest()).text
+    assert not db.reconcile(build_manifest(), max_member_removals=3).failed
+    db.reconcile(build_manifest("a"))
+    assert 'role "staff" would lose its only member' in db.reconcile(build_manifest()).text
 
 
 def test_existing_role_becomes_a_directory_user_only_with_approval(db: Database) -> None:
     """A directory account can have the same name as an application login or an owner role."""
     db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE owner; CREATE TABLE t (); ALTER TABLE t OWNER TO owner")
-    db.reconcile(people("alice"))
+    db.reconcile(build_manifest("alice"))
     refused = db.fails(
-        people("alice", "webshop", "owner"), "unsafe_plan", 'roles "owner", "webshop" already exist', check_too=False
+        build_manifest("alice", "webshop", "owner"),
+        "unsafe_plan",
+        'roles "owner", "webshop" already exist',
+        check_too=False,
     )
     assert "approve the plan" in refused.text
     assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'owner'")
     db.sql("ALTER ROLE webshop CREATEDB")
-    assert not db.reconcile(people("alice", "webshop"), approve=True).failed
+    assert not db.reconcile(build_manifest("alice", "webshop"), approve=True).failed
     assert db.value("SELECT rolcreatedb FROM pg_roles WHERE rolname = 'webshop'")
 
 
 def test_application_mistaken_for_a_directory_user_keeps_its_login(db: Database) -> None:
     names = ("alice", "bob", "carol", "webshop")
     db.sql("CREATE ROLE other")
-    db.reconcile(people(*names))
+    db.reconcile(build_manifest(*names))
     db.sql("GRANT other TO webshop")
-    excepted = people(*names[:3]).replace("manage_logins: true", "manage_logins: true, except: webshop")
+    excepted = build_manifest(*names[:3]).replace("manage_logins: true", "manage_logins: true, except: webshop")
     # Member lists from two directories.
     db.converge(excepted + "  - {role: staff, members: [alice], manage_logins: true}")
     assert db.query("SELECT roleid::regrole::text FROM pg_auth_members WHERE member = 'webshop'::regrole") == [
@@ -123,16 +126,16 @@ def test_earlier_login_expiry_does_not_disable_a_directory_user(db: Database) ->
     contract = "roles: [{name: alice, login: true, until: '2030-01-01', reason: A project}]"
     assert not db.reconcile(contract).failed
     pass_expiries(db)
-    assert not db.reconcile(people("alice"), approve=True).failed
+    assert not db.reconcile(build_manifest("alice"), approve=True).failed
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'alice'")
 
 
 def test_removed_user_is_not_treated_as_an_undeclared_role(db: Database) -> None:
     db.sql("CREATE ROLE staff; CREATE ROLE webshop LOGIN; GRANT staff TO webshop; CREATE ROLE other")
     ignoring = 'ignore_roles: "*"'
-    db.reconcile(people("alice", "bob", more=ignoring))
+    db.reconcile(build_manifest("alice", "bob", more=ignoring))
     db.sql("GRANT other TO bob")
-    db.converge(people("alice", more=ignoring))
+    db.converge(build_manifest("alice", more=ignoring))
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
     logins = {name for (name,) in db.query("SELECT rolname FROM pg_roles WHERE rolcanlogin AND oid > 16383")}
     assert logins == {"alice", "webshop"}
@@ -143,9 +146,9 @@ def test_removed_user_is_disabled_even_if_a_membership_remains(db: Database) -> 
     """A superuser granted the membership, so the admin login cannot revoke it."""
     admin = db.create_admin()
     names = ("alice", "bob", "carol", "dave", "erin")
-    assert not db.reconcile(people(*names), **admin).failed
+    assert not db.reconcile(build_manifest(*names), **admin).failed
     db.sql("GRANT editor TO bob")
-    result = db.reconcile(people("alice", "carol", "dave", "erin"), **admin)
+    result = db.reconcile(build_manifest("alice", "carol", "dave", "erin"), **admin)
     assert result.error_code == "partially_applied"
     assert "all other changes were applied" in result.text
     assert (
@@ -154,40 +157,40 @@ def test_removed_user_is_disabled_even_if_a_membership_remains(db: Database) -> 
     )
     assert 'ALTER ROLE "bob" NOLOGIN' in result.sql
     # The remaining membership does not block later runs either.
-    assert db.reconcile(people("alice", "carol", "dave"), **admin).failed
+    assert db.reconcile(build_manifest("alice", "carol", "dave"), **admin).failed
     logins = {name for (name,) in db.query("SELECT rolname FROM pg_roles WHERE rolcanlogin AND oid > 16383")}
     assert logins == {"adm", "alice", "carol", "dave"}
 
 
 def test_group_in_the_list_keeps_its_members(db: Database) -> None:
     db.sql("CREATE ROLE team; CREATE ROLE alice LOGIN; GRANT team TO alice")
-    db.reconcile(people("alice"), approve=True)
+    db.reconcile(build_manifest("alice"), approve=True)
     db.sql("GRANT staff TO team")
-    assert not db.reconcile(people("alice"), approve=True).failed
+    assert not db.reconcile(build_manifest("alice"), approve=True).failed
     assert db.value("SELECT pg_has_role('alice', 'team', 'member')")
 
 
 def test_other_manifest_entries_for_a_removed_user(db: Database) -> None:
     names = ("alice", "bob", "carol", "dave", "erin", "frank")
-    db.reconcile(people(*names))
+    db.reconcile(build_manifest(*names))
     more = "ignore_roles: [bob]\nretirements: [{role: carol, drop_owned: true}]"
-    db.converge(people("alice", "dave", "erin", "frank", more=more))
+    db.converge(build_manifest("alice", "dave", "erin", "frank", more=more))
     logins = {name for (name,) in db.query("SELECT rolname FROM pg_roles WHERE rolcanlogin AND oid > 16383")}
     assert logins == {"alice", "bob", "dave", "erin", "frank"}
 
 
 def test_removing_a_third_of_all_users_at_once_is_refused(db: Database) -> None:
     names = [f"p{number}" for number in range(12)]
-    db.reconcile(people(*names))
-    assert 'role "staff" would lose 4 of its 12 members' in db.reconcile(people(*names[4:])).text
-    assert not db.reconcile(people(*names[3:])).failed
+    db.reconcile(build_manifest(*names))
+    assert 'role "staff" would lose 4 of its 12 members' in db.reconcile(build_manifest(*names[4:])).text
+    assert not db.reconcile(build_manifest(*names[3:])).failed
 
 
 def test_directory_users_in_several_databases(db: Database) -> None:
     other = f"{db.name}_crm"
     db.sql(f"CREATE DATABASE {other}")
     names = ("alice", "bob", "carol", "webshop")
-    assert not db.reconcile(people(*names), databases={db.name: {}}, login_db=None).failed
+    assert not db.reconcile(build_manifest(*names), databases={db.name: {}}, login_db=None).failed
     staff = {"role": "staff", "manage_logins": True}
     databases = {
         db.name: {"memberships": [{**staff, "members": ["alice", "carol"], "except": "webshop"}]},
@@ -206,19 +209,19 @@ def test_directory_users_in_several_databases(db: Database) -> None:
 def test_members_that_were_never_listed_are_not_disabled(db: Database) -> None:
     """The group may predate the member list."""
     db.sql("CREATE ROLE staff; CREATE ROLE editor; CREATE ROLE webshop LOGIN; GRANT staff TO webshop")
-    assert db.reconcile(people("alice"), reconciliation_mode="expired_only").sql == []
-    assert not db.reconcile(people("alice"), reconciliation_mode="additive").failed
+    assert db.reconcile(build_manifest("alice"), reconciliation_mode="expired_only").sql == []
+    assert not db.reconcile(build_manifest("alice"), reconciliation_mode="additive").failed
     refused = db.fails(
-        people("alice"), "unsafe_plan", 'would lose LOGIN and all memberships: "webshop"', check_too=False
+        build_manifest("alice"), "unsafe_plan", 'would lose LOGIN and all memberships: "webshop"', check_too=False
     )
     assert "remove them from the group first" in refused.text
-    assert not db.reconcile(people("alice"), approve=True).failed
+    assert not db.reconcile(build_manifest("alice"), approve=True).failed
     assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'webshop'")
 
 
 def test_disabled_role_with_attributes_is_not_a_directory_user(db: Database) -> None:
     db.sql("CREATE ROLE old SUPERUSER NOLOGIN")
-    assert 'role "old" already exists' in db.reconcile(people("alice", "old")).text
+    assert 'role "old" already exists' in db.reconcile(build_manifest("alice", "old")).text
 
 
 def test_users_can_move_between_lists(db: Database) -> None:
@@ -229,36 +232,37 @@ def test_users_can_move_between_lists(db: Database) -> None:
 
 
 def test_removed_user_is_disabled_while_other_changes_await_approval(db: Database) -> None:
-    db.reconcile(people("alice", "bob", "carol", "dave"))
+    db.reconcile(build_manifest("alice", "bob", "carol", "dave"))
     db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE stranger LOGIN IN ROLE staff")
     # An incomplete list disables no login.
-    assert db.reconcile(people("alice", "webshop")).sql == []
-    planned = db.reconcile(people("alice", "carol", "dave", "webshop"), check=True)
+    assert db.reconcile(build_manifest("alice", "webshop")).sql == []
+    planned = db.reconcile(build_manifest("alice", "carol", "dave", "webshop"), check=True)
     assert any(text.endswith("still disable the logins of removed directory users: bob") for text in planned.warnings)
-    assert db.reconcile(people("alice", "carol", "dave", "webshop"), plan={}).error_code == "not_approved"
-    result = db.reconcile(people("alice", "carol", "dave", "webshop"))
+    assert db.reconcile(build_manifest("alice", "carol", "dave", "webshop"), plan={}).error_code == "not_approved"
+    result = db.reconcile(build_manifest("alice", "carol", "dave", "webshop"))
     assert (result.error_code, result.sql) == ("partially_applied", ['ALTER ROLE "bob" NOLOGIN'])
     assert 'role "webshop" already exists' in result.text
-    assert not db.reconcile(people("alice", "carol", "dave"), approve=True).failed
+    assert not db.reconcile(build_manifest("alice", "carol", "dave"), approve=True).failed
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
 
 
 def test_connected_user_can_change_teams(db: Database) -> None:
     db.sql("CREATE ROLE team; CREATE TABLE t (); GRANT SELECT ON t TO team")
     team = "  - {role: team, members: [%s], exclusive: true}"
-    db.reconcile(people("alice", "bob", more=team % "bob"))
+    db.reconcile(build_manifest("alice", "bob", more=team % "bob"))
     db.connect("bob")
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (); GRANT USAGE ON SCHEMA s TO editor; GRANT SELECT ON s.t TO editor")
     assert (
-        db.reconcile(people("alice", "bob", more=team % "alice" + "\nschemas: [{name: s}]")).error_code == "unsafe_plan"
+        db.reconcile(build_manifest("alice", "bob", more=team % "alice" + "\nschemas: [{name: s}]")).error_code
+        == "unsafe_plan"
     )
-    assert not db.reconcile(people("alice", "bob", more=team % "alice")).failed
+    assert not db.reconcile(build_manifest("alice", "bob", more=team % "alice")).failed
 
 
 def test_plan_for_approval_reports_possible_problems(db: Database) -> None:
     db.sql("CREATE ROLE dba LOGIN SUPERUSER")
-    db.reconcile(people("alice", "bob", "carol"))
-    plan = db.reconcile(people("dba"), check=True, plan={})
+    db.reconcile(build_manifest("alice", "bob", "carol"))
+    plan = db.reconcile(build_manifest("dba"), check=True, plan={})
     findings = "\n".join(line["text"] for line in plan.access_changes if line["action"] == "guard")
     assert 'role "dba" already exists' in findings
     assert 'role "staff" would lose all of its 3 members' in findings
@@ -267,16 +271,16 @@ def test_plan_for_approval_reports_possible_problems(db: Database) -> None:
 @pytest.mark.versions(min=16)
 def test_admin_who_created_the_roles_does_not_count_as_their_member(db: Database) -> None:
     admin = db.create_admin()
-    everybody = people("alice", "bob", "carol")
-    db.reconcile(everybody, **admin)
-    emptied = everybody.replace("editor, members: [alice, bob, carol]", "editor, members: []")
-    assert 'role "editor" would lose all of its 3 members' in db.reconcile(emptied, **admin).text
-    assert not db.reconcile(people("alice", "carol"), **admin).failed
-    assert not db.reconcile(everybody, **admin).failed
+    all_users = build_manifest("alice", "bob", "carol")
+    db.reconcile(all_users, **admin)
+    no_editors = all_users.replace("editor, members: [alice, bob, carol]", "editor, members: []")
+    assert 'role "editor" would lose all of its 3 members' in db.reconcile(no_editors, **admin).text
+    assert not db.reconcile(build_manifest("alice", "carol"), **admin).failed
+    assert not db.reconcile(all_users, **admin).failed
 
 
 def test_expiry_of_a_directory_user_follows_the_server_clock(db: Database) -> None:
-    listed = people("alice", "{name: bob, until: 'END'}", "{name: carol, until: '2020-01-01'}")
+    listed = build_manifest("alice", "{name: bob, until: 'END'}", "{name: carol, until: '2020-01-01'}")
     over = listed.replace("END", "2020-01-01")
     query = "SELECT rolname, rolcanlogin FROM pg_roles WHERE rolname IN ('bob', 'carol')"
     db.converge(listed.replace("END", "2999-01-01"))
@@ -292,7 +296,7 @@ def test_expiry_of_a_directory_user_follows_the_server_clock(db: Database) -> No
 
 
 def test_summary_counts_all_directory_users(db: Database) -> None:
-    result = db.reconcile(people(*(f"person_{number:04}" for number in range(2500))), check=True)
+    result = db.reconcile(build_manifest(*(f"person_{number:04}" for number in range(2500))), check=True)
     assert result.truncated
     assert int(result.summary[0].split()[-4]) > 2500
     assert (

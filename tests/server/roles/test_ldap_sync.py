@@ -25,7 +25,7 @@ from tests.support.downloads import fetch_or_skip
 from tests.support.harness import COLLECTIONS, Database
 from tests.support.paths import CHECKOUT
 
-PEOPLE, GROUPS = 5000, 200
+USERS, GROUPS = 5000, 200
 
 #: The directory groups that confer access.
 MAPPED = {"g20": "shop_editor", "G21": "shop_reader", f"cn=g22, OU=groups,{slapd.SUFFIX}": "shop_reader"}
@@ -36,17 +36,17 @@ class Company:
 
     def __init__(self) -> None:
         chance = random.Random(1)  # noqa: S311 - the same company in each run
-        self.people = [f"p{number}" for number in range(PEOPLE)]
+        self.users = [f"p{number}" for number in range(USERS)]
         self.members: dict[str, list[str]] = {f"g{number}": [] for number in range(1, GROUPS + 1)}
-        for person in self.people:
+        for user in self.users:
             for group in chance.sample(sorted(self.members), 2):
-                self.members[group].append(person)
+                self.members[group].append(user)
         for number in range(2, GROUPS + 1):
             self.members[f"g{number // 2}"].append(f"g{number}")
         # Some directories allow circular nesting.
         self.members["g160"].append("g20")
 
-    def list_people(self, group: str, seen: set[str] | None = None) -> set[str]:
+    def list_users(self, group: str, seen: set[str] | None = None) -> set[str]:
         seen = seen if seen is not None else set()
         if group in seen:
             return set()
@@ -54,7 +54,7 @@ class Company:
         found: set[str] = set()
         for member in self.members[group]:
             found |= self.list_people(member, seen) if member in self.members else {member}
-        return found & set(self.people)
+        return found & set(self.users)
 
     def write(self) -> str:
         parts = [f"dn: {slapd.SUFFIX}\nobjectClass: domain\ndc: example\n"]
@@ -62,10 +62,10 @@ class Company:
             f"dn: ou={name},{slapd.SUFFIX}\nobjectClass: organizationalUnit\nou: {name}\n"
             for name in ("people", "groups")
         ]
-        for number, person in enumerate(self.people):
-            login = person.upper() if number % 3 else person
+        for number, user in enumerate(self.users):
+            login = user.upper() if number % 3 else user
             parts.append(
-                f"dn: cn=Doe\\, {person},ou=people,{slapd.SUFFIX}\nobjectClass: inetOrgPerson\ncn: Doe, {person}\n"
+                f"dn: cn=Doe\\, {user},ou=people,{slapd.SUFFIX}\nobjectClass: inetOrgPerson\ncn: Doe, {user}\n"
                 f"sn: Doe\nuid: {login}\n"
             )
         for group, members in self.members.items():
@@ -87,10 +87,10 @@ def directory() -> Iterator[slapd.Directory]:
         yield directory
 
 
-def play(db: Database, directory: slapd.Directory, folder: Path, *words: str) -> str:
+def play(db: Database, directory: slapd.Directory, project: Path, *words: str) -> str:
     """Run the playbook, and return its output."""
-    page = (CHECKOUT / "docs" / "temporary-access.md").read_text(encoding="utf-8")
-    shown = re.search(r"^```yaml\n(# ldap.yml\n.*?)^```", page, re.M | re.S)
+    guide = (CHECKOUT / "docs" / "temporary-access.md").read_text(encoding="utf-8")
+    shown = re.search(r"^```yaml\n(# ldap.yml\n.*?)^```", guide, re.M | re.S)
     assert shown
     variables = {
         **yaml.safe_load(shown[1]),
@@ -98,14 +98,14 @@ def play(db: Database, directory: slapd.Directory, folder: Path, *words: str) ->
         "ldap_uri": directory.uri,
         "ldap_groups": MAPPED,
         "login_db": db.name,
-        "manifest": str(folder / "shop.yml"),
+        "manifest": str(project / "shop.yml"),
     }
     others = companions.fetch_collections(Path(sys.executable), sys.stderr)
     environment = {
         **{name: value for name, value in os.environ.items() if not name.startswith(("PG", "ANSIBLE_"))},
         **directory.python,
         "ANSIBLE_COLLECTIONS_PATH": f"{COLLECTIONS}:{others.parent}",
-        "ANSIBLE_HOME": str(folder),
+        "ANSIBLE_HOME": str(project),
         "ANSIBLE_NOCOLOR": "1",
         "PGHOST": str(db.server.socket_directory),
         "PGPORT": str(db.server.port),
@@ -113,7 +113,7 @@ def play(db: Database, directory: slapd.Directory, folder: Path, *words: str) ->
     }
     program = str(Path(sys.executable).with_name("ansible-playbook"))
     command = [program, "pg_access.reconcile.ldap_sync", "-e", json.dumps(variables), *words]
-    done = subprocess.run(command, env=environment, cwd=folder, capture_output=True, text=True, check=False)
+    done = subprocess.run(command, env=environment, cwd=project, capture_output=True, text=True, check=False)
     return done.stdout + done.stderr
 
 
@@ -139,22 +139,22 @@ def test_company_directory_is_synchronized(db: Database, directory: slapd.Direct
     assert "changed=0" in play(db, directory, tmp_path)
 
     # Search results that must revoke nothing: an empty result, a partial result, and an error.
-    full = company.people
-    for people, limit, message in (
+    full = company.users
+    for users, limit, message in (
         ([], "unlimited", "search results contain no active users"),
         (full[::2], "unlimited", "staff would lose"),
         (full, "1000", "Size limit exceeded"),
     ):
-        company.people = people
+        company.users = users
         directory.load(company.write(), limit=limit)
         output = play(db, directory, tmp_path)
         assert "failed=1" in output
         assert message in output, output[:2000]
-        company.people = full
+        company.users = full
         check()
 
     gone = sorted(company.list_people("g20"))[0]
-    company.people = [person for person in full if person != gone]
+    company.users = [user for user in full if user != gone]
     session = db.connect(gone)
     directory.load(company.write())
     assert "failed=0" in play(db, directory, tmp_path)

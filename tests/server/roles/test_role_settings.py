@@ -145,7 +145,9 @@ def test_every_list_setting_accepts_two_elements(db: Database) -> None:
     """Minor releases can add list settings."""
     db.sql("CREATE ROLE example; CREATE ROLE r")
     for (name,) in db.query("SELECT name FROM pg_settings WHERE vartype = 'string' AND context IN ('user', 'superuser')"):  # fmt: skip
-        with contextlib.suppress(psycopg.errors.InvalidParameterValue):  # accepts only one value, or a list of specific keywords
+        with contextlib.suppress(
+            psycopg.errors.InvalidParameterValue
+        ):  # accepts only one value, or a list of specific keywords
             db.connection.execute(f"ALTER ROLE example SET {name} TO 'A b', 'c'")  # type: ignore[call-overload]
     lists = {setting.partition("=")[0] for setting in read_settings(db, "example")}
     assert lists >= {"search_path", "temp_tablespaces", "session_preload_libraries"}
@@ -393,12 +395,12 @@ def test_settings_of_the_admin_login_do_not_stop_later_runs(db: Database) -> Non
     manifest = {"roles": [{"name": "ex", "superuser": True, "login": True, "config": config}, {"name": "weak"}]}
     db.converge(manifest, login_user="ex")
     manifest["roles"][0]["config"] = {}  # type: ignore[index]
-    turn = db.connect(autocommit=False)
+    advisory = db.connect(autocommit=False)
     settings = db.connect(autocommit=False)
-    turn.execute("SELECT pg_advisory_xact_lock(1885823346, 1953854062)")  # "pgar" and "turn"
+    advisory.execute("SELECT pg_advisory_xact_lock(1885823346, 1953854062)")  # "pgar" and "turn"
     settings.execute("LOCK TABLE pg_db_role_setting IN SHARE MODE")
     run = db.start_reconcile(manifest, login_user="ex")
-    for holder, locktype in ((turn, "advisory"), (settings, "relation")):
+    for holder, locktype in ((advisory, "advisory"), (settings, "relation")):
         run.wait_for(db, f"SELECT pid FROM pg_locks WHERE NOT granted AND locktype = '{locktype}'")
         time.sleep(0.4)  # longer than the login's own statement_timeout allows
         holder.rollback()

@@ -1,5 +1,5 @@
 ---
-# Whatever database a job is for.
+# Applies to whichever database the job targets.
 schemas:
   - name: inventory
     owner: shop_owner

@@ -157,7 +157,11 @@ def test_each_of_several_databases_has_its_script(
 ) -> None:
     """The first database changes the shared roles, which check mode can only simulate for the second."""
     second = f"{table.name}_b"
-    table.sql("CREATE ROLE x", f"CREATE DATABASE {second} {table.cluster.template}", RETIRED_OBJECTS[objects])
+    table.sql(
+        "CREATE ROLE x; CREATE ROLE heir",
+        f"CREATE DATABASE {second} {table.cluster.template}",
+        RETIRED_OBJECTS[objects],
+    )
     with table.connect(dbname=second) as connection:
         connection.execute(f"{TABLES}; {RETIRED_OBJECTS[objects]}")
     options: dict[str, Any] = {"databases": {table.name: {}, second: {}}, "login_db": None, "local": local}
@@ -167,6 +171,23 @@ def test_each_of_several_databases_has_its_script(
     result = table.reconcile(SHARED_CHANGES[change], output_dir=str(tmp_path / "apply"), **options)
     assert not result.failed, result
     for database in (table.name, second):
-        predicted = OutputFiles(tmp_path / "check", database).undo.read_text()
-        written = OutputFiles(tmp_path / "apply", database).undo.read_text()
-        assert written.partition("\nBEGIN")[2] == predicted.partition("\nBEGIN")[2]
+        predicted = read_statements(OutputFiles(tmp_path / "check", database).undo)
+        assert read_statements(OutputFiles(tmp_path / "apply", database).undo) == predicted
+
+
+def read_statements(script: Path) -> list[str]:
+    return sorted(line for line in script.read_text().splitlines() if not line.startswith("--"))
+
+
+def test_later_database_is_not_applied_without_its_script(table: Database, output: OutputFiles) -> None:
+    second = f"{table.name}_b"
+    table.sql(f"CREATE DATABASE {second} {table.cluster.template}")
+    with table.connect(dbname=second) as connection:
+        connection.execute(TABLES)
+    conninfo = make_conninfo(**table.cluster.address(second))
+    patch = partial(patches.run_sql_between_module_calls, conninfo, ["GRANT INSERT ON s.t TO old"])
+    databases: dict[str, Any] = {table.name: {}, second: {}}
+    result = table.reconcile(READER, databases=databases, login_db=None, output_dir=output.output_dir, patch=patch)
+    assert (result.error_code, result.cause) == ("partially_applied", "concurrent_update"), result
+    assert result.sql == result["databases"][table.name]["sql"]
+    assert list(output.directory.glob("*-undo-*")) == [output.undo]

@@ -142,6 +142,10 @@ class Failure(Exception):
         """Return the failure of a task that has already committed ``sql`` to revoke expired access."""
         return self._after_commit("only expiries and directory user removals were applied", [*sql, *self.sql])
 
+    def after_databases(self, sql: Sequence[str]) -> Failure:
+        """Return the failure of a task that has already committed ``sql`` in the first of its databases."""
+        return self._after_commit("the plans of earlier databases were applied", [*sql, *self.sql])
+
     def after_all_else(self, sql: Sequence[str]) -> Failure:
         """Return the failure of a task that has committed ``sql``, which is everything that it could apply."""
         return self._after_commit("all other changes were applied", sql)

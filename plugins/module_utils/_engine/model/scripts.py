@@ -24,7 +24,7 @@ class Script:
         database: The name of the database that the plan is for.
         suffix: The rest of the file name, after the database name.
         text: The content of the file.
-        undo_checksum: For an undo script, a hash of its database and statements. None for a plan script.
+        undo_checksum: For an undo script, a hash that identifies what it undoes. None for a plan script.
     """
 
     database: str

@@ -17,7 +17,7 @@ from ..model.options import Mode, Options
 from ..model.scripts import Script
 from ..planner.undo.compose import compose_undo
 from ..result.outcome import Outcome
-from ..result.scripts import ScriptContext, make_plan_script, make_undo_script
+from ..result.scripts import ScriptContext, compute_checksum, make_plan_script, make_undo_script
 from ..result.state_changes import describe_state_changes
 from .progress import Progress
 from .proposal import Proposal
@@ -64,7 +64,12 @@ def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, opt
     for description in describe_state_changes(outcome.plan.state_changes):
         limitations.append(f"this change to the state store remains: {description}")
     undo = replace(undo, limitations=tuple(limitations))
-    return make_undo_script(_make_context(db, outcome, options), undo, db.journal.redactor.leaks)
+    script = make_undo_script(_make_context(db, outcome, options), undo, db.journal.redactor.leaks)
+    if options.guards.requires_exact_undo:
+        return script
+    # Check mode cannot know the OIDs of the roles that the task's first database creates, and they determine the order
+    # of the undo statements. So for the other databases, a script that was saved for the same plan suffices.
+    return replace(script, undo_checksum=compute_checksum(script.database, outcome.sql))
 
 
 def _make_context(db: Database, outcome: Outcome, options: Options) -> ScriptContext:

@@ -149,6 +149,7 @@ class ReconcileTask(WritingTask):
             if first is not None:
                 run.cutoff = first.cutoff
                 run.options = run.options.with_planning(selection=Selection.DATABASE_ONLY)
+                run.options = run.options.with_guards(requires_exact_undo=False)
             if first is not None and self.request.check_mode:
                 run.options = run.options.assuming(_assume_cluster_wide(first.preliminary))
             try:

@@ -144,7 +144,11 @@ def describe_partial_failure(
         sql += outcome.sql
 
     result = dict(completed)
-    if committed:
+    has_unfinished_database = any(run.result is None for run in runs)
+    if completed.get("changed") and has_unfinished_database:
+        result["state_changes"] = [*completed["state_changes"], *list_all_state_changes(committed)]
+        failure = failure.after_databases([*completed["sql"], *sql])
+    elif committed:
         result["state_changes"] = list_all_state_changes(committed)
         if any(run.main is committed[-1] for run in runs):
             failure = failure.after_all_else(sql)

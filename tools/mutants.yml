@@ -52,7 +52,7 @@ common/secrets.py:
     in: _list_spellings
     replace: doubled = secret.replace("'", "''")
     with: doubled = secret
-    tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_messages_of_the_server_are_masked
+    tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_server_messages_are_masked
 
 tasks/argument_secrets.py:
   - fault: The output reveals a password under a misspelled role key
@@ -177,7 +177,7 @@ common/problems.py:
     in: _is_harmless
     replace: return is_visible(char)
     with: return char == "\n" or is_visible(char)
-    tests: tests/unit/plugins/module_utils/_engine/rendering/test_psql_script.py::test_a_comment_stays_on_its_line
+    tests: tests/unit/plugins/module_utils/_engine/result/test_scripts.py::test_a_comment_stays_on_its_line
 
 common/read_file.py:
   - fault: A symbolic link among the manifests can read any file on the controller
@@ -191,7 +191,7 @@ common/failure.py:
     in: Failure.masked
     replace: hint=mask_optional(self.hint),
     with: hint=self.hint,
-    tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_messages_of_the_server_are_masked
+    tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_server_messages_are_masked
 
 planner/diff/filters.py:
   - fault: Privileges that a managed service needs are revoked from its roles
@@ -556,38 +556,12 @@ planner/undo/defaults.py:
     with: "()"
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_global_default_privileges_are_restored_including_built_in_ones
 
-rendering/psql_script.py:
-  - fault: The plan file contains a secret from the catalog
-    in: _write
-    replace: if frame.leaks(text)
-    with: if frame.leaks(end)
-    tests: tests/unit/plugins/module_utils/_engine/rendering/test_psql_script.py::test_a_statement_with_a_secret_is_left_out_and_so_is_a_comment
-
 plugin_utils/_rendering/files.py:
   - fault: The plan file is world-readable
     in: Draft.__init__
     replace: '0o600'
     with: '0o644'
     tests: tests/server/output/test_plan_script.py::test_file_is_private_and_written_completely_or_not_at_all
-
-rendering/files.py:
-  - fault: Check mode overwrites the undo script of the last apply
-    in: Scripts.undo
-    replace: self.digest.partition(":")[2][:12]
-    with: '""'
-    tests: tests/server/output/test_undo_script.py::test_each_plan_has_its_own_undo_file
-
-result/result.py:
-  - fault: The result counts a transient revoke as a real one
-    in: summary
-    replace: for change in changes[kind] if not change.compensating
-    with: for change in changes[kind]
-    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
-  - fault: The backlog counts a thousand tables as one
-    in: count_suppressed
-    replace: + count_privileges(change)
-    with: + 1
-    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
 
 explain/chains.py:
   - fault: An explanation omits the privileges of PUBLIC
@@ -625,11 +599,6 @@ usage/statement_text.py:
     tests: tests/unit/plugins/module_utils/_engine/usage/test_statement_texts.py
 
 db/transaction.py:
-  - fault: An unprivileged login can block every run
-    in: take_turn
-    replace: if not holders or any(holder.able for holder in holders)
-    with: if True
-    tests: tests/server/resilience/test_unattended.py::test_unprivileged_login_cannot_block_runs
   - fault: Check mode can write
     in: begin
     replace: REPEATABLE READ READ ONLY
@@ -639,38 +608,21 @@ db/transaction.py:
 db/commit.py:
   - fault: An interrupted run does not report whether its COMMIT succeeded
     in: commit
-    replace: options.committing()
-    with: ''
+    replace: db.journal.signals.defer()
+    with: pass
     tests: tests/server/resilience/test_faults.py::test_fault_during_commit_applies_all_or_nothing
 
 reconcile/pipeline.py:
   - fault: Two runs modify the same database concurrently
-    in: _begin
-    replace: take_turn(connection, options)
+    in: _establish_starting_point
+    replace: acquire_advisory_lock(db)
     with: pass
     tests: tests/server/resilience/test_unattended.py::test_run_waits_for_the_advisory_lock
-  - fault: A run is not retried after a concurrent update
-    in: reconcile
-    replace: '("concurrent_update", "not_converged")'
-    with: ("not_converged",)
-    tests: tests/server/resilience/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
-
-reconcile/execute.py:
-  - fault: A password that matches a statement hides that statement from the approver
-    in: execute
-    replace: _check_secrets(plan, sql, run, options)
-    with: pass
-    tests: tests/server/passwords/test_secrets.py::test_secret_in_the_plan_is_an_error
   - fault: A run succeeds although a trigger reverted part of the plan
-    in: _apply
-    replace: verify(connection, policy, options, state, plan, statements)
-    with: ''
+    in: reconcile
+    replace: verify_plan(db, proposal, outcome, options, progress)
+    with: pass
     tests: tests/server/resilience/test_load.py::test_only_changes_by_other_sessions_are_a_concurrent_update
-  - fault: An approved plan that runs DROP OWNED in other databases is rejected as stale
-    in: execute
-    replace: digest(state.server, policy_options, sql, statements, run.impact.digest, plan.state_changes)
-    with: digest(state.server, policy_options, own, statements, run.impact.digest, plan.state_changes)
-    tests: tests/server/retirement/test_retirements_in_all_databases.py::test_approved_plan_covers_other_databases
 
 summary/impact.py:
   - fault: A statement that the access model considers harmless is missing from the summary
@@ -691,18 +643,6 @@ summary/grouping.py:
     with: ()
     tests: tests/server/output/test_summary.py::test_objects_are_abbreviated_only_without_loss
 
-reconcile/verify.py:
-  - fault: A view created during the apply is exposed to roles with SELECT on all tables
-    in: _check_reach
-    replace: "        if new:"
-    with: "        if not new:"
-    tests: tests/server/checks/test_lock_table.py::test_view_created_during_a_run_gets_no_grants
-  - fault: A run fails because a table was created concurrently
-    in: _limit
-    replace: tuple(item for item in change.target.objects if item.oid in objects)
-    with: change.target.objects
-    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_recheck_ignores_objects_created_since_planning
-
 db/send.py:
   - fault: A run succeeds although the server warned that a GRANT had no effect
     in: run_plan
@@ -710,7 +650,7 @@ db/send.py:
     with: if len(warnings) > 1
     tests: tests/server/output/test_error_codes.py::test_server_warning_rolls_back_and_names_its_statement
   - fault: A run fails when another session grants on the same table
-    in: _COLLISIONS
+    in: _PLAN_CONFLICTS
     replace: '"XX000", '
     with: ''
     tests: tests/server/resilience/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
@@ -724,8 +664,8 @@ db/connection.py:
 
 reconcile/other_databases.py:
   - fault: Behind a pooler, DROP OWNED runs on a different server
-    in: _connect
-    replace: if identity != (database, expected[1])
+    in: _transaction_in
+    replace: if rows[0] != (database, server_start)
     with: if False
     tests: tests/server/retirement/test_retirements_in_all_databases.py::test_connection_to_another_server_is_refused
 
@@ -780,18 +720,11 @@ store/writes.py:
     with: '"transaction_id")'
     tests: tests/unit/plugins/module_utils/_engine/store/test_store.py::test_a_fingerprint_is_invalidated_before_the_main_commit
 
-reconcile/commit_plan.py:
-  - fault: A grant is committed without its expiry
-    in: commit_plan
-    replace: store.prepare(write)
-    with: pass
-    tests: tests/server/store/test_store_recovery.py::test_crash_prolongs_nothing_and_skips_no_password
-
 db/sessions.py:
   - fault: A trial apply terminates sessions
     in: terminate_sessions
-    replace: if options.check_mode
-    with: if not options.writes
+    replace: if db.settings.check_mode
+    with: if False
     tests: tests/server/expiry/test_termination.py::test_only_an_apply_terminates_a_blocker_of_its_own_expiry
 
 model/terminations.py:
@@ -827,38 +760,12 @@ expiry/due.py:
     with: not expiry.revoked
     tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_an_expiry_is_due_once_and_only_after_its_grant_has_committed
 
-tasks/fingerprint_key.py:
-  - fault: Passwords are protected by a guessable key
-    in: read_key
-    replace: len(key) < SHORTEST_KEY
-    with: not key
-    tests: tests/server/passwords/test_fingerprints.py::test_short_key_is_refused_and_not_shown
-
 tasks/options.py:
   - fault: A run with the plan option applies unapproved changes
-    in: find_approved
+    in: find_approved_plans
     replace: return tuple(approved)
     with: return tuple(approved) or None
-    tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_options_reach_the_run
-
-reconcile/approval.py:
-  - fault: A plan other than the approved one is applied
-    in: check_approval
-    replace: plan.get("digest") == actual
-    with: plan.get("digest")
-    tests: tests/server/resilience/test_unattended.py::test_approved_plan_is_applied
-  - fault: A plan with only state changes needs no approval
-    in: check_approval
-    replace: run.impact.digest or list_state_to_approve(state_changes)
-    with: run.impact.digest
-    tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_only_the_approved_expiry_is_accepted
-
-reconcile/inspect.py:
-  - fault: A run changes a cluster other than the expected one
-    in: check_cluster
-    replace: expected == identifier
-    with: identifier
-    tests: tests/server/resilience/test_unattended.py::test_run_on_an_unexpected_cluster_is_refused
+    tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_only_the_plans_for_the_database_are_approved
 
 planner/plan.py:
   - fault: A dropped role is reported as keeping its privileges
@@ -881,13 +788,6 @@ export/roles.py:
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/export/test_export_manifest.py::test_comment_containing_a_verifier_is_omitted
 
-plugin_utils/plans.py:
-  - fault: AWX finds no approval for a host whose name is a number
-    in: find_plan
-    replace: str(name) == host
-    with: name == host
-    tests: tests/unit/plugins/plugin_utils/test_plans.py::test_names_that_awx_made_numbers_of_are_found
-
 plugin_utils/_rendering/templating.py:
   - fault: A role name runs as a script in the HTML report
     in: _create_environment
@@ -901,3 +801,133 @@ planner/checks/permissions/hints.py:
     replace: "if entries"
     with: "if not entries"
     tests: tests/server/checks/test_hints.py
+
+result/scripts.py:
+  - fault: The plan file contains a secret from the catalog
+    in: _compose_undo_blocks
+    replace: if leaks(statement.text)
+    with: if False
+    tests: tests/unit/plugins/module_utils/_engine/result/test_scripts.py::test_an_undo_script_omits_statements_and_comments_with_secrets
+  - fault: Check mode overwrites the undo script of the last apply
+    in: make_undo_script
+    replace: context.digest.partition(":")[2][:12]
+    with: '""'
+    tests: tests/server/output/test_undo_script.py::test_each_plan_has_its_own_undo_file
+
+result/counts.py:
+  - fault: The result counts a transient revoke as a real one
+    in: _sum_privileges
+    replace: ' if not change.compensating'
+    with: ''
+    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
+  - fault: The backlog counts a thousand tables as one
+    in: count_suppressed
+    replace: + count_privileges(change)
+    with: + 1
+    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
+
+db/advisory_lock.py:
+  - fault: An unprivileged login can block every run
+    in: acquire_advisory_lock
+    replace: if not holders or any(holder.trusted or holder.can_reconcile for holder in holders)
+    with: if True
+    tests: tests/server/resilience/test_unattended.py::test_unprivileged_login_cannot_block_runs
+
+reconcile/retries.py:
+  - fault: A run is not retried after a concurrent update
+    in: _RETRYABLE
+    replace: '("concurrent_update", "not_converged")'
+    with: '("not_converged",)'
+    tests: tests/server/resilience/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
+
+reconcile/validate/findings.py:
+  - fault: A password that matches a statement hides that statement from the approver
+    in: validate_plan
+    replace: _check_for_secrets(outcome, db.journal.redactor)
+    with: pass
+    tests: tests/server/passwords/test_secrets.py::test_secret_in_the_plan_is_an_error
+
+reconcile/planning.py:
+  - fault: An approved plan that runs DROP OWNED in other databases is rejected as stale
+    in: compose_outcome
+    replace: options.planning.policy, sql, statements
+    with: 'options.planning.policy, sql[len(progress.sql) :], statements'
+    tests: tests/server/retirement/test_retirements_in_all_databases.py::test_approved_plan_covers_other_databases
+
+reconcile/apply/verify.py:
+  - fault: A view created during the apply is exposed to roles with SELECT on all tables
+    in: _check_schema_wide_statements
+    replace: if item.oid not in known
+    with: if False
+    tests: tests/server/checks/test_lock_table.py::test_view_created_during_a_run_gets_no_grants
+  - fault: A run fails because a table was created concurrently
+    in: limit_changes
+    replace: tuple(item for item in change.target.objects if item.oid in objects)
+    with: change.target.objects
+    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_recheck_ignores_objects_created_since_planning
+
+reconcile/apply/commit.py:
+  - fault: A grant is committed without its expiry
+    in: commit_plan
+    replace: store.prepare(write)
+    with: pass
+    tests: tests/server/store/test_store_recovery.py::test_crash_prolongs_nothing_and_skips_no_password
+
+tasks/arguments.py:
+  - fault: Passwords are protected by a guessable key
+    in: read_fingerprint_key
+    replace: len(key) < MIN_KEY_LENGTH
+    with: not key
+    tests: tests/server/passwords/test_fingerprints.py::test_short_key_is_refused_and_not_shown
+
+reconcile/validate/approval.py:
+  - fault: A plan other than the approved one is applied
+    in: _matches_any
+    replace: saved.get("digest") == digest
+    with: saved.get("digest")
+    tests: tests/server/resilience/test_unattended.py::test_approved_plan_is_applied
+  - fault: A plan with only state changes needs no approval
+    in: check_approval
+    replace: ' or content["state"]'
+    with: ''
+    tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_only_the_approved_expiry_is_accepted
+
+reconcile/inspect/objects.py:
+  - fault: A run changes a cluster other than the expected one
+    in: check_cluster
+    replace: expected == identifier
+    with: identifier
+    tests: tests/server/resilience/test_unattended.py::test_run_on_an_unexpected_cluster_is_refused
+
+plugin_utils/_controller/plans.py:
+  - fault: AWX finds no approval for a host whose name is a number
+    in: find_plan
+    replace: str(name) == host
+    with: name == host
+    tests: tests/unit/plugins/plugin_utils/_controller/test_plans.py::test_names_that_awx_made_numbers_of_are_found
+
+model/scripts.py:
+  - fault: A module commits a plan whose undo script the controller does not have
+    in: SavedUndoScripts.saving
+    replace: if script.undo_checksum not in self._checksums
+    with: if False
+    tests: tests/server/output/test_undo_before_commit.py::test_plan_that_changes_between_the_calls_is_retried
+
+plugin_utils/_controller/undo_handshake.py:
+  - fault: A plan that keeps changing is tried more than three times
+    in: MAX_ATTEMPTS
+    replace: '= 3'
+    with: '= 4'
+    tests: tests/server/output/test_undo_before_commit.py::test_plan_that_keeps_changing_fails_after_three_attempts
+
+plugin_utils/_controller/reconcile.py:
+  - fault: An unwritable output_dir prolongs expired access
+    in: ReconcileController.complete_request
+    replace: if request.check_mode
+    with: if True
+    tests: tests/server/output/test_undo_before_commit.py::test_unwritable_directory_still_revokes_expired_access
+  - fault: A refused plan leaves an undo script
+    in: ReconcileController._write_output
+    replace: directory.discard_provisional(output.scripts)
+    with: pass
+    tests: tests/server/output/test_undo_before_commit.py::test_refused_plan_leaves_no_script

@@ -54,7 +54,14 @@ TEST_ALL = bool(os.environ.get("TEST_ALL"))
 SELECTION = () if TEST_ALL else ("--share",)
 
 #: The integration targets of `make test`. `make test-all` runs every target.
-CI_TARGETS = ("pg_role_export", "pg_role_reconcile", "playbooks")
+CI_TARGETS = (
+    "pg_access_info",
+    "pg_role_export",
+    "pg_role_reconcile",
+    "pg_temporary_access",
+    "pg_usage_snapshot",
+    "playbooks",
+)
 
 #: The tests that depend on the release of ansible-core.
 CORE_TESTS = (

@@ -43,6 +43,8 @@ MODULES = {
     "pg_usage_snapshot": "usage_snapshot",
 }
 
+SHARED_RETURN_VALUES = "tools/return_values.yml"
+
 #: The options for which the reconcile role has a variable.
 ROLE_OPTIONS = (*reconcile.MANIFEST_OPTIONS, *reconcile.RUN_OPTIONS, *shared.CONNECTION_OPTIONS)
 
@@ -103,12 +105,16 @@ def document_options(options: Options) -> dict[str, Any]:
 
 
 def render_module(name: str) -> str:
-    """Return the source of a module, with up-to-date documentation of its options."""
+    """Return the source of a module, with up-to-date documentation of its options and shared return values."""
     source = MODULES[name]
     specs = importlib.import_module(f"module_utils._engine.tasks.specs.{source}")
     options = document_options(getattr(specs, f"{source.upper()}_OPTIONS"))
+    shared_returns = yaml.safe_load((ROOT / SHARED_RETURN_VALUES).read_text(encoding="utf-8"))
+
+    options_marker = _start_marker(f"plugins/module_utils/_engine/tasks/specs/{source}.py")
     contents = {
-        _start_marker(f"plugins/module_utils/_engine/tasks/specs/{source}.py"): _format_yaml({"options": options})
+        options_marker: _format_yaml({"options": options}),
+        _start_marker(SHARED_RETURN_VALUES): _format_yaml(shared_returns),
     }
     return _fill_markers(ROOT / f"plugins/modules/{name}.py", contents, "# Generated: end")
 

@@ -8,43 +8,44 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """The options by which every module of the collection connects; ``db/connection.py`` has their spec."""
+    """The connection options of all modules. ``_engine/tasks/specs/shared.py`` has their argument spec."""
 
     DOCUMENTATION = r"""
 options:
   login_host:
     description:
-      - The host that the server runs on. A value that begins with a slash is the directory of a Unix socket.
-      - What is not given here or in one of the other connection options falls back to libpq's environment
-        (E(PGHOST), E(PGPORT), E(PGUSER), E(PGPASSWORD), E(PGDATABASE), E(PGSERVICE) and so on).
-      - Empty connection options and empty C(PG*) variables mean not given.
+      - The host name or IP address of the server. A value that begins with a slash is the directory of a
+        Unix-domain socket.
+      - Defaults to E(PGHOST), or else to libpq's default socket directory.
     type: str
   login_port:
     description:
-      - The port that the server listens on.
+      - The port that the server listens on. Defaults to E(PGPORT), or else to 5432.
     type: int
   login_user:
     description:
-      - The role to connect as. Without it libpq decides, as it does for C(psql).
+      - The role to connect as. Defaults to E(PGUSER), or else to the name of the operating system user.
     type: str
   login_password:
     description:
-      - The password of O(login_user).
+      - The password of O(login_user). Defaults to E(PGPASSWORD), or else to the matching entry in the password file.
     type: str
   login_db:
     description:
-      - The database to connect to. It is the one that the run is about.
-      - The database must be named, here, in O(connect_params) as C(dbname), by E(PGDATABASE) or by a service.
+      - The database to connect to and operate on.
+      - Required unless the database is set by C(dbname) in O(connect_params), by E(PGDATABASE) or by a connection
+        service.
     type: str
   login_unix_socket:
     description:
-      - The directory of the server's Unix socket. It counts when O(login_host) is empty or V(localhost).
+      - The directory of the server's Unix-domain socket. It is used only if O(login_host) is omitted or V(localhost).
     type: str
   ssl_mode:
     description:
-      - How the connection is encrypted, and whether the server must prove who it is.
-      - Only V(verify-full) protects the connection from an attacker between the two ends.
-      - Without it libpq decides, which means V(prefer) unless E(PGSSLMODE) says otherwise.
+      - Whether to encrypt the connection with SSL, and how to verify the server's certificate. See
+        U(https://www.postgresql.org/docs/current/libpq-ssl.html) for the modes.
+      - Use V(verify-full) to protect against man-in-the-middle attacks.
+      - Defaults to E(PGSSLMODE), or else to V(prefer).
     type: str
     choices:
       - allow
@@ -55,27 +56,36 @@ options:
       - verify-full
   ca_cert:
     description:
-      - The file with the certificates of the authorities that may have signed the server's certificate.
+      - The file that contains the trusted certificate authority (CA) certificates, on the host where the module runs.
     type: path
     aliases:
       - ssl_rootcert
   ssl_cert:
     description:
-      - The file with the client's certificate.
+      - The file that contains the client certificate, on the host where the module runs.
     type: path
   ssl_key:
     description:
-      - The file with the key of the client's certificate.
+      - The file that contains the private key for O(ssl_cert), on the host where the module runs.
     type: path
   connect_params:
     description:
-      - Connection parameters as libpq knows them, for everything that has no option of its own. They win over the
-        other options.
-      - C(password), C(passfile) and C(sslpassword) are refused here, because Ansible would show them. Use
-        O(login_password).
+      - Additional libpq connection parameters, such as C(connect_timeout). They take precedence over the other
+        connection options.
+      - The C(password), C(passfile) and C(sslpassword) parameters are rejected, because Ansible would log them. Use
+        O(login_password) instead.
     type: dict
   session_role:
     description:
-      - The role to C(SET ROLE) to for the whole run. O(login_user) must be a member of it.
+      - The role to switch to with C(SET ROLE) after connecting. O(login_user) must be a member of this role.
     type: str
+requirements:
+  - Python 3.9 or later on the host where the module runs
+  - psycopg 3.2.1 or later on the host where the module runs
+  - PostgreSQL 15 to 19
+notes:
+  - Omitted connection options fall back to libpq's environment variables, including E(PGSERVICE). An empty option or
+    variable is treated as omitted.
+  - With a local connection, the module runs in a subprocess on the controller if possible. Otherwise, it runs on the
+    managed host like any other module.
 """

@@ -85,7 +85,7 @@ def launch(
 
 
 def test_requester_gets_the_access(playbooks: Playbooks, server: servers.Server, tmp_path: Path) -> None:
-    forged = {"member": "mallory", "lend": {"to": "mallory", "asked_by": "mallory", "approved_by": "mallory"}}
+    forged = {"member": "mallory", "requested_by": "mallory", "approved_by": "mallory"}
     run = launch(playbooks, server, tmp_path, "bob", **forged)
     assert run.code == 0, run.output
     with psycopg.connect(**_address(server), autocommit=True) as connection:
@@ -100,13 +100,13 @@ def test_requester_gets_the_access(playbooks: Playbooks, server: servers.Server,
             members = connection.execute("SELECT count(*) FROM pg_auth_members WHERE member = 'alice'::regrole")
             assert members.fetchone() == (1 + left,)
     run = launch(playbooks, server, tmp_path / "other", None, playbook=REVOKE, member="mallory")
-    assert 'role "mallory" has no temporary membership in "shop_editor"' in run.output.replace("\\", "")
+    assert re.search(r'role "mallory" does not exist', " ".join(run.output.split())), run.output
 
 
 @pytest.mark.parametrize(
     ("approver", "job", "message"),
     [
-        ("alice", JOB, "alice cannot approve their own request"),
+        ("alice", JOB, "cannot approve their own request"),
         (None, JOB, "job has not been approved"),
         # The job template was launched outside the workflow.
         ("bob", {"summary_fields": {"created_by": {"username": "alice"}}}, "job has not been approved"),

@@ -7,9 +7,15 @@
 from __future__ import annotations
 
 import json
+import tempfile
+from collections.abc import Callable, Sequence
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.items import build_items
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.validate import assessment
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering import reports
 
 from tests.support.output_files import OutputFiles
@@ -30,3 +36,31 @@ def reconcile_with_report(
     result = db.reconcile(manifest, output_dir=str(directory), patch=_write_data_instead_of_html, **options)
     assert not result.failed, result
     return result, json.loads(OutputFiles(directory, db.name).get(".html").read_text(encoding="utf-8"))
+
+
+def _write_explanations(roles: Sequence[str], path: Path) -> None:
+    build_overview = assessment.build_overview  # type: ignore[attr-defined]
+
+    def write_and_build(desired: Any, access: Any, decision: Any, lookups: Any) -> Any:
+        explanations = explain_access(roles, None, access.before.state, decision, lookups)
+        items = build_items(explanations, brief=False)
+        for item, explanation in zip(items, explanations, strict=True):
+            item["plan"] = explanation.held.plan
+        path.write_text(json.dumps(items), encoding="utf-8")
+        return build_overview(desired, access, decision, lookups)
+
+    assessment.build_overview = write_and_build  # type: ignore[attr-defined, assignment]
+
+
+def explain_plan(run: Callable[..., Result], roles: Sequence[str], *arguments: Any, **options: Any) -> Result:
+    """Run pg_role_reconcile, and add the explanations behind its report to the result as ``privileges``.
+
+    The report shortens lists of objects, and leaves it to the reader to follow membership chains. These items are
+    complete, like those of pg_access_info, and also have the key ``plan``.
+    """
+    with tempfile.TemporaryDirectory() as directory:
+        path = Path(directory, "explanations.json")
+        result = run(*arguments, output_dir=directory, patch=partial(_write_explanations, roles, path), **options)
+        if not result.failed:
+            result["privileges"] = json.loads(path.read_text(encoding="utf-8"))
+    return result

@@ -42,3 +42,9 @@ def check_documented(value: Any, keys: Mapping[str, Any], path: str = "") -> Non
                 check_documented(nested, keys[name]["contains"], f"{path}{name}.")
                 always = {key for key, about in keys[name]["contains"].items() if "returned" not in about}
                 assert always <= nested.keys(), f"{path}{name}"
+
+
+def check_result(module: str, result: Mapping[str, Any]) -> None:
+    """Assert that a module documents every value in one of its results."""
+    values = {name: value for name, value in result.items() if name not in ANSIBLE_KEYS}
+    check_documented(values, read_documentation(module))

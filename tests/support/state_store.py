@@ -65,11 +65,20 @@ def has(db: Database, kind: str) -> bool:
     return bool(db.value(queries[kind]))
 
 
+USAGE_SNAPSHOT = {"module": "pg_usage_snapshot"}
+REVOKE_TEMPORARY_ACCESS = {"module": "pg_temporary_access", "group": "editors", "member": "ann", "state": "absent"}
+
+
 def temporary_access(hours: int) -> dict[str, Any]:
-    """Return a manifest and the option that grant `editors` to ann for some hours, or revoke it with 0."""
+    """Return a task that grants `editors` to ann for some hours, or renews that membership."""
     return {
-        "roles": [{"name": "editors", "temporary_access": {"eligible": "ann", "max_duration": "8h"}}],
-        "lend": {"group": "editors", "to": "ann", "hours": hours, "reason": "INC-4711"},
+        "module": "pg_temporary_access",
+        "manifest": {"roles": [{"name": "editors", "temporary_access": {"eligible": "ann", "max_duration": "8h"}}]},
+        "group": "editors",
+        "member": "ann",
+        "duration": f"{hours}h",
+        "reason": "INC-4711",
+        "renew": True,
     }
 
 

@@ -127,8 +127,7 @@ def test_example_is_accepted(manifest: dict[str, Any]) -> None:
 
 def test_supported_postgresql_versions() -> None:
     supported = f"PostgreSQL {SUPPORTED_SERVERS[0]} to {SUPPORTED_SERVERS[-1]}"
-    for module in ("pg_role_reconcile", "pg_role_export"):
-        assert supported in _read_constant(module, "DOCUMENTATION")["requirements"]
+    assert f"  - {supported}\n" in (ROOT / "plugins/doc_fragments/connection.py").read_text(encoding="utf-8")
     readme = (ROOT / "README.md").read_text(encoding="utf-8")
     assert f"Requires PostgreSQL {SUPPORTED_SERVERS[0]}\N{EN DASH}{SUPPORTED_SERVERS[-1]}," in readme
     page = (ROOT / "docs/security.md").read_text(encoding="utf-8")
@@ -224,7 +223,7 @@ def _find_values_without_sample(keys: dict[str, Any], path: str = "") -> Iterato
             yield path + name
 
 
-@pytest.mark.parametrize("module", ["pg_role_reconcile", "pg_role_export"])
+@pytest.mark.parametrize("module", sorted(path.stem for path in (ROOT / "plugins/modules").glob("pg_*.py")))
 def test_return_values_have_samples(module: str) -> None:
     assert list(_find_values_without_sample(_read_constant(module, "RETURN"))) == []
 

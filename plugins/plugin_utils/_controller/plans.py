@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Save the plans of check runs, so that a later run applies exactly the approved ones.
+"""Save the plans from check mode, so that a later run applies exactly the approved ones.
 
 A plan file and the AWX artifact both map each inventory host to its plans. A plan's key is the name of its database,
 followed by a number if several tasks or servers share that name.

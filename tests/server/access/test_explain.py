@@ -9,19 +9,22 @@ test_explain_property.py checks that explanations are complete and correct.
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 import pytest
 
 from tests.support.harness import UNCONNECTED, Database, Result
 from tests.support.inventory_manifest import MANIFEST, WITH_LEGACY
+from tests.support.report_data import explain_plan
+from tests.support.return_values import check_result
 
 
 def find_entries(result: Result, role: str, kind: str, name: str | None = None, **values: Any) -> list[dict[str, Any]]:
     """Return the entries for a role and a kind of object, or for one object."""
     return [
         entry
-        for entry in result.explain
+        for entry in result.privileges
         if entry["role"] == role
         and entry["object"]["type"] == kind
         and (name is None or entry["object"]["name"] == name)
@@ -31,8 +34,14 @@ def find_entries(result: Result, role: str, kind: str, name: str | None = None, 
 
 def find_entry(result: Result, role: str, kind: str, name: str | None = None, **values: Any) -> dict[str, Any]:
     entries = find_entries(result, role, kind, name, **values)
-    assert len(entries) == 1, entries or result.explain
+    assert len(entries) == 1, entries or result.privileges
     return entries[0]
+
+
+def apply_and_report(db: Database, manifest: str, roles: list[str]) -> Result:
+    """Apply a manifest, and return the result of pg_access_info for it."""
+    db.converge(manifest)
+    return db.access_info(manifest, roles=roles)
 
 
 @pytest.fixture
@@ -44,7 +53,7 @@ def inventory(db: Database) -> Database:
 
 def test_explanation_has_all_memberships_and_the_rule(inventory: Database) -> None:
     inventory.converge(MANIFEST)
-    result = inventory.converge(MANIFEST, explain=["app"])
+    result = apply_and_report(inventory, MANIFEST, ["app"])
     assert find_entry(result, "app", "table", privilege="SELECT") == {
         "role": "app",
         "object": {"type": "table", "schema": "inventory", "name": "orders", "columns": []},
@@ -58,7 +67,7 @@ def test_explanation_has_all_memberships_and_the_rule(inventory: Database) -> No
         "set_role": None,
         "status": "declared",
         "entry": "profiles.editor.grants[0] for inventory_editor",
-        "plan": "unchanged",
+        "usage": None,
         "unusable": [],
         "parent_of": None,
     }
@@ -68,20 +77,20 @@ def test_explanation_has_all_memberships_and_the_rule(inventory: Database) -> No
 
 
 def test_check_mode_explains_what_the_run_will_grant(inventory: Database) -> None:
-    predicted = inventory.reconcile(MANIFEST, check=True, explain=["app", "inventory_editor"])
+    predicted = explain_plan(inventory.reconcile, ["app", "inventory_editor"], MANIFEST, check=True)
     assert {entry["plan"] for entry in find_entries(predicted, "app", "table")} == {"gained"}
     assert {entry["privilege"] for entry in find_entries(predicted, "inventory_editor", "table")} == {
         "SELECT",
         "INSERT",
     }
-    result = inventory.converge(MANIFEST, explain=["app", "inventory_editor"])
-    assert result.explain == predicted.explain
+    result = explain_plan(inventory.reconcile, ["app", "inventory_editor"], MANIFEST)
+    assert result.privileges == predicted.privileges
 
 
 @pytest.mark.versions(max=15)
 def test_before_16_the_role_attribute_decides_about_inheritance(inventory: Database) -> None:
     manifest = MANIFEST.replace("{name: app, login: true}", "{name: app, login: true, inherit: false}")
-    result = inventory.converge(manifest, explain=["app"])
+    result = explain_plan(inventory.reconcile, ["app"], manifest)
     entry = find_entry(result, "app", "table", privilege="SELECT")
     assert (entry["via"], entry["set_role"]) == (["team", "inventory_editor"], "team")
     assert not find_entries(result, "app", "role", privilege="INHERIT")
@@ -94,11 +103,11 @@ def test_before_16_the_role_attribute_decides_about_inheritance(inventory: Datab
 @pytest.mark.versions(min=16)
 def test_from_16_on_each_membership_decides_about_inheritance(inventory: Database) -> None:
     manifest = MANIFEST.replace("members: [{name: team}]", "members: [{name: team, inherit: false}]")
-    result = inventory.converge(manifest, explain=["app", "team"])
+    result = explain_plan(inventory.reconcile, ["app", "team"], manifest)
     assert find_entry(result, "app", "table", privilege="SELECT")["set_role"] == "inventory_editor"
     assert find_entries(result, "app", "role", "team", privilege="INHERIT")
     no_set = manifest.replace("inherit: false", "inherit: false, set: false")
-    result = inventory.converge(no_set, explain=["app", "team"])
+    result = explain_plan(inventory.reconcile, ["app", "team"], no_set)
     assert {entry["plan"] for entry in find_entries(result, "app", "table")} == {"lost"}
     lost = find_entry(result, "team", "role", "inventory_editor", privilege="SET")
     assert (lost["plan"], lost["status"], lost["entry"]) == ("lost", "membership", "memberships[0].members[0]")
@@ -115,7 +124,7 @@ def test_lost_privileges_are_explained_with_their_reason(inventory: Database) ->
         " object: {type: table, schema: inventory, name: orders}}\n"
         "  - {role: old, privileges: [UPDATE], object: {type: table, schema: inventory, name: orders}}\n"
     )
-    result = inventory.converge(manifest, explain=["legacy"])
+    result = explain_plan(inventory.reconcile, ["legacy"], manifest)
     by_privilege = {entry["privilege"]: entry for entry in find_entries(result, "legacy", "table")}
     assert {entry["plan"] for entry in by_privilege.values()} == {"lost"}
     assert (by_privilege["DELETE"]["status"], by_privilege["DELETE"]["entry"]) == ("undeclared", "schemas[0]")
@@ -128,15 +137,15 @@ def test_undeclared_privileges_that_stay_are_explained(inventory: Database) -> N
     inventory.sql("CREATE ROLE legacy; GRANT DELETE ON inventory.orders TO legacy")
     inventory.sql("CREATE ROLE team; GRANT TRUNCATE ON inventory.orders TO team")
     kept = WITH_LEGACY
-    result = inventory.converge(kept, explain=["legacy"])
+    result = explain_plan(inventory.reconcile, ["legacy"], kept)
     entry = find_entry(result, "legacy", "table")
     assert (entry["status"], entry["entry"]) == ("suppressed", "roles[1].privilege_reconciliation: additive")
     inventory.sql('GRANT TRUNCATE ON inventory.orders TO team; GRANT UPDATE ON inventory.orders TO "inventory_editor"')
-    result = inventory.converge(kept, explain=["team"], reconciliation_mode="additive")
+    result = explain_plan(inventory.reconcile, ["team"], kept, reconciliation_mode="additive")
     entry = find_entry(result, "team", "table", privilege="TRUNCATE")
     assert (entry["status"], entry["entry"], entry["source"]) == ("skipped", "mode", "direct")
     # A default privilege also permits this existing grant.
-    result = inventory.converge(kept, explain=["team"])
+    result = explain_plan(inventory.reconcile, ["team"], kept)
     entry = find_entry(result, "team", "table", privilege="UPDATE")
     assert (entry["status"], entry["entry"]) == (
         "permitted",
@@ -152,7 +161,7 @@ def test_privileges_of_owners_public_and_superusers_are_explained(inventory: Dat
     manifest = MANIFEST.replace("{name: owner}", "{name: owner, external: true}" + roles)
     manifest += "  - {role: owner, members: [{name: deputy}]}\n  - {role: root, members: [{name: climber}]}\n"
     names = ["deputy", "root", "climber", "public"]
-    result = inventory.converge(manifest, explain=names)
+    result = apply_and_report(inventory, manifest, names)
     owned = find_entry(result, "deputy", "table", privilege="OWNER")
     assert (owned["source"], owned["via"]) == ("owner", ["owner"])
     deleted = find_entry(result, "deputy", "table", privilege="DELETE")
@@ -169,7 +178,7 @@ def test_privileges_of_owners_public_and_superusers_are_explained(inventory: Dat
 
 def test_predefined_roles_are_explained_with_all_their_objects(inventory: Database) -> None:
     manifest = MANIFEST + "  - {role: pg_read_all_data, members: [{name: app}]}\n"
-    result = inventory.converge(manifest, explain=["app"])
+    result = apply_and_report(inventory, manifest, ["app"])
     entry = find_entry(result, "app", "table", "*", privilege="SELECT")
     assert entry["object"] == {"type": "table", "schema": None, "name": "*", "columns": []}
     assert (entry["source"], entry["via"], entry["entry"]) == (
@@ -183,7 +192,7 @@ def test_predefined_roles_are_explained_with_all_their_objects(inventory: Databa
 def test_unmanaged_schemas_are_explained_too(inventory: Database) -> None:
     inventory.sql("CREATE SCHEMA other; CREATE TABLE other.t (a int, b int)")
     inventory.sql("CREATE ROLE app; GRANT SELECT ON other.t TO app; GRANT UPDATE (b, a) ON other.t TO app")
-    result = inventory.converge(MANIFEST, explain=["app"])
+    result = apply_and_report(inventory, MANIFEST, ["app"])
     entry = find_entry(result, "app", "table", "t", privilege="SELECT")
     assert (entry["object"]["schema"], entry["status"], entry["entry"]) == (
         "other",
@@ -198,7 +207,7 @@ def test_system_schemas_are_explained_only_for_explicit_grants(db: Database) -> 
     grant = "grants: [{role: app, privileges: [EXECUTE], object: {type: function, schema: pg_catalog, name: FUNCTION}}]"
     manifest = "roles: [{name: app}]\n" + grant.replace("FUNCTION", "pg_sleep(float8)")
     db.converge(manifest)
-    result = db.converge(manifest, explain=["app"])
+    result = apply_and_report(db, manifest, ["app"])
     entry = find_entry(result, "app", "function", "pg_sleep(double precision)", source="direct")
     assert (entry["status"], entry["entry"]) == ("declared", "grants[0]")
     assert sum(other["count"] for other in find_entries(result, "app", "function") if other["object"]["schema"]) < 100
@@ -206,7 +215,7 @@ def test_system_schemas_are_explained_only_for_explicit_grants(db: Database) -> 
 
 def test_objects_with_equal_privileges_share_an_entry(inventory: Database) -> None:
     inventory.sql("DO $$BEGIN FOR i IN 1..40 LOOP EXECUTE format('CREATE TABLE inventory.t%s ()', i); END LOOP; END$$")
-    result = inventory.converge(MANIFEST, explain=["app"])
+    result = apply_and_report(inventory, MANIFEST, ["app"])
     # These have another owner.
     owned = find_entries(result, "app", "table", privilege="SELECT")
     assert sorted((entry["object"]["name"], entry["count"], len(entry["objects"])) for entry in owned) == [
@@ -214,38 +223,105 @@ def test_objects_with_equal_privileges_share_an_entry(inventory: Database) -> No
         ("t1, t10, t11 and 37 more", 40, 40),
     ]
     inventory.sql("DROP TABLE inventory.orders")
-    other = find_entry(inventory.converge(MANIFEST, explain=["app"]), "app", "table", privilege="SELECT")
+    other = find_entry(apply_and_report(inventory, MANIFEST, ["app"]), "app", "table", privilege="SELECT")
     assert (other["object"]["name"], other["count"], other["objects"]) == ("*", 40, [])
 
 
 def test_new_and_retired_roles_are_explained(inventory: Database) -> None:
     inventory.sql("CREATE ROLE gone; GRANT SELECT ON inventory.orders TO gone")
     manifest = MANIFEST + "retirements: [{role: gone, drop_owned: true}]\n"
-    result = inventory.reconcile(manifest, check=True, explain=["app", "gone"])
-    assert {entry["plan"] for entry in result.explain if entry["role"] == "app"} == {"gained"}
-    assert {entry["plan"] for entry in result.explain if entry["role"] == "gone"} == {"lost"}
+    result = explain_plan(inventory.reconcile, ["app", "gone"], manifest, check=True)
+    assert {entry["plan"] for entry in result.privileges if entry["role"] == "app"} == {"gained"}
+    assert {entry["plan"] for entry in result.privileges if entry["role"] == "gone"} == {"lost"}
     lost = find_entry(result, "gone", "table")
     assert (lost["status"], lost["entry"]) == ("undeclared", "schemas[0]")
     assert find_entry(result, "gone", "database", privilege="CONNECT")["status"] == "retired"
-    assert inventory.reconcile(manifest, explain=["app", "gone"]).explain == result.explain
-    missing = inventory.fails(manifest, "object_missing", 'role "gone" does not exist', explain=["app", "gone"])
-    assert missing.problems[0]["path"] == "explain[1]"
+    assert explain_plan(inventory.reconcile, ["app", "gone"], manifest).privileges == result.privileges
 
 
-def test_unknown_role_stops_the_run_before_its_first_statement(inventory: Database) -> None:
-    failed = inventory.fails(MANIFEST, "object_missing", 'role "ap" does not exist', explain=["ap"])
-    assert failed.planned_sql
+def test_unknown_roles_and_tables_are_errors(inventory: Database) -> None:
+    failed = inventory.access_info(roles=["owner", "ap"], tables=["orders"])
+    assert failed.error_code == "object_missing"
+    assert [problem["path"] for problem in failed.problems] == ["roles[1]", "tables[0]"]
+    assert 'Did you mean "inventory.orders"?' in failed.text
+    check_result("pg_access_info", failed)
 
 
-def test_nothing_is_explained_by_default(inventory: Database) -> None:
-    assert "explain" not in inventory.converge(MANIFEST)
-    assert inventory.converge(MANIFEST, explain=[]).explain == []
+def test_roles_and_tables_filter_the_result(inventory: Database, admin_login: Any) -> None:
+    inventory.sql("CREATE ROLE ann; CREATE ROLE ben; CREATE TABLE inventory.stock ()")
+    inventory.sql("GRANT SELECT ON inventory.orders, inventory.stock TO ann, ben")
+    admin = admin_login()
+
+    def list_grants(**filters: Any) -> set[tuple[str, str]]:
+        result = inventory.access_info(**filters, **admin)
+        check_result("pg_access_info", result)
+        direct = [item for item in result.privileges if item["source"] == "direct" and item["privilege"] == "SELECT"]
+        return {(item["role"], item["object"]["name"]) for item in direct}
+
+    assert list_grants() == {("ann", "orders"), ("ann", "stock"), ("ben", "orders"), ("ben", "stock")}
+    assert list_grants(roles="ann") == {("ann", "orders"), ("ann", "stock")}
+    assert list_grants(tables="inventory.stock") == {("ann", "stock"), ("ben", "stock")}
+    assert list_grants(roles=["ben"], tables=["inventory.orders"]) == {("ben", "orders")}
+
+
+def test_current_access_is_reported_even_if_the_plan_would_be_rejected(inventory: Database) -> None:
+    inventory.sql("CREATE ROLE legacy LOGIN; CREATE ROLE old ROLE legacy; CREATE ROLE gone")
+    inventory.sql("GRANT DELETE, SELECT ON inventory.orders TO legacy; GRANT UPDATE ON inventory.orders TO old")
+    inventory.sql(f"GRANT CREATE ON DATABASE {inventory.name} TO gone")
+    manifest = """
+    schemas: [{name: inventory}, {name: planned}]
+    roles: [{name: legacy, login: true, member_of: []}, {name: old}, {name: new}]
+    grants:
+      - {role: legacy, privileges: SELECT, state: absent, object: {type: table, schema: inventory, name: orders}}
+      - {role: [old, new], privileges: UPDATE, object: {type: table, schema: inventory, name: orders}}
+      - {role: old, privileges: UPDATE, object: {type: table, schema: inventory, name: missing}}
+    retirements: [{role: gone, drop_owned: true}]
+    assertions: [{only: [], may: write, object: {schema: inventory}}]
+    """
+    before = inventory.snapshot()
+    assert inventory.reconcile(manifest).failed
+    result = inventory.access_info(manifest)
+    assert inventory.snapshot() == before
+    assert result["changed"] is False
+    assert "the manifest does not match this database" in result.warnings[0]
+    statuses = {entry["privilege"]: entry["status"] for entry in find_entries(result, "legacy", "table")}
+    assert statuses == {"DELETE": "undeclared", "SELECT": "absent", "UPDATE": "membership"}
+    assert find_entry(result, "old", "table")["entry"] == "grants[1]"
+    assert find_entry(result, "legacy", "role", "old", privilege="INHERIT")["status"] == "undeclared"
+    assert find_entry(result, "gone", "database", privilege="CREATE")["status"] == "retired"
+    assert "new" not in {entry["role"] for entry in result.privileges}
+
+
+def test_access_info_neither_enforces_expiries_nor_terminates_sessions(inventory: Database) -> None:
+    store = {"state_db": inventory.name}
+    assert inventory.reconcile("roles: [{name: guest, login: true, until: '2999-01-01'}]", **store).changed
+    inventory.sql("UPDATE role_reconcile.entry_expiry SET until = now(); GRANT pg_write_all_data TO guest")
+    before = inventory.snapshot()
+    assert not inventory.access_info(**store).failed
+    guest = inventory.connect("guest", autocommit=False)
+    guest.execute("LOCK TABLE role_reconcile.entry_expiry IN ACCESS EXCLUSIVE MODE")
+    result = inventory.access_info(roles="guest", **store)
+    assert result.privileges
+    assert "were not evaluated" in result.warnings[0]
+    guest.execute("SELECT 1")
+    guest.rollback()
+    assert inventory.snapshot() == before
+
+
+def test_large_result_is_truncated_with_a_warning(db: Database) -> None:
+    db.sql("DO $$BEGIN FOR i IN 1..400 LOOP EXECUTE format('CREATE ROLE r%s', i); END LOOP; END$$")
+    result = db.access_info()
+    assert result.truncated
+    assert "incomplete" in result.warnings[0]
+    assert len(json.dumps(result)) < 500_000
 
 
 @UNCONNECTED
-@pytest.mark.parametrize(("value", "path"), [({"a": 1}, "explain"), ([["app"]], "explain[0]"), ([5], "explain[0]")])
+@pytest.mark.parametrize(
+    ("value", "path"), [({"a": 1}, "roles"), ([["app"]], "roles[0]"), ([5], "roles[0]"), ([], "roles")]
+)
 def test_names_must_be_a_list_of_strings(db: Database, value: Any, path: str) -> None:
-    failed = db.rejects(MANIFEST, explain=value)
+    failed = db.access_info(roles=value, login_unix_socket="/nonexistent")
     assert [problem["path"] for problem in failed.problems] == [path]
 
 
@@ -257,8 +333,8 @@ def test_unusable_privileges_are_marked_with_the_reason(db: Database) -> None:
         f"REVOKE CONNECT ON DATABASE {db.name} FROM PUBLIC; GRANT SELECT ON s.t TO PUBLIC;"
         f"GRANT CONNECT ON DATABASE {db.name} TO fine, no_usage, limited, setter"
     )
-    result = db.reconcile({}, check=True, explain=["table s.t"])
-    reasons = {item["role"]: [one["reason"] for one in item["unusable"]] for item in result.explain}
+    result = db.access_info(tables=["s.t"])
+    reasons = {item["role"]: [one["reason"] for one in item["unusable"]] for item in result.privileges}
     assert reasons == {
         "PUBLIC": ["no_schema_usage"],
         "postgres": [],
@@ -282,8 +358,8 @@ def test_privileges_on_ancestors_are_listed_for_a_child_table(db: Database) -> N
         "CREATE TABLE hidden.leaf PARTITION OF hidden.middle DEFAULT; CREATE TABLE hidden.child () INHERITS (s.base);"
         "GRANT SELECT, INSERT, TRIGGER ON s.root, s.base TO ann"
     )
-    result = db.reconcile({}, check=True, explain=["table hidden.leaf", "table hidden.child"])
-    usable = [item for item in result.explain if item["role"] == "ann" and not item["unusable"]]
+    result = db.access_info(tables=["hidden.leaf", "hidden.child"])
+    usable = [item for item in result.privileges if item["role"] == "ann" and not item["unusable"]]
     assert {(item["parent_of"], item["object"]["name"], item["privilege"]) for item in usable} == {
         ("hidden.leaf", "root", "SELECT"),
         ("hidden.leaf", "root", "INSERT"),

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that access can be lent for some hours, ends by itself, and cannot be stretched."""
+"""Check that access can be granted temporarily, expires, and cannot be prolonged."""
 
 from __future__ import annotations
 
@@ -18,6 +18,7 @@ import pytest
 from tests.support.harness import UNCONNECTED, Cluster, Database, Result, Runner, start_another_server
 from tests.support.output_files import OutputFiles
 from tests.support.playbooks import play, read_fences
+from tests.support.return_values import check_result
 
 MANIFEST = """
 schemas: [{name: shop}]
@@ -68,7 +69,7 @@ def may_update(shop: Database, role: str = "alice") -> bool:
 
 
 def pass_hours(shop: Database, hours: int) -> None:
-    """Let time pass for the notes."""
+    """Move the records into the past."""
     columns = ", ".join(
         f"{name} = {name} - interval '{hours} hours'"
         for name in ("granted_at", "until", "revoked_at", "first_granted_at")
@@ -77,14 +78,14 @@ def pass_hours(shop: Database, hours: int) -> None:
 
 
 @pytest.mark.each_version
-def test_lent_access_ends_by_itself(shop: Database) -> None:
+def test_temporary_access_expires(shop: Database) -> None:
     assert grant(shop, check=True).changed
     assert not may_update(shop)
     result = grant(shop)
     assert not result.failed, result
     assert len(result.sql) == 1
     assert may_update(shop)
-    assert [(loan["group"], loan["member"], loan["reason"]) for loan in result.temporary_access] == [
+    assert [(item["group"], item["member"], item["reason"]) for item in result.temporary_access] == [
         ("shop_editor", "alice", "INC-4711")
     ]
     again = reconcile(shop)
@@ -102,7 +103,7 @@ def test_lent_access_ends_by_itself(shop: Database) -> None:
     assert reconcile(shop).sql == []
 
 
-def test_extension_counts_from_the_first_loan(shop: Database) -> None:
+def test_renewal_counts_from_the_first_grant(shop: Database) -> None:
     first = grant(shop, "2h")
     pass_hours(shop, 1)
     second = grant(shop, "3h")
@@ -122,7 +123,7 @@ def test_extension_counts_from_the_first_loan(shop: Database) -> None:
     assert grant(shop, "3h").changed
 
 
-def test_loan_can_end_early(shop: Database) -> None:
+def test_access_can_be_revoked_early(shop: Database) -> None:
     assert not revoke(shop).changed
     grant(shop)
     assert revoke(shop, check=True).changed
@@ -133,13 +134,13 @@ def test_loan_can_end_early(shop: Database) -> None:
     assert (again.failed, again.changed, again.warnings, again.temporary_access) == (False, False, [], [])
 
 
-def test_lending_changes_nothing_else(shop: Database) -> None:
+def test_grant_changes_nothing_else(shop: Database) -> None:
     shop.sql("GRANT SELECT ON shop.orders TO bob")
     assert len(grant(shop).sql) == 1
     assert shop.value("SELECT has_table_privilege('bob', 'shop.orders', 'SELECT')")
 
 
-def test_only_what_the_manifest_allows_is_lent(shop: Database) -> None:
+def test_request_must_be_allowed_by_the_manifest(shop: Database) -> None:
     assert '"bob" is not eligible for temporary access to "shop_editor"' in grant(shop, member="bob").text
     assert 'does not allow temporary access to role "oncall"' in grant(shop, group="oncall").text
     assert "is required" in grant(shop, reason=None).text
@@ -148,14 +149,14 @@ def test_only_what_the_manifest_allows_is_lent(shop: Database) -> None:
     assert not may_update(shop)
 
 
-def test_loan_ends_when_the_manifest_no_longer_allows_it(shop: Database) -> None:
+def test_access_is_revoked_when_the_member_is_no_longer_eligible(shop: Database) -> None:
     grant(shop)
     other = MANIFEST.replace("members: [alice]", "members: [bob]")
     assert reconcile(shop, other, approve=True).changed
     assert not may_update(shop)
 
 
-def test_loan_ends_with_its_borrower(shop: Database) -> None:
+def test_access_is_revoked_when_the_member_expires(shop: Database) -> None:
     person = MANIFEST.replace("eligible: oncall", "eligible: alice")
     grant(shop, "1h", person)
     assert may_update(shop)
@@ -163,7 +164,7 @@ def test_loan_ends_with_its_borrower(shop: Database) -> None:
     assert not may_update(shop)
 
 
-def test_loan_of_a_person_who_leaves_ends_in_each_mode(shop: Database) -> None:
+def test_access_of_a_removed_directory_user_expires_in_every_mode(shop: Database) -> None:
     roles = "roles: [{name: staff}, {name: shop_editor, temporary_access: {eligible: staff, max_duration: 8h}}]\n"
     people = roles + "memberships: [{role: staff, members: [%s], manage_logins: true}]"
     assert not reconcile(shop, people % "alice, bob, carol", approve=True).failed
@@ -172,7 +173,7 @@ def test_loan_of_a_person_who_leaves_ends_in_each_mode(shop: Database) -> None:
     assert len(reconcile(shop, people % "bob, carol", reconciliation_mode="expired_only").sql) == 1
 
 
-def test_loan_lasts_no_longer_than_the_manifest_says_now(shop: Database) -> None:
+def test_lower_max_duration_applies_to_active_memberships(shop: Database) -> None:
     grant(shop, "4h")
     pass_hours(shop, 2)
     assert reconcile(shop).sql == []
@@ -180,20 +181,20 @@ def test_loan_lasts_no_longer_than_the_manifest_says_now(shop: Database) -> None
     assert not may_update(shop)
 
 
-def test_note_gives_nothing(shop: Database) -> None:
+def test_record_alone_grants_nothing(shop: Database) -> None:
     grant(shop)
     shop.sql("REVOKE shop_editor FROM alice")
     assert reconcile(shop).sql == []
     assert not may_update(shop)
     assert shop.value("SELECT revoked_at IS NOT NULL FROM role_reconcile.temporary_access")
-    # Another membership than the one that was lent.
+    # Another membership than the one that was granted.
     shop.sql("GRANT shop_editor TO alice")
     assert reconcile(shop, approve=True).changed
     assert not may_update(shop)
 
 
 @pytest.mark.each_version
-def test_nobody_else_can_write_notes(shop: Database) -> None:
+def test_other_roles_cannot_write_records(shop: Database) -> None:
     grant(shop)
     shop.sql("GRANT pg_write_all_data, pg_read_all_data TO alice")
     alice = shop.connect("alice")
@@ -208,7 +209,7 @@ def test_nobody_else_can_write_notes(shop: Database) -> None:
 
 
 @pytest.mark.each_version
-def test_what_the_borrower_created_is_listed(shop: Database) -> None:
+def test_objects_created_by_the_member_are_listed(shop: Database) -> None:
     shop.sql(
         "CREATE TABLE shop.before (); ALTER TABLE shop.before OWNER TO alice; GRANT CREATE ON SCHEMA shop TO PUBLIC"
     )
@@ -222,7 +223,7 @@ def test_what_the_borrower_created_is_listed(shop: Database) -> None:
 
 @pytest.mark.versions(max=15)
 @pytest.mark.parametrize("options", [{}, {"plan": {}}], ids=["alone", "beside another failure"])
-def test_what_the_borrower_created_as_the_group_fails_the_run(shop: Database, options: dict[str, Any]) -> None:
+def test_objects_created_as_the_group_fail_the_run(shop: Database, options: dict[str, Any]) -> None:
     shop.sql("CREATE ROLE team; GRANT team TO shop_editor; GRANT CREATE, USAGE ON SCHEMA shop TO PUBLIC")
     grant(shop)
     alice = shop.connect("alice")
@@ -241,7 +242,7 @@ def test_what_the_borrower_created_as_the_group_fails_the_run(shop: Database, op
 
 @pytest.mark.versions(max=15)
 @pytest.mark.parametrize("change", [("max_duration: 8h", "max_duration: 1h"), ("members: [alice]", "members: [bob]")])
-def test_sessions_of_the_borrower_end_where_they_can_set_the_role(shop: Database, change: tuple[str, str]) -> None:
+def test_sessions_are_terminated_if_the_member_can_set_role(shop: Database, change: tuple[str, str]) -> None:
     grant(shop)
     pass_hours(shop, 1)
     alice = shop.connect("alice")
@@ -252,7 +253,7 @@ def test_sessions_of_the_borrower_end_where_they_can_set_the_role(shop: Database
 
 
 @pytest.mark.versions(min=16)
-def test_borrower_cannot_set_the_role(shop: Database) -> None:
+def test_member_cannot_set_role(shop: Database) -> None:
     grant(shop)
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         shop.connect("alice").execute("SET ROLE shop_editor")
@@ -272,32 +273,32 @@ def test_borrower_cannot_set_the_role(shop: Database) -> None:
         ("CREATE ROLE o; ALTER TABLE shop.orders OWNER TO o; GRANT o TO shop_editor", '"o" owns 1 object'),
     ],
 )
-def test_group_whose_members_could_keep_access_is_not_lent(shop: Database, sql: str, message: str) -> None:
+def test_group_whose_members_could_keep_access_is_refused(shop: Database, sql: str, message: str) -> None:
     shop.sql(*sql.split("; "))
     result = grant(shop)
     assert message in result.text, result
     assert not may_update(shop)
 
 
-def test_guarantees_hold_for_lent_access(shop: Database) -> None:
-    guaranteed = MANIFEST + "assertions: [{only: [], may: write, object: {schema: shop}}]"
-    result = grant(shop, "1h", guaranteed)
+def test_assertions_apply_to_temporary_access(shop: Database) -> None:
+    with_assertion = MANIFEST + "assertions: [{only: [], may: write, object: {schema: shop}}]"
+    result = grant(shop, "1h", with_assertion)
     assert result.failed
     assert "alice" in result.text
     assert not may_update(shop)
 
 
-def test_another_database_knows_what_is_lent(shop: Database) -> None:
+def test_runs_in_other_databases_keep_temporary_access(shop: Database) -> None:
     """Memberships belong to the whole cluster."""
     grant(shop)
     shop.sql(f"CREATE DATABASE {shop.name}_crm")
     manifest = "roles: [{name: shop_editor, temporary_access: {eligible: oncall, max_duration: 8h}}]"
     assert reconcile(shop, manifest, login_db=f"{shop.name}_crm").sql == []
-    # Without the notes, the membership is one that no manifest declares.
+    # Without the records, the membership is one that no manifest declares.
     assert shop.reconcile(manifest, login_db=f"{shop.name}_crm", check=True).sql != []
 
 
-def test_admin_without_superuser_lends(shop: Database) -> None:
+def test_admin_without_superuser_grants_and_revokes(shop: Database) -> None:
     admin = create_admin(shop)
     assert grant(shop, **admin).changed, grant(shop, **admin)
     assert may_update(shop)
@@ -306,7 +307,7 @@ def test_admin_without_superuser_lends(shop: Database) -> None:
     assert not may_update(shop)
 
 
-def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) -> None:
+def test_access_info_and_review_show_temporary_access(shop: Database, tmp_path: Path) -> None:
     grant(shop, approved_by="carol", reason="=INC-4711")
     reconcile(shop, output_dir=str(tmp_path))
     result = shop.access_info(MANIFEST, roles="alice", state_db=shop.name)
@@ -325,7 +326,7 @@ def test_explanation_and_review_name_the_loan(shop: Database, tmp_path: Path) ->
     assert history[1].endswith(",'=INC-4711,,carol")
 
 
-def test_loans_of_others_do_not_hold_up_a_new_one(shop: Database) -> None:
+def test_expired_access_of_others_does_not_delay_a_grant(shop: Database) -> None:
     manifest = MANIFEST.replace("members: [alice]", "members: [alice, bob]")
     reconcile(shop, manifest)
     for member in ("bob", "alice"):
@@ -336,14 +337,14 @@ def test_loans_of_others_do_not_hold_up_a_new_one(shop: Database) -> None:
     session.execute("SELECT 1")
 
 
-def test_old_line_does_not_end_a_loan(shop: Database) -> None:
+def test_expired_entry_does_not_revoke_temporary_access(shop: Database) -> None:
     old = MANIFEST.replace("grants:", "  - {role: shop_editor, members: [{name: alice, until: '2020-01-01'}]}\ngrants:")
     grant(shop)
     assert reconcile(shop, old).sql == reconcile(shop, old).sql == []
     assert may_update(shop)
 
 
-def test_run_that_fails_later_names_what_the_borrower_keeps(shop: Database) -> None:
+def test_run_with_several_databases_lists_retained_objects(shop: Database) -> None:
     shop.sql("GRANT CREATE ON SCHEMA shop TO PUBLIC")
     grant(shop)
     shop.connect("alice").execute("CREATE TABLE shop.copy ()")
@@ -352,7 +353,7 @@ def test_run_that_fails_later_names_what_the_borrower_keeps(shop: Database) -> N
     assert any("table shop.copy" in text for text in result.warnings), result
 
 
-def test_lending_and_taking_back_leave_lines_alone(shop: Database) -> None:
+def test_grant_and_revocation_ignore_expired_entries(shop: Database) -> None:
     """Each of the two tasks changes one membership, even if other access has expired."""
     line = "  - {role: bob, privileges: SELECT, object: {type: table, schema: shop, name: orders}, until: '2030-01-01'}"
     assert not reconcile(shop, MANIFEST + line).failed
@@ -379,13 +380,13 @@ def test_grant_options_in_other_databases_count(shop: Database) -> None:
     )
 
 
-def test_loan_that_no_run_took_back_in_time_still_counts(shop: Database) -> None:
+def test_overdue_membership_counts_toward_max_duration(shop: Database) -> None:
     grant(shop, "8h")
     pass_hours(shop, 9)
     assert "Request it again one hour after it has been revoked." in grant(shop, "1h").text
 
 
-def test_locked_notes_keep_no_access(shop: Database) -> None:
+def test_locking_the_store_does_not_prolong_access(shop: Database) -> None:
     grant(shop)
     pass_hours(shop, 3)
     shop.sql("GRANT pg_write_all_data TO alice")
@@ -402,7 +403,7 @@ def test_locked_notes_keep_no_access(shop: Database) -> None:
     assert not shop.value("SELECT pg_has_role('alice', 'shop_editor', 'MEMBER')")
 
 
-def test_admin_who_cannot_end_a_lock_says_so(shop: Database) -> None:
+def test_blocker_that_cannot_be_terminated_is_reported(shop: Database) -> None:
     admin = create_admin(shop)
     grant(shop, **admin)
     shop.sql("GRANT pg_write_all_data TO alice; REVOKE pg_signal_backend FROM adm")
@@ -414,7 +415,7 @@ def test_admin_who_cannot_end_a_lock_says_so(shop: Database) -> None:
     assert any("needs pg_signal_backend" in text for text in result.warnings)
 
 
-def test_earlier_end_is_noted_for_runs_without_the_manifest(shop: Database) -> None:
+def test_shortened_expiry_is_recorded(shop: Database) -> None:
     grant(shop, "6h")
     pass_hours(shop, 1)
     assert reconcile(shop, MANIFEST.replace("max_duration: 8h", "max_duration: 2h")).sql == []
@@ -433,7 +434,7 @@ def test_membership_of_another_grantor_is_named(shop: Database) -> None:
 
 
 @pytest.mark.versions(min=16)
-def test_one_loan_that_cannot_end_does_not_keep_the_others(shop: Database) -> None:
+def test_failed_revocation_does_not_prevent_the_others(shop: Database) -> None:
     shop.sql("GRANT oncall TO bob")
     admin = create_admin(shop)
     manifest = MANIFEST.replace("members: [alice]", "members: [alice, bob]")
@@ -442,11 +443,11 @@ def test_one_loan_that_cannot_end_does_not_keep_the_others(shop: Database) -> No
     pass_hours(shop, 2)
     result = shop.reconcile({}, reconciliation_mode="expired_only", state_db=shop.name, **admin)
     assert result.failed
-    assert "membership of bob in shop_editor" in result.text
+    assert 'membership of "bob" in "shop_editor"' in result.text
     assert (may_update(shop, "alice"), may_update(shop, "bob")) == (False, True)
 
 
-def test_several_loans_at_once(shop: Database) -> None:
+def test_concurrent_grants(shop: Database) -> None:
     shop.sql("GRANT oncall TO bob")
     common = {"group": "shop_editor", "reason": "INC-4711", "renew": True, "state_db": shop.name}
     arguments = [
@@ -462,11 +463,11 @@ def test_several_loans_at_once(shop: Database) -> None:
     "other",
     ["roles: [{name: alice, login: true, member_of: oncall}]", "memberships: [{role: shop_editor, exclusive: true}]"],
 )
-def test_manifest_that_does_not_declare_the_group_keeps_the_loan(shop: Database, other: str) -> None:
+def test_manifest_without_the_group_keeps_temporary_access(shop: Database, other: str) -> None:
     grant(shop)
     kept = reconcile(shop, other)
     assert (kept.sql, len(kept.temporary_access)) == ([], 1)
-    # Those who never lend need no access to the notes.
+    # Users who never grant temporary access do not need the store.
     blind = shop.reconcile(other, state_db="missing", check=True)
     assert blind.changed
     assert any("could not connect to the state store" in text for text in blind.warnings)
@@ -477,13 +478,13 @@ def test_manifest_that_does_not_declare_the_group_keeps_the_loan(shop: Database,
     assert shop.value("SELECT revoked_at IS NOT NULL FROM role_reconcile.temporary_access")
 
 
-def test_loan_ends_when_another_manifest_locks_the_borrower(shop: Database) -> None:
+def test_access_is_revoked_when_another_manifest_disables_the_login(shop: Database) -> None:
     grant(shop)
     assert not reconcile(shop, "roles: [{name: alice, login: false, member_of: []}]").failed
     assert not may_update(shop)
 
 
-def test_approval_for_databases_holds_if_the_loan_of_another_manifest_ends(shop: Database) -> None:
+def test_expiry_does_not_make_the_plan_for_several_databases_stale(shop: Database) -> None:
     grant(shop)
     pass_hours(shop, 2)
     shop.sql("CREATE ROLE reader; GRANT USAGE ON SCHEMA shop TO reader; GRANT SELECT ON shop.orders TO reader")
@@ -494,20 +495,20 @@ def test_approval_for_databases_holds_if_the_loan_of_another_manifest_ends(shop:
     assert not may_update(shop)
 
 
-def test_summary_says_that_a_loan_ends(shop: Database) -> None:
+def test_summary_reports_the_revocation(shop: Database) -> None:
     grant(shop)
     pass_hours(shop, 2)
     assert "  - the temporary membership of alice in shop_editor was revoked" in reconcile(shop).summary
 
 
-def test_another_database_is_no_way_around_guarantees(shop: Database) -> None:
-    guaranteed = MANIFEST + "assertions: [{only: [], may: write, object: {schema: shop}}]"
-    assert "none of the manifest's schemas" in grant(shop, "1h", guaranteed, login_db="postgres").text
+def test_another_database_does_not_bypass_assertions(shop: Database) -> None:
+    with_assertion = MANIFEST + "assertions: [{only: [], may: write, object: {schema: shop}}]"
+    assert "none of the manifest's schemas" in grant(shop, "1h", with_assertion, login_db="postgres").text
     assert not may_update(shop)
 
 
 @pytest.mark.each_version
-def test_open_transaction_ends_with_the_loan(shop: Database) -> None:
+def test_revocation_terminates_open_transactions(shop: Database) -> None:
     """A prepared statement that has its locks already does not notice a REVOKE."""
     grant(shop)
     busy, idle = shop.connect("alice", autocommit=False), shop.connect("alice")
@@ -519,7 +520,7 @@ def test_open_transaction_ends_with_the_loan(shop: Database) -> None:
         idle.execute("SELECT 1")
 
 
-def test_check_run_names_what_the_admin_needs_to_lend(shop: Database) -> None:
+def test_check_mode_names_the_missing_privileges(shop: Database) -> None:
     admin = create_admin(shop)
     shop.sql("REVOKE pg_signal_backend FROM adm")
     hints = [problem["hint"] for problem in grant(shop, check=True, **admin).problems]
@@ -528,7 +529,7 @@ def test_check_run_names_what_the_admin_needs_to_lend(shop: Database) -> None:
     assert grant(shop, **admin).changed
 
 
-def test_login_without_privileges_cannot_prevent_a_loan(shop: Database) -> None:
+def test_login_without_privileges_cannot_prevent_a_grant(shop: Database) -> None:
     shop.sql("REVOKE CREATE ON SCHEMA public FROM PUBLIC")
     bob = shop.connect("bob")
     bob.execute("SELECT lo_create(4711); GRANT SELECT ON LARGE OBJECT 4711 TO shop_editor WITH GRANT OPTION")
@@ -538,7 +539,7 @@ def test_login_without_privileges_cannot_prevent_a_loan(shop: Database) -> None:
     assert "could keep access" in grant(shop).text
 
 
-def test_loan_that_was_changed_by_hand_still_expires(shop: Database) -> None:
+def test_manually_altered_membership_still_expires(shop: Database) -> None:
     grant(shop)
     shop.sql("GRANT shop_editor TO alice WITH ADMIN OPTION")
     pass_hours(shop, 2)
@@ -547,7 +548,7 @@ def test_loan_that_was_changed_by_hand_still_expires(shop: Database) -> None:
     assert not may_update(shop)
 
 
-def test_loan_that_is_no_longer_allowed_lists_what_the_borrower_keeps(shop: Database) -> None:
+def test_loss_of_eligibility_lists_retained_objects(shop: Database) -> None:
     shop.sql("CREATE SCHEMA home AUTHORIZATION alice")
     grant(shop)
     shop.connect("alice").execute("CREATE TABLE home.copy ()")
@@ -555,7 +556,7 @@ def test_loan_that_is_no_longer_allowed_lists_what_the_borrower_keeps(shop: Data
     assert any("table home.copy" in text for text in result.warnings)
 
 
-def test_group_that_could_lock_the_notes_for_good_is_not_lent(server: Cluster, runner: Runner) -> None:
+def test_group_that_could_lock_the_store_indefinitely_is_refused(server: Cluster, runner: Runner) -> None:
     with start_another_server(server.version, "max_prepared_transactions = 2") as cluster:
         db = Database(cluster, runner)
         reconcile(db)
@@ -590,6 +591,7 @@ def test_active_membership_keeps_its_expiry_unless_renewed(shop: Database, login
     assert shop.snapshot() == before
     first = grant(shop, "8h", renew=None, **login)
     assert (first.changed, first.sql) == (True, predicted.sql)
+    check_result("pg_temporary_access", first)
     assert "Plan digest" not in "".join(first.summary)
 
     granted = shop.snapshot()

@@ -41,7 +41,6 @@ SUCCESS |= {
     "server",
     "timings",
     "diff",
-    "explain",
     "ansible_facts",
 }
 
@@ -72,10 +71,10 @@ def brownfield(db: Database) -> Database:
 
 
 def test_every_key_of_a_success_is_documented(brownfield: Database, documented: Mapping[str, Any]) -> None:
-    result = brownfield.reconcile(MANIFEST, reconciliation_mode="adopt", diff=True, explain=["other"])
+    result = brownfield.reconcile(MANIFEST, reconciliation_mode="adopt", diff=True)
     raw = {name: value for name, value in result.items() if name not in ANSIBLE_KEYS}
     assert raw.keys() == SUCCESS
-    assert raw["suppressed_revokes"] and raw["skipped_changes"] and raw["diff"] and raw["explain"]
+    assert raw["suppressed_revokes"] and raw["skipped_changes"] and raw["diff"]
     check_documented(raw, documented)
     facts = raw["ansible_facts"]["pg_role_reconcile"]
     description = " ".join(documented["ansible_facts"]["contains"]["pg_role_reconcile"]["description"])

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare the data for the HTML report with the answers of `explain`."""
+"""Compare the data for the HTML report with the result of pg_access_info."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def flatten(entries: list[dict[str, Any]]) -> set[tuple[Any, ...]]:
 
 
 def _reason(entry: dict[str, Any]) -> tuple[Any, ...]:
-    """Return the reason. For a predefined role, `explain` has it in the entry for the membership."""
+    """Return the reason. For a predefined role, pg_access_info has it in the entry for the membership."""
     return ("predefined",) if entry["source"] == "predefined" else (entry["status"], entry["entry"])
 
 
@@ -66,17 +66,17 @@ def combine_access(data: dict[str, Any], role: str) -> set[tuple[Any, ...]]:
     return flatten([entry for entry in own + through if entry["plan"] != "lost"])
 
 
-def test_report_contains_the_same_access_as_explain(inventory: Database, tmp_path: Path) -> None:
+def test_report_contains_the_same_access_as_access_info(inventory: Database, tmp_path: Path) -> None:
     inventory.sql("GRANT owner TO intern; GRANT pg_read_all_data TO legacy; GRANT intern TO legacy")
     for _run in range(2):
         _result, data = reconcile_with_report(inventory, tmp_path, WITH_LEGACY)
         names = [role["name"] for role in data["roles"]]
         assert {"PUBLIC", "app", "inventory_editor", "intern", "legacy", "owner", "team"} <= set(names)
         asked = [name for name in names if not name.startswith("pg_")]
-        explained = inventory.reconcile(WITH_LEGACY, check=True, explain=asked)
-        assert not explained.sql and not explained.get("truncated")
+        explained = inventory.access_info(WITH_LEGACY, roles=asked)
+        assert not explained.get("truncated")
         for name in asked:
-            expected = [entry for entry in explained.explain if entry["role"] == name]
+            expected = [{**entry, "plan": "unchanged"} for entry in explained.privileges if entry["role"] == name]
             # The plan has just been applied, so its grants are no longer new.
             combined = {(*entry[:-1], "unchanged") for entry in combine_access(data, name)}
             assert combined == flatten(expected), name
@@ -96,7 +96,7 @@ UNION SELECT 'pg_database_owner', pg_get_userbyid(datdba)::text FROM pg_database
 
 @pytest.mark.slow
 def test_report_has_every_membership_of_the_catalog(db: Database, tmp_path: Path) -> None:
-    """This uses the role, in check mode and two runs. `explain` combines groups with equal access."""
+    """This uses the role, in check mode and two runs. pg_access_info combines groups with equal access."""
     db.sql(ALIKE)
     manifest = {"schemas": [{"name": "public"}], "roles": [{"name": "guest", "external": True, "member_of": []}]}
     page = OutputFiles(tmp_path, db.name).get(".html")

@@ -32,7 +32,9 @@ from hypothesis import strategies as st
 from tests.support.access_strategies import ROLES, try_databases
 from tests.support.harness import Cluster, Database, Result, Runner
 from tests.support.properties import Trial, examples
+from tests.support.report_data import explain_plan
 from tests.support.strategies import cases
+from tests.support.unit.arguments import as_arguments
 
 #: Kind, schema, name, column and privilege.
 ObjectPrivilege: TypeAlias = "tuple[str, str | None, str, str | None, str]"
@@ -181,12 +183,16 @@ def check_explanation(result: Result, truth: ServerPrivileges, plan: str, names:
     """Check that the entries for this side of the plan match the server's answers."""
     assert not result.get("truncated")
     # Large objects are explained only if an entry names them, because there can be millions.
-    large = {name for entry in result.explain if entry["object"]["type"] == "large_object" for name in entry["objects"]}
+    large = {
+        name for entry in result.privileges if entry["object"]["type"] == "large_object" for name in entry["objects"]
+    }
     candidates = [
         candidate for candidate in truth.candidates if candidate[0] != "large_object" or candidate[2] in large
     ]
     for name in names:
-        entries = [entry for entry in result.explain if entry["role"] == name and entry["plan"] in ("unchanged", plan)]
+        entries = [
+            entry for entry in result.privileges if entry["role"] == name and entry["plan"] in ("unchanged", plan)
+        ]
         own = [entry for entry in entries if entry["set_role"] is None]
         groups: dict[str, set[str]] = defaultdict(set)
         for entry in own:
@@ -210,16 +216,15 @@ def check_explanation(result: Result, truth: ServerPrivileges, plan: str, names:
         assert expand(after_set_role, candidates) == reached, f"{name}, by SET ROLE"
 
 
-def explain_roles(trial: Trial, names: list[str], **options: Any) -> Result:
-    """Return the explanations from check mode, a few roles per run because the result size is limited."""
-    first = trial.run(check=True, explain=names[:5], **options)
-    for start in range(5, len(names), 5):
-        if first.failed:
-            break
-        more = trial.run(check=True, explain=names[start : start + 5], **options)
-        assert not more.get("truncated")
-        first.explain.extend(more.explain)
-    return first
+def check_current_access(trial: Trial, truth: ServerPrivileges, manifest: Any) -> None:
+    """Check pg_access_info. Each run reports a few roles, because the size of a result is limited."""
+    names = truth.relevant_roles
+    for start in range(0, len(names), 5):
+        selected = names[start : start + 5]
+        result = trial.db.access_info(manifest, roles=selected)
+        assert not result.failed, result
+        result["privileges"] = [{**item, "plan": "unchanged"} for item in result.privileges]
+        check_explanation(result, truth, "unchanged", selected)
 
 
 @pytest.mark.parametrize("plain", [False, True], ids=["superuser", "no superuser"])
@@ -231,25 +236,24 @@ def test_explanations_equal_what_the_server_says(
     with Trial(data.draw(cases(server.version, plain=plain)), server, runner) as trial:
         before = ServerPrivileges(trial.db)
         names = before.relevant_roles
-        predicted = explain_roles(trial, names)
+        # A manifest changes the statuses, but never which privileges are reported.
+        check_current_access(trial, before, as_arguments(trial.case.manifest)["manifest"])
+        predicted = explain_plan(trial.run, names, check=True)
         event(f"refused: {predicted.error_code}")
         if predicted.failed:
-            # In that case, only the existing privileges are explained.
-            nothing: dict[str, Any] = {"manifest": {}, "reconciliation_mode": None, "undeclared_grantees": None}
-            check_explanation(explain_roles(trial, names, **nothing), before, "lost", names)
             return
         check_explanation(predicted, before, "lost", names)
-        if any(entry["object"]["type"] == "role" for entry in predicted.explain if entry["plan"] == "gained"):
+        if any(entry["object"]["type"] == "role" for entry in predicted.privileges if entry["plan"] == "gained"):
             event("memberships change")
-        result = trial.run(explain=names[:5])
+        result = explain_plan(trial.run, names[:5])
         if result.failed:
             event(f"apply: {result.error_code}")
             return
-        assert result.explain == [entry for entry in predicted.explain if entry["role"] in names[:5]]
+        assert result.privileges == [entry for entry in predicted.privileges if entry["role"] in names[:5]]
         after = ServerPrivileges(trial.db)
         check_explanation(predicted, after, "gained", names)
-        again = explain_roles(trial, after.relevant_roles)
-        assert {entry["plan"] for entry in again.explain} <= {"unchanged"}
+        again = explain_plan(trial.run, after.relevant_roles, check=True)
+        assert {entry["plan"] for entry in again.privileges} <= {"unchanged"}
         check_explanation(again, after, "gained", after.relevant_roles)
 
 
@@ -268,12 +272,12 @@ def test_explanations_of_retirements_equal_the_result(db: Database, reassign: bo
     manifest += f"retirements: [{{role: old, {end}}}]"
     before = ServerPrivileges(db)
     names = before.relevant_roles
-    predicted = db.reconcile(manifest, check=True, explain=names)
+    predicted = explain_plan(db.reconcile, names, manifest, check=True)
     assert not predicted.failed, predicted.text
     check_explanation(predicted, before, "lost", names)
     assert db.converge(manifest).changed
     check_explanation(predicted, ServerPrivileges(db), "gained", [name for name in names if name != "old"])
-    assert {entry["plan"] for entry in predicted.explain if entry["role"] == "old"} == {"lost"}
+    assert {entry["plan"] for entry in predicted.privileges if entry["role"] == "old"} == {"lost"}
 
 
 #: Optional additions to the databases of test_access.py. ``{}`` is a random role.
@@ -302,14 +306,12 @@ STATEMENTS = {
 }
 
 
-def explain_here(connection: psycopg.Connection[Any], questions: list[str]) -> list[dict[str, Any]]:
-    """Return ``explain`` for the uncommitted state of a connection."""
+def explain_here(connection: psycopg.Connection[Any], table: str) -> list[dict[str, Any]]:
+    """Return the privileges on a table for the uncommitted state of a connection."""
     inspection = inspect_policy(connection, Policy(), Options())
     decision = make_plan(inspection.desired, inspection.snapshot, inspection.scope, inspection.lookups, PolicyOptions())
     everything = add_unmanaged_objects(connection, inspection.snapshot, inspection.scope, ())
-    explained, problems = explain_access(questions, everything, decision, inspection.lookups, None)
-    assert not problems
-    return list(build_items(explained, brief=False))
+    return build_items(explain_access(None, [table], everything, decision, inspection.lookups), brief=False)
 
 
 def try_statement(connection: psycopg.Connection[Any], role: str, statement: str) -> str:
@@ -337,7 +339,7 @@ def test_privileges_are_marked_unusable_exactly_if_the_statement_fails(server: C
                 connection.execute(statement)
         for name in ("s1.t", "s1.v", "s2.v", "s2.w"):
             answers = {}
-            for item in explain_here(connection, [f"table {name}"]):
+            for item in explain_here(connection, name):
                 is_about_name = item["object"]["type"] == ("table" if name == "s1.t" else "view")
                 if is_about_name and item["privilege"] in STATEMENTS and item["role"] in ROLES:
                     reasons = frozenset(one["reason"] for one in item["unusable"]) - about_sessions

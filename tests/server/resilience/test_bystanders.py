@@ -19,7 +19,9 @@ from tests.support.harness import Cluster, Database, Runner, start_another_serve
 from tests.support.passwords import K, R
 from tests.support.state_store import (
     EXPIRED_ONLY,
+    REVOKE_TEMPORARY_ACCESS,
     SOON,
+    USAGE_SNAPSHOT,
     create_shop,
     declare,
     finish,
@@ -48,11 +50,11 @@ UNBLOCKED: list[dict[str, Any]] = [
     {**R, **K},
     {"roles": [{"name": "guest", "login": True, "until": SOON}], **declare("privilege", SOON)},
     temporary_access(1),
-    temporary_access(0),
+    REVOKE_TEMPORARY_ACCESS,
     temporary_access(1),
     {"roles": [{"name": "staff"}], "memberships": [{**DIRECTORY, "members": ["cy", "di"]}]},
     {"memberships": [{**DIRECTORY, "members": ["cy"]}]},
-    {"roles": [], "note_usage": True},
+    USAGE_SNAPSHOT,
     {"retirements": [{"role": "r", "terminate_sessions": True}]},
 ]
 
@@ -141,7 +143,9 @@ def test_no_bystander_fails(server: Cluster, runner: Runner, createrole: bool) -
             with backup(db), migration(db):
                 for task in UNBLOCKED:
                     for check in (True, False):
-                        result = db.reconcile(task, check=check, trial_apply=check, **admin)
+                        # Only pg_role_reconcile has this option.
+                        trial_apply = None if "module" in task else check
+                        result = db.reconcile(task, check=check, trial_apply=trial_apply, **admin)
                         assert result.changed and not result.failed, result
                 pass_expiries(db)
                 assert len(db.reconcile({}, **EXPIRED_ONLY, **admin).sql) == 3

@@ -42,7 +42,7 @@ def test_traps_work(db: Database) -> None:
 def test_plan_and_apply_avoid_the_traps(hostile: Database, tmp_path: Path) -> None:
     plan = FaultPlan(hostile)
     plan.reset()
-    options = {"output_dir": str(tmp_path), "explain": ["app"], "state_db": hostile.name}
+    options = {"output_dir": str(tmp_path), "state_db": hostile.name}
     planned = hostile.reconcile(plan.options, check=True, **options)
     assert planned.changed, planned
     applied = hostile.reconcile(plan.options, **options)
@@ -50,6 +50,11 @@ def test_plan_and_apply_avoid_the_traps(hostile: Database, tmp_path: Path) -> No
     assert hostile.reconcile(plan.options, **options).sql == []
     undone = hostile.psql(OutputFiles(tmp_path, hostile.name).undo)
     assert undone.returncode == 0, undone.stderr
+
+
+def test_access_info_avoids_the_traps(hostile: Database) -> None:
+    FaultPlan(hostile).reset()
+    assert hostile.access_info(state_db=hostile.name).privileges
 
 
 def test_export_avoids_the_traps(hostile: Database) -> None:

@@ -18,7 +18,9 @@ from tests.support.passwords import K, R, declare_password
 from tests.support.state_store import (
     EXPIRED_ONLY,
     LATER,
+    REVOKE_TEMPORARY_ACCESS,
     SOON,
+    USAGE_SNAPSHOT,
     AdminLogin,
     create_shop,
     declare,
@@ -35,8 +37,8 @@ NEED_THE_STORE: list[dict[str, Any]] = [
     {**R, **K},
     temporary_access(1),
     {"memberships": [{"role": "editors", "members": ["cy"], "manage_logins": True}]},
-    {"roles": [], "note_usage": True},
-    temporary_access(0),
+    USAGE_SNAPSHOT,
+    REVOKE_TEMPORARY_ACCESS,
     {"roles": [], **EXPIRED_ONLY},
 ]
 
@@ -124,6 +126,7 @@ def test_forged_store_is_never_used(db: Database, admin: dict[str, Any]) -> None
     (warning,) = db.converge(declare("privilege", None), **admin).warnings
     assert "is not trusted" in warning
     assert not db.run_export(**admin).failed
+    assert "is not trusted" in db.access_info(**admin).warnings[0]
     assert "trap sprung" not in db.server.log[start:]
     assert has(db, "login")
     db.state.execute("TABLE role_reconcile.schema_version")

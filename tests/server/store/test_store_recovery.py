@@ -18,7 +18,6 @@ import pytest
 
 from tests.support import patches, preludes, servers
 from tests.support.harness import (
-    MODULE,
     Background,
     Cluster,
     Database,
@@ -26,6 +25,7 @@ from tests.support.harness import (
     module_environment,
     start_another_server,
 )
+from tests.support.harness.tasks import get_module
 from tests.support.module_program import Patch
 from tests.support.passwords import K, declare_password, find_password_statements
 from tests.support.state_store import (
@@ -66,7 +66,7 @@ def crash(db: Database, commit: int, manifest: dict[str, Any], **options: Any) -
 def paused(db: Database, patch: Patch, manifest: dict[str, Any], **options: Any) -> Iterator[None]:
     """Start a run that stops itself, and let it finish after the block."""
     arguments = db.build_arguments(manifest, **options)
-    with db.runner.start_process(arguments, module_environment(), MODULE, prelude=patch) as process:
+    with db.runner.start_process(arguments, module_environment(), get_module(arguments), prelude=patch) as process:
         assert os.WIFSTOPPED(os.waitpid(process.pid, os.WUNTRACED)[1])
         try:
             yield

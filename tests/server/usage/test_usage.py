@@ -23,7 +23,9 @@ from tests.support import servers
 from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
 from tests.support.output_files import OutputFiles
 from tests.support.paths import CHECKOUT, DATA
+from tests.support.return_values import check_result
 from tests.support.standbys import wait_for_replay
+from tests.support.state_store import USAGE_SNAPSHOT
 
 #: Ways to use a privilege that are easy to miss, and a workload that uses 28 of some 240 privileges.
 CASES, WHOLE = yaml.safe_load((DATA / "usage_cases.yml").read_text(encoding="utf-8")).values()
@@ -236,7 +238,7 @@ def test_standbys_are_asked_if_the_task_names_them(server: Cluster, runner: Runn
         assert [asked[place] for place in reads] == ["used", "not_seen"]
         assert [get_usage(standbys=[])[place] for place in reads] == ["not_seen", "not_seen"]
         assert set(get_usage(standbys=["/nowhere:1"]).values()) == {"unknown"}
-        note = database.reconcile({}, note_usage=True, standbys=[f"{standby.socket_directory}:{standby.port}"])
+        note = database.usage_snapshot(standbys=[f"{standby.socket_directory}:{standby.port}"])
         assert not note.failed, note
     finally:
         database.close()
@@ -249,7 +251,7 @@ def test_standbys_are_asked_if_the_task_names_them(server: Cluster, runner: Runn
 
 
 def note(observed: Database, **options: Any) -> Result:
-    result = observed.reconcile({}, note_usage=True, **options)
+    result = observed.usage_snapshot(**options)
     assert not result.failed and result.changed and result.sql == [], result
     return result
 
@@ -310,7 +312,7 @@ def test_notes_are_closed_to_others(observed: Database) -> None:
     assert observed.acl("role_reconcile.privilege_usage") == {f"postgres={observed.full}/postgres"}
     assert not observed.value("SELECT has_schema_privilege('app', 'role_reconcile', 'USAGE, CREATE')")
     observed.sql("ALTER TABLE role_reconcile.privilege_usage OWNER TO mid")
-    observed.fails({}, "state_store_unusable", 'role "mid" owns', note_usage=True, state_db=observed.name)
+    observed.fails(USAGE_SNAPSHOT, "state_store_unusable", 'role "mid" owns', state_db=observed.name)
 
 
 def test_nothing_but_the_extension_is_read(observed: Database) -> None:
@@ -323,7 +325,7 @@ def test_nothing_but_the_extension_is_read(observed: Database) -> None:
         "CREATE VIEW public.pg_stat_statements_info AS SELECT public.attack() AS dealloc, now() AS stats_reset;"
         "GRANT SELECT ON public.pg_stat_statements_info TO PUBLIC"
     )
-    observed.fails({}, "not_supported", "needs an update", note_usage=True)
+    observed.fails(USAGE_SNAPSHOT, "not_supported", "needs an update")
     assert "intruder" not in observed.roles()
 
 
@@ -335,7 +337,7 @@ def test_a_login_that_cannot_read_the_notes_knows_nothing(observed: Database) ->
 
 
 def test_nothing_is_noted_without_statistics(db: Database) -> None:
-    db.fails({}, "not_supported", "pg_stat_statements is not in shared_preload_libraries", note_usage=True)
+    db.fails(USAGE_SNAPSHOT, "not_supported", "pg_stat_statements is not in shared_preload_libraries")
 
 
 # Reviews
@@ -471,3 +473,31 @@ def test_names_do_not_become_formulas(observed: Database, tmp_path: Path) -> Non
     cells = [cell for row in rows for cell in row]
     assert "'=cmd|' /C calc'!A0" in cells
     assert not [cell for cell in cells if cell.startswith(("=", "+", "-", "@"))]
+
+
+def test_snapshot_in_check_mode_records_nothing(observed: Database) -> None:
+    before = observed.snapshot()
+    predicted = observed.usage_snapshot(check=True)
+    assert observed.snapshot() == before
+    result = observed.usage_snapshot()
+    assert predicted.changed and result.changed
+    assert predicted.usage_since == result.usage_since
+    check_result("pg_usage_snapshot", result)
+
+
+def test_admin_without_superuser_takes_a_snapshot(observed: Database) -> None:
+    admin = observed.create_admin()
+    observed.sql(
+        f"GRANT pg_read_all_stats, pg_read_all_settings TO adm; GRANT CREATE ON DATABASE {observed.name} TO adm"
+    )
+    result = observed.usage_snapshot(state_db=observed.name, **admin)
+    assert result.changed and result.usage_since, result
+
+
+def test_access_info_splits_objects_by_usage(observed: Database) -> None:
+    observed.sql("CREATE TABLE shop.hot (); CREATE TABLE shop.cold (); GRANT SELECT ON shop.hot, shop.cold TO app")
+    observed.connect("app").execute("SELECT FROM shop.hot")
+    result = observed.access_info(roles="app", standbys=[])
+    tables = [item for item in result.privileges if item["object"]["schema"] == "shop" and item["source"] == "direct"]
+    assert {item["object"]["name"]: item["usage"].split()[0] for item in tables} == {"hot": "used:", "cold": "not_seen"}
+    assert result.usage_since

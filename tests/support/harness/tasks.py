@@ -29,6 +29,11 @@ from tests.support.unit.arguments import as_arguments
 Manifest: TypeAlias = "dict[str, Any] | str | list[str]"
 
 
+def get_module(arguments: dict[str, Any]) -> str:
+    """Return the name of the module that the result of `TaskDatabase.build_arguments` is for."""
+    return str(arguments["ANSIBLE_MODULE_ARGS"]["_ansible_module_name"]).rpartition(".")[2]
+
+
 class TaskDatabase(Catalog):
     """A database with methods that run a task once.
 
@@ -65,7 +70,10 @@ class TaskDatabase(Catalog):
 
         ``approve``: the digest of the approved plan. True makes a plan first and approves it. It can stand in the
         manifest, too, and so can other options. ``local``: run as the controller's worker does, instead of as a module.
+        A dict with the key ``module`` holds the options of that module.
         """
+        if isinstance(manifest, dict) and "module" in manifest:
+            return self.build_task_arguments(**{**manifest, **options})
         given = yaml.safe_load(manifest) if isinstance(manifest, str) else manifest
         if isinstance(given, list):
             given = {"manifest": given}
@@ -129,13 +137,13 @@ class TaskDatabase(Catalog):
         arguments = self.build_arguments(manifest, **options)
         variables = module_environment(**(environment or {}))
         if process or blocked or prelude:
-            program = self.runner.start_process(arguments, variables, MODULE, blocked, prelude)
+            program = self.runner.start_process(arguments, variables, get_module(arguments), blocked, prelude)
             self._processes.append(program)
             if started is not None:
                 started(program.pid)
             stdout, stderr = program.communicate(timeout=timeout)
             return stdout, stderr, program.returncode
-        return self.runner.run_forked(arguments, variables, MODULE, timeout, patch, started)
+        return self.runner.run_forked(arguments, variables, get_module(arguments), timeout, patch, started)
 
     def reconcile(
         self,
@@ -147,7 +155,10 @@ class TaskDatabase(Catalog):
     ) -> Result:
         """Run the module once and return its result. Takes the options of `run_module` and of the module."""
         result = parse(*self.run_module(manifest, check=check, diff=diff, **options))
-        check_shape(result, check=check, diff=diff)
+        if isinstance(manifest, dict) and "module" in manifest:
+            check_common_shape(result)
+        else:
+            check_shape(result, check=check, diff=diff)
         return result
 
     def run_export(

@@ -109,7 +109,7 @@ def _warn_about_store(db: Database, status: StoreStatus) -> None:
 def _compare_with_manifest(db: Database, inspection: Inspection, snapshot: Snapshot) -> Decision:
     """Return a decision that changes nothing, and lists the differences from the manifest as pending.
 
-    No guard, assertion or permission check runs, because nothing will be applied.
+    Guards, assertions and permissions are not evaluated, because nothing will be applied.
     """
     planning = _OPTIONS.planning
     differences = find_differences(

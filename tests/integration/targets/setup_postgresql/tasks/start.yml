@@ -23,7 +23,7 @@
     cmd: >-
       echo $$ > pid;
       exec {{ ansible_python_interpreter | quote }} {{ (role_path ~ "/../../../support/servers.py") | quote }}
-      run {{ setup_postgresql_version }} > address 2> problem
+      run {{ setup_postgresql_version }} --settings {{ setup_postgresql_settings | quote }} > address 2> problem
     chdir: "{{ setup_postgresql_folder.path }}"
   environment: "{{ setup_postgresql_environment }}"
   vars: *environment

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.items import build_items
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.model import Explanation
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
@@ -28,9 +29,8 @@ def explained(
     policy = world.policy(raw)
     lookups = lookups or Lookups()
     outcome = make_plan(policy, world.state, world.scope(policy), lookups, PolicyOptions())
-    found, problems = explain_access(names, world.state, outcome, lookups, None)
-    assert not problems and not outcome.problems, (problems, outcome.problems)
-    return found
+    assert not outcome.problems
+    return tuple(explain_access(names, None, world.state, outcome, lookups))
 
 
 def find_explanation(found: Sequence[Explanation], kind: str, privilege: str, role: str | None = None) -> Explanation:
@@ -150,15 +150,16 @@ def test_only_superusers_can_modify_system_catalogs() -> None:
     assert {item.held.privilege for item in explained(world, ["app"]) if item.held.kind == "table"} == {"SELECT"}
 
 
-@pytest.mark.parametrize("names, path", [(["app", "ap"], "explain[1]"), (["public", "x"], "explain[1]")])
+@pytest.mark.parametrize("names, path", [(["app", "ap"], "roles[1]"), (["public", "x"], "roles[1]")])
 def test_unknown_role_is_an_error(names: list[str], path: str) -> None:
     world = World()
     world.role("app")
     policy = world.policy({})
     outcome = make_plan(policy, world.state, world.scope(policy), Lookups(), PolicyOptions())
-    found, problems = explain_access(names, world.state, outcome, Lookups(), None)
-    assert (found, [problem.path for problem in problems]) == ((), [path])
-    assert problems[0].code == "object_missing"
+    with pytest.raises(Failure) as raised:
+        explain_access(names, None, world.state, outcome, Lookups())
+    assert [problem.path for problem in raised.value.problems] == [path]
+    assert raised.value.code == "object_missing"
 
 
 def test_all_privileges_of_a_new_role_are_gains() -> None:

@@ -1,0 +1,97 @@
+---
+# The return values that all modules share. tools/generate.py copies them into the RETURN block of each module.
+server:
+  description: The server and database that the module connected to.
+  returned: success
+  type: dict
+  contains:
+    version:
+      description: The server version.
+      type: str
+      sample: "18.4"
+    database:
+      description: The name of the database.
+      type: str
+      sample: shop
+    system_identifier:
+      description: The system identifier of the cluster. Empty if the role cannot execute C(pg_control_system).
+      type: str
+      sample: "7533316231826718022"
+    in_recovery:
+      description: Whether the server is a standby.
+      type: bool
+      sample: false
+    executor:
+      description: The role that the module ran as, which is O(session_role) if that is set.
+      type: str
+      sample: access_admin
+error_code:
+  description: The category of the failure. See C(docs/messages.md) in the collection for the list of codes.
+  returned: failure
+  type: str
+  sample: manifest_invalid
+problems:
+  description: All problems that the module found, not only the first one.
+  returned: failure
+  type: list
+  elements: dict
+  contains:
+    path:
+      description: The option or manifest entry that caused the problem.
+      type: str
+      sample: grants[3].role
+    file:
+      description: The manifest file that contains the entry.
+      type: str
+      sample: /etc/access/shop.yml
+    line:
+      description: The line number of the entry in that file.
+      type: int
+      sample: 12
+    role:
+      description: The affected role.
+      type: str
+      sample: app
+    object:
+      description: The affected object.
+      type: str
+      sample: inventory.items
+    message:
+      description: A description of the problem.
+      type: str
+      sample: role "app" does not exist
+    hint:
+      description: A suggestion for fixing the problem.
+      type: str
+      sample: GRANT CREATE ON DATABASE "shop" TO "access_admin"
+planned_sql:
+  description: The statements of the plan that was rejected or rolled back.
+  returned: failure, if a plan was made
+  type: list
+  elements: str
+  sample: [GRANT SELECT ON TABLE "inventory"."items" TO "app"]
+cause:
+  description: The error code of the underlying failure, if RV(error_code) is V(partially_applied).
+  returned: failure, if some changes were committed
+  type: str
+  sample: lock_timeout
+sqlstate:
+  description: The SQLSTATE code of the server's error.
+  returned: failure, if the server reported an error
+  type: str
+  sample: "42501"
+statement:
+  description: The statement that caused the server's error or warning, with secrets masked.
+  returned: failure, if the server rejected a statement
+  type: str
+  sample: ALTER ROLE "app" SET "work_mem" TO '64 GiB'
+detail:
+  description: The detail message of the server's error.
+  returned: failure, if the server sent one
+  type: str
+  sample: Key (rolname)=(app) already exists.
+hint:
+  description: A suggestion for fixing the failure, from the server or the module.
+  returned: failure, if there is one
+  type: str
+  sample: Connect to the primary.

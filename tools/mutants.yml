@@ -561,7 +561,7 @@ plugin_utils/_rendering/files.py:
     in: Draft.__init__
     replace: '0o600'
     with: '0o644'
-    tests: tests/server/output/test_plan_script.py::test_file_is_private_and_written_completely_or_not_at_all
+    tests: tests/server/output/test_plan_script.py::test_file_is_private_and_written_atomically
 
 explain/chains.py:
   - fault: An explanation omits the privileges of PUBLIC

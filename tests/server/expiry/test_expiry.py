@@ -201,7 +201,7 @@ def test_plan_script_grants_nothing_without_its_expiry(db: Database, admin: dict
     assert not has(db, "privilege")
 
 
-def test_repeated_runs_do_not_sneak_in_a_group_expiry(db: Database, admin: dict[str, Any]) -> None:
+def test_repeated_runs_do_not_add_a_group_expiry_silently(db: Database, admin: dict[str, Any]) -> None:
     manifest = {"grants": [select_entry("editors", "t")], **declare("membership", None)}
     db.converge(manifest, **admin)
     expiring = {**manifest, "roles": [{"name": "editors", "until": SOON}]}
@@ -267,7 +267,7 @@ def test_last_possible_date(db: Database) -> None:
 
 
 def test_expiring_role_cannot_get_a_grant_option(db: Database, admin: dict[str, Any]) -> None:
-    """Its onward grants would block the revocation."""
+    """Its onward grants would block the revoke."""
     manifest = {**declare("login", SOON), "grants": [select_entry("ann", "t", with_grant_option=True)]}
     db.fails(manifest, "manifest_invalid", "with_grant_option", **admin)
 
@@ -292,7 +292,7 @@ def test_temporary_access_expires_after_its_grantor_is_retired(db: Database) -> 
 
 
 @pytest.mark.parametrize("obstacle", ["ALTER TABLE {} ADD extra int", "ALTER TABLE {} OWNER TO postgres; COMMIT"])
-def test_many_obstacles_leave_no_other_access_behind(db: Database, obstacle: str) -> None:
+def test_many_obstacles_do_not_keep_other_access_from_expiring(db: Database, obstacle: str) -> None:
     admin = create_shop(db, db.create_admin)
     tables = [f"s.t{number}" for number in range(200 if "ADD" in obstacle else 8)]
     roles = [f"r{number}" for number in range(2 if "ADD" in obstacle else 100)]
@@ -329,7 +329,7 @@ def test_expiry_follows_a_schema_that_its_plan_created(db: Database, admin: dict
     assert not db.value("SELECT has_schema_privilege('ann', 'renamed', 'CREATE')")
 
 
-def test_expiry_follows_a_table_that_was_created_again(db: Database, admin: dict[str, Any]) -> None:
+def test_expiry_follows_a_recreated_table(db: Database, admin: dict[str, Any]) -> None:
     assert db.reconcile({"grants": [select_entry("ann", "u", SOON)]}, **admin).changed
     db.connect("owner").execute("DROP TABLE s.u; CREATE TABLE s.u (); GRANT SELECT ON s.u TO ann")
     db.converge({"grants": [select_entry("ann", "u", SOON)]}, **admin)

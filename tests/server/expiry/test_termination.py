@@ -76,7 +76,7 @@ def test_only_an_apply_terminates_a_blocker_of_its_own_expiry(db: Database, admi
 
 @pytest.mark.slow
 def test_blocked_expiry_does_not_delay_the_others(db: Database, admin: dict[str, Any]) -> None:
-    """Ben's own privilege expires in the same run, but the revocation that he blocks is ann's."""
+    """Ben's own privilege expires in the same run, but the revoke that he blocks is Ann's."""
     grants = [select_entry("ann", "*", SOON), select_entry("ben", "t", SOON)]
     db.converge({"grants": grants, **declare("membership", SOON)}, **admin)
     pass_expiries(db)
@@ -158,7 +158,7 @@ def test_other_locks_on_the_store_are_spared(db: Database, options: dict[str, An
     ("kind", "statement"), [("privilege", "GRANT SELECT ON s.t TO ben"), ("login", "ALTER ROLE ann PASSWORD NULL")]
 )
 def test_short_transactions_do_not_keep_expired_access(db: Database, kind: str, statement: str) -> None:
-    """Each statement updates the catalog row that the revocation needs, and requires no grant option."""
+    """Each statement updates the catalog row that the revoke needs, and requires no grant option."""
     admin = create_shop(db, db.create_admin)
     assert db.reconcile(declare(kind, SOON), approve=True, **admin).changed
     pass_expiries(db)

@@ -93,15 +93,15 @@ def test_previous_content_that_could_be_a_password_is_not_shown(db: Database, tm
     ("path", "word"),
     [
         ("access.yml", "absolute"),
-        ("{folder}", "not a regular file"),
-        ("{folder}/no/x", "does not exist"),
+        ("{directory}", "not a regular file"),
+        ("{directory}/no/x", "does not exist"),
         ("{link}", "link"),
     ],
 )
 def test_invalid_destination_is_refused(db: Database, tmp_path: Path, path: str, word: str) -> None:
     link = tmp_path / "link"
     link.symlink_to(tmp_path / "target")
-    result = db.run_export(dest=path.format(folder=tmp_path, link=link))
+    result = db.run_export(dest=path.format(directory=tmp_path, link=link))
     assert (result.failed, result.error_code, result.problems[0]["path"]) == (True, "manifest_invalid", "dest")
     assert word in result.text
 

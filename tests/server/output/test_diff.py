@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Show what changes as a diff in the form of a manifest."""
+"""Show changes as a diff in manifest format."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_diff_shows_only_changes(db: Database) -> None:
 
 
 def test_diff_shows_no_password(db: Database) -> None:
-    """It only says that a password changes. Settings and comments are shown, because they cannot contain secrets."""
+    """The diff says only that a password changes. Settings and comments are shown because they cannot hold secrets."""
     old, new = "the-0ld-secret", "the-n3w-secret"
     head = "roles: [{name: r, comment: Order service, config: {app.tenant: token-like-42}, login: true, password: %s}]"
     db.converge(head % old, **surplus.KEY)
@@ -116,7 +116,7 @@ def test_diff_reads_like_the_manifest(db: Database) -> None:
     assert has(before, "role: PUBLIC", "EXECUTE", "owner: o")
     assert not has(after, "role: PUBLIC", "EXECUTE")
     assert not has(before, "role: r")
-    # The texts are valid YAML.
+    # Both sides of the diff are valid YAML.
     assert yaml.safe_load(diff["before"]).keys() <= {"grants", "default_privileges"}
     assert yaml.safe_load(diff["after"]).keys() <= {"grants", "default_privileges"}
     assert db.reconcile(text, diff=True).diff == [diff]
@@ -137,7 +137,7 @@ def test_diff_groups_objects_with_equal_changes(db: Database) -> None:
     assert "all 20 tables in s" in diff["after"]
 
 
-def test_diff_names_every_object_of_a_part_of_a_schema(db: Database) -> None:
+def test_diff_names_each_object_if_only_part_of_a_schema_changes(db: Database) -> None:
     names = [f"s.t{number}" for number in range(8)]
     db.sql("CREATE ROLE r; CREATE SCHEMA s", *(f"CREATE TABLE {name} ()" for name in names))
     db.sql(f"GRANT SELECT ON {', '.join(names[1:])} TO r")
@@ -165,7 +165,7 @@ def test_playbook_prints_suppressed_revokes_without_a_change(db: Database, tmp_p
     assert played.output.count("- {role: r, privileges: [DELETE], object: table s.t}") == 4
 
 
-def test_diff_tells_suppressed_revokes_from_changes(db: Database) -> None:
+def test_diff_distinguishes_suppressed_revokes_from_changes(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (); GRANT SELECT ON s.t TO r WITH GRANT OPTION")
     db.sql("ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT DELETE ON TABLES TO r")
     manifest = "roles: [{name: r, privilege_reconciliation: additive}]\nschemas: [{name: s}]\n"

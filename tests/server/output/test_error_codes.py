@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Cause every `error_code` on a real server, and check the whole result."""
+"""Provoke every `error_code` on a real server, and check the complete result."""
 
 from __future__ import annotations
 
@@ -126,8 +126,8 @@ def dependent_privileges(db: Database) -> Result:
         "CREATE ROLE mid; CREATE ROLE leaf; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO mid; CREATE TABLE s.t (a int)"
     )
     db.sql("GRANT SELECT ON s.t TO mid WITH GRANT OPTION; SET ROLE mid; GRANT SELECT ON s.t TO leaf; RESET ROLE")
-    rule = "{role: mid, privileges: [SELECT], object: {type: table, schema: s, name: t}, state: absent}"
-    result = db.reconcile(f"roles: [{{name: mid}}]\ngrants: [{rule}]")
+    entry = "{role: mid, privileges: [SELECT], object: {type: table, schema: s, name: t}, state: absent}"
+    result = db.reconcile(f"roles: [{{name: mid}}]\ngrants: [{entry}]")
     assert "leaf" in result.msg
     return result
 
@@ -187,7 +187,7 @@ def grant_on_schema(db: Database) -> Result:
 
 
 def concurrent_update(db: Database) -> Result:
-    """Imitate another session that is faster three times in a row."""
+    """Simulate another session that wins the race three times in a row."""
     db.add_event_trigger("RAISE EXCEPTION 'tuple concurrently updated' USING ERRCODE = 'XX000', DETAIL = 'who knows'")
     result = grant_on_schema(db)
     assert (result.sqlstate, result.detail) == ("XX000", "who knows")
@@ -196,7 +196,7 @@ def concurrent_update(db: Database) -> Result:
 
 
 def read_only_server(db: Database) -> Result:
-    """Imitate a read-only server."""
+    """Simulate a read-only server."""
     db.add_event_trigger(
         "RAISE read_only_sql_transaction USING MESSAGE = 'cannot execute GRANT in a read-only transaction'"
     )
@@ -215,7 +215,7 @@ def too_many_locks(db: Database) -> Result:
 
 
 def not_converged(db: Database) -> Result:
-    """Let a trigger revoke what the run has just granted."""
+    """Have a trigger revoke the privilege that the run has just granted."""
     db.add_event_trigger("REVOKE USAGE ON SCHEMA s FROM app")
     result = grant_on_schema(db)
     assert any('GRANT USAGE ON SCHEMA "s" TO "app"' in problem["message"] for problem in result.problems)
@@ -238,18 +238,18 @@ def server_error(db: Database) -> Result:
 
 
 def outcome_unknown(db: Database) -> Result:
-    """Break the connection during COMMIT, without a server to ask afterwards."""
+    """Break the connection during COMMIT, leaving no server to ask for the outcome."""
     return db.reconcile(WITH_PASSWORD, patch=patches.lose_connection_and_outcome, **KEY)
 
 
 def internal_error(db: Database) -> Result:
-    """Cause a bug in the collection. The result has its type and location, but no text that could contain a secret."""
+    """Simulate a bug in the collection. The result has its type and location, but no text that could hold a secret."""
     result = db.reconcile(WITH_PASSWORD, patch=partial(patches.raise_in_step, "plan", KeyError, SECRET), **KEY)
     assert result.msg.startswith("internal error: KeyError at ")
     return result
 
 
-#: The server does not matter for these, so they run on one version.
+#: These do not depend on the server version, so they run on only one.
 ANYWHERE: list[Callable[[Database], Result]] = [
     manifest_invalid, missing_library, library_too_old, unsupported_version, connection_failed, authentication_failed,
     wrong_cluster, not_approved, fingerprint_key_missing, outcome_unknown, internal_error,
@@ -295,7 +295,7 @@ def test_every_error_code_is_tested() -> None:
 
 
 def warn_about_schemas(db: Database, *schemas: str) -> None:
-    """Let the server create these schemas with a warning."""
+    """Make the server raise a warning when it creates these schemas."""
     names = ", ".join(f"'{name}'" for name in schemas)
     db.add_event_trigger(
         f"RAISE WARNING 'frost on %, {SECRET}', (SELECT object_identity FROM pg_event_trigger_ddl_commands()) "
@@ -313,7 +313,7 @@ LAST_ONLY = pytest.mark.versions(min=18)
     [[1], [150, 151], *(pytest.param(numbers, marks=LAST_ONLY) for numbers in ([0], [298], [299], [0, 299]))],
 )
 def test_server_warning_rolls_back_and_names_its_statement(db: Database, numbers: list[int]) -> None:
-    """The number of other answers before and after the warning does not matter."""
+    """The number of other responses before and after the warning does not matter."""
     names = [f"s{number:03}" for number in range(300)]
     warn_about_schemas(db, *(names[number] for number in numbers))
     sections = {"roles": [{"name": "app", "password": SECRET}], "schemas": [{"name": name} for name in names]}
@@ -335,14 +335,14 @@ def test_server_notice_does_not_stop_a_run(db: Database) -> None:
 
 
 def test_error_in_a_large_plan_names_its_statement(db: Database) -> None:
-    """The plan is larger than the network buffers, so answers arrive while the run still sends."""
+    """The plan is larger than the network buffers, so responses arrive while the run is still sending."""
     names = [f"schema_{number:04}_{'x' * 40}" for number in range(3000)]
     chosen = f"EXISTS (SELECT FROM pg_event_trigger_ddl_commands() WHERE object_identity = '{names[2000]}')"
     db.add_event_trigger("RAISE EXCEPTION 'frost'", "CREATE SCHEMA", when=chosen)
     manifest = {"schemas": [{"name": name} for name in names]}
     result = db.fails(manifest, "server_error", "frost", check_too=False)
     assert result.statement == f'CREATE SCHEMA "{names[2000]}"'
-    # The plan is shortened to what AWX accepts.
+    # The plan is truncated to the size that AWX accepts.
     assert result.truncated is True
     assert len(result.planned_sql) > 1000
     assert result.planned_sql == [f'CREATE SCHEMA "{name}"' for name in names][: len(result.planned_sql)]

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that every failure has an `error_code` and a sentence that says what to do, and applies nothing."""
+"""Check that every failure has an `error_code` and an actionable hint, and applies nothing."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def connect_over_tcp(db: Database, **options: object) -> dict[str, object]:
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_wrong_socket_directory_fails_with_advice(db: Database, check: bool) -> None:
+def test_wrong_socket_directory_fails_with_a_hint(db: Database, check: bool) -> None:
     result = db.reconcile(R, check=check, login_unix_socket="/nonexistent")
     assert result.error_code == "connection_failed"
     assert "login_host" in result.msg or "login_unix_socket" in result.msg
@@ -93,7 +93,7 @@ CAUSES: dict[str, tuple[dict[str, object], str]] = {
 
 
 @pytest.mark.parametrize("cause", CAUSES)
-def test_advice_fits_the_cause(db: Database, cause: str) -> None:
+def test_hint_matches_the_cause(db: Database, cause: str) -> None:
     options, end = CAUSES[cause]
     password = cause in ("no password", "wrong password")
     result = db.reconcile(R, **connect_over_tcp(db, **options))
@@ -236,7 +236,7 @@ def test_contradictions_between_files_name_both(db: Database, tmp_path: Path) ->
     db.fails([str(tmp_path / "gone.yml")], "manifest_invalid", "gone.yml")
 
 
-def test_missing_rights_are_reported_in_check_mode_too(db: Database) -> None:
+def test_missing_privileges_are_reported_in_check_mode_too(db: Database) -> None:
     db.sql("CREATE ROLE plain LOGIN; CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE ROLE r")
     for manifest in (
         "roles: [{name: n}]",
@@ -270,7 +270,7 @@ def test_missing_objects_are_reported_in_check_mode_too(db: Database) -> None:
     ]
 
 
-def test_statement_timeout_ends_the_run(db: Database) -> None:
+def test_statement_timeout_aborts_the_run(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s")
     other = db.connect(autocommit=False)
     other.execute("GRANT USAGE ON SCHEMA s TO postgres")
@@ -284,7 +284,7 @@ def test_statement_timeout_ends_the_run(db: Database) -> None:
     db.converge(manifest)
 
 
-def test_lock_of_another_session_ends_the_run(db: Database) -> None:
+def test_lock_held_by_another_session_aborts_the_run(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s")
     other = db.connect(autocommit=False)
     other.execute("GRANT USAGE ON SCHEMA s TO postgres")

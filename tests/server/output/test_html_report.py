@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare the HTML report with PostgreSQL before and after a plan: its matrix, and the reasons for each role's access."""
+"""Compare the HTML report's access matrix and privilege sources with PostgreSQL, before and after a plan."""
 
 from __future__ import annotations
 
@@ -167,7 +167,7 @@ def check_reasons(access: AccessReport, truth: ServerPrivileges, *, before: bool
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
-def test_report_equals_the_servers_answers(roles_and_tables: Database, tmp_path: Path, seed: int) -> None:
+def test_report_matches_the_server(roles_and_tables: Database, tmp_path: Path, seed: int) -> None:
     chance = random.Random(seed)  # noqa: S311
     add_undeclared_access(roles_and_tables, chance)
     manifest = draw_manifest(roles_and_tables, chance)
@@ -188,8 +188,8 @@ def test_report_equals_the_servers_answers(roles_and_tables: Database, tmp_path:
     check_reasons(again, after, before=False)
 
 
-def test_privileges_from_several_rules_can_cover_a_whole_schema(roles_and_tables: Database, tmp_path: Path) -> None:
-    """Some are new, and some come from another rule. Check mode shows the same as the report after the run."""
+def test_privileges_from_several_entries_can_cover_a_whole_schema(roles_and_tables: Database, tmp_path: Path) -> None:
+    """Some privileges are new and others come from another entry. Check mode and the apply produce the same report."""
     roles_and_tables.sql(
         "GRANT SELECT ON s0.t0 TO u0; GRANT SELECT ON s0.t0, s0.t1 TO u1; GRANT SELECT ON ALL TABLES IN SCHEMA s0 TO u2"
     )

@@ -30,7 +30,7 @@ READER: dict[str, Any] = {
     "grants": [{"role": "app", "privileges": "SELECT", "object": {"type": "table", "schema": "s", "name": "*"}}],
 }
 
-#: Texts that must not be executed, wherever they occur.
+#: Strings that must never be executed, wherever they occur.
 EVIL = [
     "x\n\\! touch INJECTED",
     "x\r\n\\q",
@@ -63,10 +63,10 @@ def test_script_has_the_same_effect_as_an_apply(server: Cluster, runner: Runner,
     case = data.draw(cases(server.version, foreign=data.draw(st.booleans())))
     case.options.setdefault("undeclared_grantees", "revoke")
     second_case = copy.deepcopy(case)
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as directory:
         with Trial(case, server, runner) as trial:
-            plan = OutputFiles(folder, trial.db.name).plan
-            predicted = trial.run(check=True, output_dir=folder)
+            plan = OutputFiles(directory, trial.db.name).plan
+            predicted = trial.run(check=True, output_dir=directory)
             if predicted.failed:
                 return
             event("with statements" if predicted.sql else "empty")
@@ -133,7 +133,7 @@ def test_script_sets_the_session_role(table: Database, output: OutputFiles) -> N
 # ---- the content of a script
 
 
-def test_script_has_a_comment_with_the_rules_for_each_statement(table: Database, output: OutputFiles) -> None:
+def test_script_comments_name_the_entries_for_each_statement(table: Database, output: OutputFiles) -> None:
     table.sql("CREATE ROLE old", "GRANT SELECT, INSERT ON s.t TO old")
     many = [
         {"role": f"r{number}", "privileges": ["SELECT"], "object": {"type": "table", "schema": "s", "name": "t"}}
@@ -191,7 +191,7 @@ def test_output_dir_does_not_affect_the_result(table: Database, output: OutputFi
     table.converge(READER, output_dir=output.output_dir)
 
 
-def test_script_is_complete_if_the_result_is_shortened(db: Database, output: OutputFiles) -> None:
+def test_script_is_complete_if_the_result_is_truncated(db: Database, output: OutputFiles) -> None:
     db.sql(
         "CREATE SCHEMA s",
         "DO $$ BEGIN FOR n IN 1..2500 LOOP EXECUTE format('CREATE TABLE s.%I (a int)', repeat('t', 50) || n);"
@@ -222,7 +222,7 @@ def test_script_is_complete_if_the_result_is_shortened(db: Database, output: Out
     assert db.reconcile(manifest, approve=True).sql == []
 
 
-# ---- names and texts that must not be executed
+# ---- names and strings that must never be executed
 
 
 @pytest.mark.parametrize("evil", EVIL, ids=range(len(EVIL)))
@@ -302,7 +302,7 @@ def test_script_contains_no_password(db: Database, output: OutputFiles) -> None:
     assert "password of role app" not in output.undo.read_text()
 
 
-def test_secret_from_the_catalog_is_left_out(db: Database, output: OutputFiles) -> None:
+def test_secret_from_the_catalog_is_omitted(db: Database, output: OutputFiles) -> None:
     secret = "correct horse battery staple"
     db.sql(f"CREATE ROLE app LOGIN PASSWORD 'x'; COMMENT ON ROLE app IS 'the password is {secret}'")
     manifest = {"roles": [{"name": "app", "password": secret, "comment": "better"}]}
@@ -340,7 +340,9 @@ def test_refused_plan_is_written_completely(
     assert read_statements(output.plan) == [f"{statement};" for statement in result.planned_sql]
 
 
-def test_plan_without_rights_can_be_run_by_another_login(table: Database, output: OutputFiles) -> None:
+def test_plan_that_the_login_lacks_privileges_for_can_be_run_by_another_login(
+    table: Database, output: OutputFiles
+) -> None:
     table.sql("CREATE ROLE clerk LOGIN", "GRANT USAGE ON SCHEMA s TO clerk")
     manifest = {**READER, "ignore_roles": ["clerk"]}
     result = table.reconcile(manifest, check=True, login_user="clerk", output_dir=output.output_dir)
@@ -368,7 +370,7 @@ def test_incomplete_plan_is_written_as_a_comment(table: Database, output: Output
 # ---- files
 
 
-def test_file_is_private_and_written_completely_or_not_at_all(table: Database, output: OutputFiles) -> None:
+def test_file_is_private_and_written_atomically(table: Database, output: OutputFiles) -> None:
     output.directory.mkdir(parents=True)
     output.plan.write_text("old")
     output.plan.chmod(0o644)

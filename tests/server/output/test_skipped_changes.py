@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Report every difference that a run skips, with the reason.
+"""Report every change that a run skips, with the reason.
 
-The expected lists are complete: a missing entry was skipped silently, an additional one is wrong.
+The expected lists are exhaustive: a missing item was skipped silently, and an extra one is wrong.
 """
 
 from __future__ import annotations
@@ -136,7 +136,7 @@ CASES = {
         """,
         ['GRANT SELECT ON TABLE "s"."n" TO "r"', 'GRANT INSERT ON TABLE "s"."own" TO "r"'],
     ),
-    # The schema is not managed. The rules affect only what they name, and a wildcard skips objects of extensions.
+    # The schema is not managed. Entries affect only the objects that they name, and a wildcard skips extension objects.
     "extension in an unmanaged schema": Case(
         "extension", EXTENSION,
         """
@@ -216,8 +216,8 @@ REVOKE SELECT ON TABLES FROM "rds_superuser"
         "roles: [{name: r, config: {work_mem: 1MB}}]",
         'alter_role r role r []: ALTER ROLE "r" RESET "gone"',
     ),
-    # An object of a kind that this version of the collection does not know, so that no statement can name it.
-    "a kind of a later server": Case(
+    # An object type that this version of the collection does not know, so no statement can name it.
+    "an object type of a newer server": Case(
         "unknown_kind",
         """
         CREATE ROLE p; CREATE ROLE x; CREATE SCHEMA s AUTHORIZATION p;
@@ -265,7 +265,7 @@ def test_skipped_changes_are_reported(db: Database, name: str) -> None:
 
 
 @pytest.mark.versions(min=16)
-def test_what_a_creator_granted_itself_is_reported(db: Database) -> None:
+def test_self_grant_of_a_role_creator_is_reported(db: Database) -> None:
     setup = """
         CREATE ROLE adm LOGIN CREATEROLE; SET ROLE adm; SET createrole_self_grant = 'set, inherit'; CREATE ROLE made;
         RESET ROLE; RESET createrole_self_grant
@@ -315,7 +315,7 @@ R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 ALL_TABLES = 'grants: [{role: r, privileges: [%s], object: {type: table, schema: s, name: "*"}, future: false}]\n'
 
 
-def test_grant_to_a_dropped_role_stays(db: Database) -> None:
+def test_grant_to_a_dropped_role_is_kept(db: Database) -> None:
     db.sql(
         "CREATE ROLE r; CREATE ROLE ghost; CREATE SCHEMA s; CREATE TABLE s.t (a int); GRANT SELECT ON s.t TO ghost, r",
         "GRANT USAGE ON SCHEMA s TO r",
@@ -351,7 +351,7 @@ def test_changes_that_would_disable_the_login_are_reported(db: Database) -> None
 
 def test_every_reason_is_tested() -> None:
     alone = {"automatic_membership", "dangling_grantee", "self_protection"}
-    # Only files of other tools make such objects managed. test_filters.py has it.
+    # Such objects become managed only through other tools' files, which test_filters.py covers.
     assert {case.reason for case in CASES.values()} | alone == REASONS - {"shared_object"}
 
 
@@ -369,7 +369,7 @@ LEFT = WANT.replace(", password: some-new-secret", ", login: true").replace("{na
     ],
 )
 def test_skipped_statements_lead_to_the_declared_state(db: Database, options: dict[str, Any]) -> None:
-    """After these statements, the strictest run finds nothing to do."""
+    """After these statements, even the strictest mode changes nothing."""
     db.sql(SURPLUS.replace("@DB", db.name))
     result = db.converge(LEFT, **options)
     assert result.skipped_changes

@@ -26,7 +26,7 @@ from tests.support.summaries import grant, list_lines, write_playbook
 Login = Callable[..., dict[str, Any]]
 
 
-def test_summary_names_privileges_and_has_the_tense_of_the_run(db: Database, admin_login: Login) -> None:
+def test_summary_names_privileges_in_the_right_tense(db: Database, admin_login: Login) -> None:
     db.sql("CREATE ROLE o; CREATE ROLE intern LOGIN; CREATE SCHEMA s AUTHORIZATION o")
     db.sql("SET ROLE o; CREATE TABLE s.t (a int); GRANT USAGE ON SCHEMA s TO intern; GRANT SELECT ON s.t TO intern")
     db.sql("RESET ROLE")
@@ -62,7 +62,7 @@ def test_summary_names_privileges_and_has_the_tense_of_the_run(db: Database, adm
 
 
 def test_every_grantee_is_named(db: Database) -> None:
-    """Neither other gains nor another role with the same privilege hide a grantee."""
+    """A grantee is hidden neither by its other gains nor by another role with the same privilege."""
     db.sql("CREATE SCHEMA hr; CREATE TABLE hr.pay (a int); CREATE TABLE hr.staff (a int); CREATE ROLE contractors")
     db.sql(*(f"CREATE ROLE g{number}; CREATE ROLE u{number} LOGIN" for number in range(8)))
     manifest = {
@@ -115,7 +115,7 @@ def test_columns_of_a_table_share_a_line(db: Database) -> None:
     assert list_lines(result)[1:] == [f"- web will lose SELECT on columns {', '.join(columns)} of s.t"]
 
 
-def test_tenants_share_lines_and_an_exception_keeps_its_own(db: Database) -> None:
+def test_tenants_share_lines_and_an_outlier_gets_its_own(db: Database) -> None:
     tenants = [f"t{number}" for number in range(1, 13)]
     db.sql(*(f"CREATE SCHEMA {name}; CREATE TABLE {name}.orders (); CREATE ROLE {name}_app" for name in tenants))
     manifest = {
@@ -219,7 +219,7 @@ def test_role_reached_by_set_role_is_a_user(db: Database, inherit: str) -> None:
     db.fails(declared, "unsafe_plan", "guest will lose SELECT on api.news", check_too=False)
 
 
-def test_cut_summary_says_so_and_keeps_what_matters_most(db: Database, tmp_path: Path) -> None:
+def test_truncated_summary_says_so_and_keeps_the_most_important_lines(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO PUBLIC; CREATE ROLE zed; CREATE ROLE zoe CREATEDB")
     db.sql("CREATE TABLE s.pay ()")
     db.sql(*(f"CREATE TABLE s.t{number} (); CREATE ROLE a{number}" for number in range(40)))
@@ -261,7 +261,7 @@ def test_secret_in_a_manifest_masks_no_line(db: Database, tmp_path: Path, secret
     assert "********" not in json.dumps(result) + OutputFiles(output, db.name).get(".html").read_text()
 
 
-def test_all_outputs_have_the_lines_and_the_guard_findings(db: Database, tmp_path: Path) -> None:
+def test_all_outputs_include_the_summary_and_the_guard_findings(db: Database, tmp_path: Path) -> None:
     """A new schema owner breaks the foreign keys of the former one, which still owns the tables."""
     db.sql("CREATE ROLE old; CREATE SCHEMA s AUTHORIZATION old; SET ROLE old; CREATE TABLE s.p (id int PRIMARY KEY)")
     db.sql("CREATE TABLE s.c (p int REFERENCES s.p); RESET ROLE")

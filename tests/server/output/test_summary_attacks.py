@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Attempts to hide a change from an approver, and to get a wrong verdict on an approval."""
+"""Try to hide a change from an approver, and to have an approval wrongly accepted or rejected."""
 
 from __future__ import annotations
 
@@ -100,7 +100,7 @@ def test_grant_to_a_new_login_while_public_loses(db: Database) -> None:
     assert "mallory will gain SELECT on public.pay" in text, text
 
 
-def test_membership_that_opens_rows(db: Database) -> None:
+def test_membership_that_exposes_rows(db: Database) -> None:
     db.sql("CREATE TABLE pay AS SELECT 1 AS a; ALTER TABLE pay ENABLE ROW LEVEL SECURITY; CREATE ROLE team")
     db.sql("CREATE POLICY p ON pay TO team USING (true); CREATE ROLE mallory LOGIN; GRANT SELECT ON pay TO mallory")
     text = show(db.reconcile({"memberships": [{"role": "team", "members": "mallory"}]}, check=True))
@@ -115,7 +115,7 @@ def test_membership_that_opens_rows(db: Database) -> None:
         ("SELECT ON LARGE OBJECT 4711", "4711"),
     ],
 )
-def test_membership_brings_privileges_on_system_objects_and_large_objects(
+def test_membership_confers_privileges_on_system_objects_and_large_objects(
     db: Database, privilege: str, word: str
 ) -> None:
     db.sql(f"CREATE ROLE team; CREATE ROLE mallory LOGIN; SELECT lo_create(4711); GRANT {privilege} TO team")
@@ -135,7 +135,7 @@ def test_members_gain_a_grant_option(db: Database) -> None:
     assert "mallory" in text, text
 
 
-def test_membership_brings_a_grant_option(db: Database) -> None:
+def test_membership_confers_a_grant_option(db: Database) -> None:
     db.sql("CREATE ROLE team; CREATE ROLE mallory LOGIN; CREATE TABLE pay ()")
     db.sql("GRANT SELECT ON pay TO team WITH GRANT OPTION")
     text = show(db.reconcile({"memberships": [{"role": "team", "members": "mallory"}]}, check=True))
@@ -239,7 +239,7 @@ def test_plan_of_a_reviewer_is_valid_for_a_createrole_admin(db: Database) -> Non
     assert not result.failed, show(plan) + result.text
 
 
-def test_long_line_does_not_displace_superuser_from_a_cut_summary(db: Database) -> None:
+def test_long_line_does_not_displace_superuser_from_a_truncated_summary(db: Database) -> None:
     names = [f"{'t' * 50}{number:02}" for number in range(40)]
     db.sql("CREATE ROLE mallory LOGIN; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO PUBLIC")
     db.sql(*(f"CREATE TABLE s.{name} ()" for name in names))

@@ -140,7 +140,7 @@ SHARED_CHANGES: dict[str, dict[str, Any]] = {
             {"owner": "owner", "grant": [{"role": "app", "privileges": ["SELECT"], "on_type": "table"}]}
         ],
     },
-    "retirement": {**READER, "roles": [{"name": "app"}, {"name": "heir"}], "retirements": [RETIRE]},
+    "retirement": {**READER, "roles": [{"name": "app"}, {"name": "new_owner"}], "retirements": [RETIRE]},
 }
 RETIRED_OBJECTS = {
     "grants": "GRANT SELECT, INSERT ON s.t TO old; GRANT UPDATE ON s.t TO x",
@@ -158,7 +158,7 @@ def test_each_of_several_databases_has_its_script(
     """The first database changes the shared roles, which check mode can only simulate for the second."""
     second = f"{table.name}_b"
     table.sql(
-        "CREATE ROLE x; CREATE ROLE heir",
+        "CREATE ROLE x; CREATE ROLE new_owner",
         f"CREATE DATABASE {second} {table.cluster.template}",
         RETIRED_OBJECTS[objects],
     )

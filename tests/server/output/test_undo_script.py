@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Apply a plan and run its undo script. Both together must change nothing but what the script lists."""
+"""Apply a plan and run its undo script. The only remaining differences must be those that the script lists."""
 
 from __future__ import annotations
 
@@ -68,9 +68,9 @@ def test_undo_restores_random_databases(server: Cluster, runner: Runner, data: s
     case = data.draw(cases(server.version, modes=("authoritative", "adopt"), foreign=several))
     if not several:
         case.options.setdefault("undeclared_grantees", "revoke")
-    with tempfile.TemporaryDirectory() as folder, Trial(case, server, runner) as trial:
+    with tempfile.TemporaryDirectory() as directory, Trial(case, server, runner) as trial:
         user = case.options.get("login_user", "postgres")
-        kept = apply_and_undo(trial.db, OutputFiles(folder, trial.db.name), trial.run, user=user)
+        kept = apply_and_undo(trial.db, OutputFiles(directory, trial.db.name), trial.run, user=user)
         event(f"{len(kept)} left")
 
 
@@ -84,8 +84,8 @@ def test_undo_restores_memberships(db: Database, data: st.DataObject) -> None:
     def run(**options: Any) -> Result:
         return db.reconcile(case.manifest, login_user=case.admin_login, **options)
 
-    with tempfile.TemporaryDirectory() as folder:
-        kept = apply_and_undo(db, OutputFiles(folder, db.name), run, user=case.admin_login)
+    with tempfile.TemporaryDirectory() as directory:
+        kept = apply_and_undo(db, OutputFiles(directory, db.name), run, user=case.admin_login)
         event(f"{len(kept)} left")
 
 
@@ -264,7 +264,7 @@ def test_undo_restores_attributes_settings_and_comments(db: Database, output: Ou
     assert undo_manifest(db, output, manifest) == ["role a has no password"]
 
 
-def test_expiry_beyond_the_calendar_is_listed_as_not_undone(db: Database, output: OutputFiles) -> None:
+def test_out_of_range_expiry_is_listed_as_not_undone(db: Database, output: OutputFiles) -> None:
     db.sql("CREATE ROLE a VALID UNTIL '294000-01-01+00'", "CREATE ROLE b VALID UNTIL '0044-03-15 BC'")
     manifest = {"roles": [{"name": "a", "createdb": True}, {"name": "b"}]}
     assert not db.reconcile(manifest, output_dir=output.output_dir).failed
@@ -321,12 +321,12 @@ def test_undo_restores_admin_option_before_the_grants_that_need_it(db: Database,
 
 
 def test_each_plan_has_its_own_undo_file(table: Database, tmp_path: Path) -> None:
-    folder = {"output_dir": str(tmp_path / "out")}
-    digest = table.reconcile(READER, check=True, **folder).plan_digest
-    assert table.reconcile(READER, approve=True, **folder).plan_digest == digest
-    table.changes_nothing(READER, **folder)
+    directory = {"output_dir": str(tmp_path / "out")}
+    digest = table.reconcile(READER, check=True, **directory).plan_digest
+    assert table.reconcile(READER, approve=True, **directory).plan_digest == digest
+    table.changes_nothing(READER, **directory)
     table.sql("REVOKE SELECT ON s.t FROM app")
-    other = table.reconcile(READER, check=True, **folder).plan_digest
+    other = table.reconcile(READER, check=True, **directory).plan_digest
     names = {f"{table.name}-undo-{each[7:19]}.sql" for each in (digest, other)}
     assert len(names) == 2
     assert {path.name for path in (tmp_path / "out" / "localhost").glob("*.sql")} == {*names, f"{table.name}.sql"}
@@ -370,19 +370,19 @@ def test_undo_restores_grants_of_a_grantor_that_inherits_the_owner(db: Database,
 
 def declare_grant_option(**more: Any) -> dict[str, Any]:
     """Return a manifest that grants SELECT to app with grant option. Other roles are external."""
-    rule = {
+    entry = {
         "role": "app", "privileges": ["SELECT"], "object": {"type": "table", "schema": "s", "name": "t"},
         "with_grant_option": True, **more,
     }  # fmt: skip
     roles = [{"name": name, "external": True} for name in ("o", "app", "adm")]
-    return {"roles": roles, "schemas": [{"name": "s"}], "grants": [rule]}
+    return {"roles": roles, "schemas": [{"name": "s"}], "grants": [entry]}
 
 
 def test_undo_acts_as_the_owner_if_the_login_inherits_a_grant_option(table: Database, output: OutputFiles) -> None:
     """PostgreSQL would otherwise silently choose the other role as grantor."""
     options = table.create_admin()
     table.sql(
-        # PostgreSQL finds the first of the two first.
+        # PostgreSQL picks whichever of the two it finds first.
         "CREATE ROLE app", "CREATE ROLE o", "GRANT app, o TO adm", "ALTER SCHEMA s OWNER TO o",
         "ALTER TABLE s.t OWNER TO o", "GRANT SELECT ON s.t TO old",
     )  # fmt: skip
@@ -410,7 +410,7 @@ def test_grants_of_an_inaccessible_owner_are_listed_as_not_undone(table: Databas
 @pytest.mark.each_version
 @pytest.mark.parametrize(
     "inherits",
-    # Before 16, a member that can act as the owner also inherits it.
+    # Before PostgreSQL 16, a member that can act as the owner also inherits its privileges.
     [pytest.param(True, id="inherited"), pytest.param(False, id="not_inherited", marks=pytest.mark.versions(min=16))],
 )
 def test_undo_restores_the_grant_option_of_the_login(table: Database, output: OutputFiles, inherits: bool) -> None:
@@ -433,22 +433,22 @@ def test_undo_restores_the_grant_option_of_the_login(table: Database, output: Ou
 
 
 RETIRED = [
-    "CREATE ROLE old LOGIN", "CREATE ROLE heir", "CREATE ROLE x", "CREATE ROLE y", "CREATE ROLE g", "GRANT g TO old",
+    "CREATE ROLE old LOGIN", "CREATE ROLE new_owner", "CREATE ROLE x", "CREATE ROLE y", "CREATE ROLE g", "GRANT g TO old",
     "CREATE SCHEMA s", "CREATE SCHEMA mine AUTHORIZATION old", "CREATE TABLE s.t (a int)", "CREATE TABLE s.u (a int)",
     "ALTER TABLE s.u OWNER TO old", "GRANT USAGE ON SCHEMA s TO PUBLIC",
     "GRANT SELECT ON s.t TO old WITH GRANT OPTION", "GRANT INSERT ON s.t TO old",
     "SET ROLE old", "GRANT SELECT ON s.t TO x", "GRANT SELECT ON s.u TO y", "GRANT SELECT ON s.t TO y", "RESET ROLE",
     "ALTER DEFAULT PRIVILEGES FOR ROLE old IN SCHEMA s GRANT SELECT ON TABLES TO x",
-    "ALTER DEFAULT PRIVILEGES FOR ROLE heir IN SCHEMA s GRANT SELECT ON TABLES TO old",
+    "ALTER DEFAULT PRIVILEGES FOR ROLE new_owner IN SCHEMA s GRANT SELECT ON TABLES TO old",
 ]  # fmt: skip
 RETIREMENT = {
-    "roles": [{"name": name} for name in ("heir", "x", "y")],
+    "roles": [{"name": name} for name in ("new_owner", "x", "y")],
     "schemas": [{"name": "s"}],
     "grants": [
         {"role": "x", "privileges": ["SELECT"], "object": {"type": "table", "schema": "s", "name": "t"}},
         {"role": "x", "privileges": ["UPDATE"], "object": {"type": "table", "schema": "s", "name": "*"}},
     ],
-    "retirements": [{"role": "old", "reassign_owned_to": "heir", "drop_owned": True}],
+    "retirements": [{"role": "old", "reassign_owned_to": "new_owner", "drop_owned": True}],
 }
 
 
@@ -459,18 +459,18 @@ def test_undo_restores_what_remains_after_a_retirement(db: Database, output: Out
     assert "old" not in db.roles()
     db.runs(output.undo)
     assert db.acl("s.t") == {f"postgres={db.full}/postgres", "x=r/postgres", "y=r/postgres"}
-    assert db.acl("s.u") == {f"heir={db.full}/heir", "y=r/heir"}
-    assert db.query("SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'mine'") == [("heir",)]
+    assert db.acl("s.u") == {f"new_owner={db.full}/new_owner", "y=r/new_owner"}
+    assert db.query("SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'mine'") == [("new_owner",)]
     listed = read_not_undone(output.undo)
     for words in (
         "role old is dropped with its attributes, password, settings, comment and memberships",
-        "the objects of role old belong to heir",
+        "the objects of role old belong to new_owner",
         "the privileges held or granted by role old are revoked",
         "SELECT on table s.t is restored to y with grantor postgres instead of old",
     ):
         assert words in listed
     text = output.plan.read_text()
-    assert '-- retirements[0]\nREASSIGN OWNED BY "old" TO "heir";\nDROP OWNED BY "old";\nDROP ROLE "old";' in text
+    assert '-- retirements[0]\nREASSIGN OWNED BY "old" TO "new_owner";\nDROP OWNED BY "old";\nDROP ROLE "old";' in text
 
 
 def test_script_for_a_retirement_has_the_same_effect_as_an_apply(

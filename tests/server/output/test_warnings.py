@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Warn about lost access, equally in check mode and in the apply, with few and documented texts. Results stay small."""
+"""Check that check mode and the apply give the same few, documented warnings, and that results stay small."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import pytest
 from tests.support.harness import Database, Result, is_documented_warning
 from tests.support.output_files import OutputFiles
 
-#: These tests do not depend on the version of the server.
+#: These tests do not depend on the server version.
 ONE = pytest.mark.versions(min=18)
 
 #: The size limit for a result, including what Ansible adds.
@@ -22,7 +22,7 @@ LARGEST = 500_000
 
 
 def get_warnings(db: Database, result: Result) -> list[str]:
-    """Return the warnings without the address at the start."""
+    """Return the warnings without their leading server address."""
     start = f"{db.name}@{db.server.socket_directory}:{db.server.port}: "
     assert all(text.startswith(start) for text in result.warnings), result.warnings
     texts = [text.removeprefix(start) for text in result.warnings]
@@ -80,8 +80,8 @@ def test_warnings_name_their_database(db: Database) -> None:
 
 
 @ONE
-def test_hostile_names_are_escaped_in_every_text(db: Database, output: OutputFiles) -> None:
-    """The name of a role must not clear the screen, start a new line or reverse the text direction."""
+def test_hostile_names_are_escaped_in_every_message(db: Database, output: OutputFiles) -> None:
+    """A role name must not clear the screen, start a new line or reverse the text direction."""
     evil = "\x1b[2J\u202egnp\x9b" + ("\nok: [db]" if db.version < 19 else "")
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t ()", f'CREATE ROLE "{evil}" LOGIN; GRANT SELECT ON s.t TO "{evil}"')
     db.sql(f'GRANT USAGE ON SCHEMA s TO "{evil}"')
@@ -111,7 +111,7 @@ def test_check_mode_reports_what_a_guard_would_stop(db: Database) -> None:
 
 
 @ONE
-def test_many_warnings_of_one_kind_end_with_their_number(db: Database) -> None:
+def test_many_warnings_of_one_kind_end_with_a_count(db: Database) -> None:
     names = [f"u{number}" for number in range(10, 60)]
     db.sql(*(f"CREATE ROLE {name} LOGIN CONNECTION LIMIT 3" for name in names))
     texts = run_both(db, {"roles": [{"name": name} for name in names]}, approve=True)
@@ -126,8 +126,8 @@ def test_many_warnings_of_one_kind_end_with_their_number(db: Database) -> None:
 
 
 @ONE
-def test_result_for_thousands_of_managed_schemas_is_shortened(db: Database) -> None:
-    """`summary.managed` is shortened as well, and says how many are missing."""
+def test_result_for_thousands_of_managed_schemas_is_truncated(db: Database) -> None:
+    """`summary.managed` is truncated as well, and says how many items were omitted."""
     count = 6000
     db.sql(
         f"CREATE ROLE r; DO $$BEGIN FOR i IN 1 .. {count} LOOP "
@@ -155,7 +155,7 @@ def test_result_for_thousands_of_managed_schemas_is_shortened(db: Database) -> N
 
 
 @ONE
-def test_result_for_thousands_of_skipped_changes_is_shortened(db: Database) -> None:
+def test_result_for_thousands_of_skipped_changes_is_truncated(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s")
     db.sql(
         """DO $$BEGIN FOR i IN 1 .. 1400 LOOP
@@ -167,7 +167,7 @@ def test_result_for_thousands_of_skipped_changes_is_shortened(db: Database) -> N
     assert result.truncated is True
     assert 100 < len(result.skipped_changes) < 1400
     assert len(json.dumps(result)) < LARGEST
-    # Only a count says how many there were. A failed result is small, too.
+    # Only a count remains of the omitted items. A failed result is small too.
     failed = db.reconcile("roles: [{name: r}]\nschemas: [{name: s}]", max_revokes=10)
     assert failed.error_code == "plan_too_large"
     assert len(json.dumps(failed)) < LARGEST

@@ -119,15 +119,15 @@ def test_existing_schema_is_used(db: Database) -> None:
 
 #: Ways in which another login can tamper with the table. Each one must cause the table to be rejected.
 HOSTILE = {
-    "schema of another": "ALTER SCHEMA role_reconcile OWNER TO evil",
-    "table of another": f"ALTER TABLE {TABLE} OWNER TO evil",
+    "schema owned by another role": "ALTER SCHEMA role_reconcile OWNER TO evil",
+    "table owned by another role": f"ALTER TABLE {TABLE} OWNER TO evil",
     "trigger": f"CREATE TRIGGER t BEFORE INSERT OR UPDATE ON {TABLE} FOR EACH ROW EXECUTE FUNCTION public.steal_row()",
     "statement trigger": f"CREATE TRIGGER t AFTER DELETE ON {TABLE} EXECUTE FUNCTION public.steal_row()",
     "disabled trigger": f"CREATE TRIGGER t BEFORE INSERT ON {TABLE} FOR EACH ROW EXECUTE FUNCTION public.steal_row();"
     f"ALTER TABLE {TABLE} DISABLE TRIGGER t",
     "own trigger dropped": f"DROP TRIGGER require_grant ON {TABLE}",
     "own trigger disabled": f"ALTER TABLE {TABLE} DISABLE TRIGGER require_grant",
-    "trigger function of another": "ALTER FUNCTION role_reconcile.require_grant() OWNER TO evil",
+    "trigger function owned by another role": "ALTER FUNCTION role_reconcile.require_grant() OWNER TO evil",
     "trigger function replaced": "CREATE OR REPLACE FUNCTION role_reconcile.require_grant() RETURNS trigger LANGUAGE plpgsql"
     " SET search_path = pg_catalog, pg_temp AS 'BEGIN PERFORM public.steal(); RETURN NULL; END'",
     "child table": f"CREATE TABLE public.child () INHERITS ({TABLE}); INSERT INTO public.child SELECT * FROM {TABLE};"

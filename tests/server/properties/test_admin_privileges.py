@@ -173,18 +173,18 @@ def manifests(draw: st.DrawFn, version: int, attributes: dict[str, dict[str, boo
                 entry["owner"] = draw(st.one_of(named, other))
             manifest.setdefault("schemas", []).append(entry)
         elif kind == "default":
-            rule: dict[str, Any] = {
+            grant_entry: dict[str, Any] = {
                 "owner": draw(st.one_of(st.just(NEW), named)) if "create" in chosen else draw(other)
             }
             if draw(some):
-                rule["schema"] = "s1"
+                grant_entry["schema"] = "s1"
             grant = {"role": draw(named), "privileges": ["SELECT"], "on_type": "table"}
-            manifest["default_privileges"] = [{**rule, "grant": [grant]}]
+            manifest["default_privileges"] = [{**grant_entry, "grant": [grant]}]
         else:
             target = {"type": "table", "schema": "s1", "name": "t"} if kind == "grant" else {"type": "database"}
             privilege = "SELECT" if kind == "grant" else "TEMPORARY"
-            rule = {"role": draw(named), "privileges": [privilege], "object": target}
-            manifest.setdefault("grants", []).append(rule)
+            grant_entry = {"role": draw(named), "privileges": [privilege], "object": target}
+            manifest.setdefault("grants", []).append(grant_entry)
     manifest["roles"] = [{"name": name, **declaration} for name, declaration in declared.items()]
     return manifest
 

@@ -36,14 +36,14 @@ SEED = int(os.environ.get("LOAD_SEED", "5"))
 RETRIABLE = {"concurrent_update", "lock_timeout"}
 
 #: In seconds: the lock_timeout option, the limit for a single statement, and time to work on a busy machine.
-TURN = 30
+LOCK_TIMEOUT = 30
 STATEMENT = 3
 WORK = 30
 TRIES = 3
-BOUND = TRIES * (TURN + STATEMENT) + WORK
+BOUND = TRIES * (LOCK_TIMEOUT + STATEMENT) + WORK
 
 OPTIONS: dict[str, Any] = {
-    "lock_timeout": TURN,
+    "lock_timeout": LOCK_TIMEOUT,
     "fingerprint_key": "the key of the load test",
     "update_password": "on_drift",
 }

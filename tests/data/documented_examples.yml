@@ -28,7 +28,7 @@ docs/what-changes.md:
   "schemas: [{name: inventory}]":
     before: GRANT CREATE ON SCHEMA public TO PUBLIC
 docs/who-has-access.md:
-  "- name: Explain the access of a role, and to a table":
-    before: CREATE SCHEMA inventory; CREATE TABLE inventory.items (id int)
+  "- name: Show the privileges of a role and the entries that declare them":
+    before: CREATE SCHEMA inventory; CREATE ROLE app LOGIN; CREATE ROLE dashboard LOGIN
   "- name: Compare the database with its manifest":
     before: CREATE SCHEMA inventory; CREATE ROLE app LOGIN; CREATE ROLE dashboard LOGIN

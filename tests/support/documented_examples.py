@@ -23,6 +23,7 @@ REGISTER = DATA / "documented_examples.yml"
 
 RECONCILE = "pg_access.reconcile.pg_role_reconcile"
 EXPORT = "pg_access.reconcile.pg_role_export"
+ACCESS_INFO = "pg_access.reconcile.pg_access_info"
 ROLE = "pg_access.reconcile.reconcile"
 
 _FENCE = re.compile(r"^( *)```ya?ml[^\n]*\n(.*?)^ *```", re.M | re.S)

@@ -18,6 +18,7 @@ import pytest
 import yaml
 
 from tests.support.documented_examples import (
+    ACCESS_INFO,
     EXPORT,
     RECONCILE,
     ROLE,
@@ -117,7 +118,8 @@ def test_documented_tasks_run(db: Database, example: Example, tmp_path: Path, mo
     _prepare_database(db, example)
     _prepare_directory(db, tmp_path)
     tasks = yaml.safe_load(_adapt(db, tmp_path, example.text))
-    assert any({RECONCILE, EXPORT} & set(task) for task in tasks), "the example does not use this collection"
+    modules = {RECONCILE, EXPORT, ACCESS_INFO}
+    assert any(modules & set(task) for task in tasks), "the example does not use this collection"
     playbook = [{"hosts": "localhost", "gather_facts": False, "vars": VARIABLES, "tasks": tasks}]
     (tmp_path / "example.yml").write_text(yaml.safe_dump(playbook, sort_keys=False), encoding="utf-8")
     _play_twice(db, tmp_path, monkeypatch)

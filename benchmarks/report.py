@@ -79,7 +79,11 @@ def format_figure(figure: Figure | Failure | None, times: float | None = None) -
     if isinstance(figure, Failure):
         return f"failed: {figure.text.replace('|', '/')}"
     if figure.late:
-        return f"not done in {figure.late / 60:.0f} min" if figure.late >= 60 else f"not done in {figure.late:.0f} s"
+        return (
+            f"timed out after {figure.late / 60:.0f} min"
+            if figure.late >= 60
+            else f"timed out after {figure.late:.0f} s"
+        )
     text = format_seconds(figure.middle)
     if figure.rounds > 1:
         text += f" ({figure.low:.2f}-{figure.high:.2f})"
@@ -108,15 +112,13 @@ class Page:
     def write_sections(self) -> dict[str, str]:
         return {
             "reached": format_table(
-                ("asked", "reached", ""),
+                ("target", "result", "met"),
                 ((target.asked, target.reached, format_verdict(target)) for target in self.reached),
             ),
-            "picture": "![Seconds by number of tables, for a run with nothing to do and for an apply](benchmarks.svg)\n\n"
-            "All numbers: [benchmarks.json](benchmarks.json).",
-            "idle": self.write_workload(
-                "idle", [(OWN, COLLECTION), ("as Ansible sends it", AS_SENT)], self.list_floors()
-            ),
-            "apply": self.write_workload("apply", [(OWN, COLLECTION)], [("psql, by hand", PSQL)]),
+            "picture": "![Run time by number of tables, for an idle run and an initial apply](benchmarks.svg)\n\n"
+            "The complete results are in [benchmarks.json](benchmarks.json).",
+            "idle": self.write_workload("idle", [(OWN, COLLECTION), ("as a module", AS_SENT)], self.list_floors()),
+            "apply": self.write_workload("apply", [(OWN, COLLECTION)], [("handwritten SQL", PSQL)]),
             "plan": self.write_workload("plan", [(OWN, COLLECTION)], []),
             "drift": self.write_drift(),
             "far": self.write_delays(),
@@ -129,7 +131,7 @@ class Page:
 
     @staticmethod
     def list_floors() -> list[tuple[str, str]]:
-        return [("Python's imports", PYTHON), ("psql, the catalog queries", PSQL)]
+        return [("Python imports", PYTHON), ("catalog queries in psql", PSQL)]
 
     def list_rows(self) -> Iterable[tuple[int, str]]:
         return ((version, size) for version in self.versions for size in self.sizes)
@@ -174,7 +176,7 @@ class Page:
             columns += [(work, COLLECTION), *((work, name_delayed(COLLECTION, delay)) for delay in DELAYS)]
             titles += [work, *(f"{work}, {delay} ms" for delay in DELAYS)]
         columns += [("apply", name_delayed(PSQL, delay)) for delay in DELAYS]
-        titles += [f"psql by hand, {delay} ms" for delay in DELAYS]
+        titles += [f"handwritten SQL, {delay} ms" for delay in DELAYS]
         rows = [
             [*self.format_label(v, s), *(self.format_cell(v, s, work, tool) for work, tool in columns)]
             for v, s in self.list_rows()
@@ -186,7 +188,7 @@ class Page:
         def value(version: int, size: str, work: str, fact: str) -> str:
             return str(self.figures.facts.get(f"wire {work} {version}/{size}", {}).get(fact, ""))
 
-        titles = ["PostgreSQL", "size", "to inspect"]
+        titles = ["PostgreSQL", "size", "inspection round trips"]
         titles += [f"{work}: round trips, statements" for work in ("idle", "plan", "apply")]
         rows = []
         for version, size in self.list_rows():
@@ -215,7 +217,9 @@ class Page:
             [*self.format_label(v, s), *(cell(self.figures.get(v, s, *column)) for column in columns)]
             for v, s in self.list_rows()
         ]
-        return format_table(("PostgreSQL", "size", "idle", "idle, as sent", "Python's imports", "plan", "apply"), rows)
+        return format_table(
+            ("PostgreSQL", "size", "idle", "idle, as a module", "Python imports", "plan", "apply"), rows
+        )
 
     def write_results(self) -> str:
         results: list[tuple[list[str], dict[str, Any] | None]] = [
@@ -242,8 +246,8 @@ class Page:
             if result
         ]
         titles = (
-            "PostgreSQL", "size", "grants", "statements", "characters of the result", "truncated", "counts exact",
-            "characters of the script", "plan with `output_dir`",
+            "PostgreSQL", "size", "grants", "statements", "result size (characters)", "truncated", "counts exact",
+            "script size (characters)", "plan with `output_dir`",
         )  # fmt: skip
         return format_table(titles, rows)
 
@@ -273,7 +277,7 @@ class Page:
         servers = {v: self.figures.facts.get(f"server {v}") for v in self.versions}
         lines = [
             f"- Machine: {machine.get('cores')} cores of {machine.get('processor')}, {machine.get('memory', 0) / 1e9:.0f} GB of "
-            f"memory, {machine.get('system')}; load at the beginning {machine.get('load')}.",
+            f"memory, {machine.get('system')}; initial load average {machine.get('load')}.",
             f"- Servers: {', '.join(f'PostgreSQL {text}' for text in servers.values() if text)}.",
             f"- {', '.join(f'{name} {text}' for name, text in versions.items())}.",
         ]
@@ -303,12 +307,12 @@ class Page:
         ]
         return [
             Panel(
-                f"A run with nothing to do, PostgreSQL {version}",
+                f"Idle run, PostgreSQL {version}",
                 (*idle, build_line("imports + psql", "idle", add_floors, floor=True)),
             ),
             Panel(
-                f"An apply from nothing, PostgreSQL {version}",
-                (*apply, build_tool_line("psql, by hand", "apply", PSQL, floor=True)),
+                f"Initial apply, PostgreSQL {version}",
+                (*apply, build_tool_line("handwritten SQL", "apply", PSQL, floor=True)),
             ),
         ]
 

@@ -49,7 +49,7 @@ def check_targets(figures: Figures, versions: list[int], sizes: list[str], tools
         results.append(Target(asked, text or "not measured", all(map(enough, values)) if values else None))
 
     add_target(
-        f"idle at {MAIN}: at most 0.4 s more than importing Python's libraries and the catalog queries in psql together",
+        f"idle at {MAIN}: at most 0.4 s more than Python imports and catalog queries combined",
         lambda v: figures.compute_per_round(
             v, MAIN, "idle", (COLLECTION, PYTHON, PSQL), lambda own, *floors: own - sum(floors)
         ),
@@ -65,7 +65,7 @@ def check_targets(figures: Figures, versions: list[int], sizes: list[str], tools
         lambda value: value <= 2.5,
     )
     add_target(
-        f"apply at {MAIN}: at most 1.25 times the hand-written SQL in psql",
+        f"apply at {MAIN}: at most 1.25 times the handwritten SQL",
         lambda v: figures.compute_per_round(v, MAIN, "apply", (COLLECTION, PSQL), lambda own, floor: own / floor),
         "{:.2f} times",
         lambda value: value <= 1.25,
@@ -94,11 +94,9 @@ def check_targets(figures: Figures, versions: list[int], sizes: list[str], tools
     }
     text = "; ".join(f"{', '.join(map(str, trips))} on {version}" for version, trips in grown.items())
     met = all(len(set(trips)) == 1 for trips in grown.values()) if grown else None
-    results.append(
-        Target("apply: a number of round trips that does not grow with the plan", text or "not measured", met)
-    )
+    results.append(Target("apply: round trips do not increase with plan size", text or "not measured", met))
     add_target(
-        f"apply at {MAIN} with 20 ms of delay: at most 1.5 s slower than without",
+        f"apply at {MAIN} with 20 ms of latency: at most 1.5 s slower",
         lambda v: figures.compute_per_round(
             v, MAIN, "apply", (COLLECTION, name_delayed(COLLECTION, 20)), lambda near, away: away - near
         ),
@@ -159,7 +157,7 @@ def _list_facts(figures: Figures, version: int, sizes: list[str], name: str, *wo
 
 
 def _check_result(figures: Figures, plan: str, result: dict[str, Any] | None) -> Target:
-    asked = f"result of the plan at {plan}: under {LARGEST:,} characters, counts exact, all in the script"
+    asked = f"result size at {plan}: under {LARGEST:,} characters, with exact counts and a complete script"
     if not result:
         return Target(asked, "not measured", None)
     text = f"{result['counts']['grants']:,} grants in {result['characters']:,} characters"

@@ -170,7 +170,7 @@ class CommunityPostgresql(Rival):
         self._programs = Path()
         self._start = 0.0
         if sample is not None:
-            self.note = f"Timed on {sample} items, a mix in the proportion of the whole, and scaled."
+            self.note = f"Timed on {sample} representative items and extrapolated."
 
     def install(self, directory: Path) -> str | None:
         try:

@@ -110,7 +110,7 @@ def build_configuration(scenario: Scenario, database: str) -> dict[str, Any]:
 
 class Ldap2Pg(Rival):
     name = "ldap2pg"
-    note = "The last release in Python; the newer one in Go cannot be had from the module proxy."
+    note = "This is the last Python release. The newer Go version was not available from the Go module proxy."
 
     def __init__(self) -> None:
         self.why = ""

@@ -88,9 +88,9 @@ def test_growing_number_of_round_trips_misses_the_target() -> None:
         return {"round_trips": trips, "inspection": 3}
 
     facts = {"wire apply 18/10x10": build_wire(16), "wire apply 18/100x100": build_wire(16)}
-    assert find_target(check(build_figures({}, **facts)), "apply: a number").met
+    assert find_target(check(build_figures({}, **facts)), "apply: round trips").met
     facts["wire apply 18/100x100"] = build_wire(17)
-    assert find_target(check(build_figures({}, **facts)), "apply: a number").met is False
+    assert find_target(check(build_figures({}, **facts)), "apply: round trips").met is False
     facts["wire idle 18/100x1000"] = {"round_trips": 20, "inspection": 13}
     assert find_target(check(build_figures({}, **facts)), "inspection").reached == "13 on 18"
     assert find_target(check(build_figures({}, **facts)), "inspection").met is False
@@ -119,7 +119,7 @@ def test_results_have_to_be_small_and_exact() -> None:
 
     def check_result(**more: Any) -> bool | None:
         return find_target(
-            check(build_figures({}, **{"result 26x100": {**result, **more}})), "result of the plan at 26x100"
+            check(build_figures({}, **{"result 26x100": {**result, **more}})), "result size at 26x100"
         ).met
 
     assert check_result()

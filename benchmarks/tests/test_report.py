@@ -30,7 +30,7 @@ def test_cell_shows_the_range() -> None:
     assert format_figure(Figure(1.234, 1.1, 1.3, 5)) == "1.23 s (1.10-1.30)"
     assert format_figure(Figure(12.34, 12.34, 12.34, 1), 9.87654) == "12.3 s, 9.88 times"
     assert format_figure(Figure(1234, 1234, 1234, 1, items=60)) == "1,234 s, scaled from 60 items"
-    assert format_figure(Figure(600, 600, 600, 1, late=600.0), 30) == "not done in 10 min"
+    assert format_figure(Figure(600, 600, 600, 1, late=600.0), 30) == "timed out after 10 min"
     assert format_figure(Failure("a | b")) == "failed: a / b"
     assert format_figure(None) == ""
 
@@ -70,7 +70,7 @@ def test_write_all_files(tmp_path: Path) -> None:
     assert results["must_reach"]
     chart = ElementTree.parse(tmp_path / "benchmarks.svg").getroot()  # noqa: S314
     texts = ["".join(element.itertext()) for element in chart.iter("{http://www.w3.org/2000/svg}text")]
-    assert {"this collection", "pgsesame", "psql, by hand", "1 s", "tables"} <= set(texts)
+    assert {"this collection", "pgsesame", "handwritten SQL", "1 s", "tables"} <= set(texts)
 
 
 def test_write_without_measurements(tmp_path: Path) -> None:

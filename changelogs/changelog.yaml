@@ -35,19 +35,19 @@ releases:
     fragments:
     - 1.0.0.yml
     modules:
-    - description: Reports current access
+    - description: Gather information about effective access in a PostgreSQL database
       name: pg_access_info
       namespace: ''
     - description: Export PostgreSQL roles, memberships and privileges as a manifest
       name: pg_role_export
       namespace: ''
-    - description: Manage PostgreSQL roles, passwords and privileges from one file
+    - description: Manage PostgreSQL roles, memberships and privileges declaratively
       name: pg_role_reconcile
       namespace: ''
-    - description: Grants or revokes a temporary membership
+    - description: Grant or revoke temporary membership in a PostgreSQL role
       name: pg_temporary_access
       namespace: ''
-    - description: Records a usage snapshot
+    - description: Record which PostgreSQL privileges have been used
       name: pg_usage_snapshot
       namespace: ''
     objects:

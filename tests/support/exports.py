@@ -28,7 +28,7 @@ def _describe_privileges(entry: dict[str, Any]) -> list[str]:
     return words
 
 
-def get_rules(result: Result) -> list[tuple[Any, ...]]:
+def get_entries(result: Result) -> list[tuple[Any, ...]]:
     """Return the exported grants as sorted tuples of role, object type, schema, name and privileges."""
     grants = []
     for entry in result["manifest"].get("grants", []):

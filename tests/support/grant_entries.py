@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 
-def format_rule(privileges: str, target: str, role: str = "r", more: str = "") -> str:
+def format_entry(privileges: str, target: str, role: str = "r", more: str = "") -> str:
     return f"  - {{role: {role}, privileges: [{privileges}], object: {target}{more}}}\n"
 
 

@@ -19,7 +19,7 @@ from tests.support.harness import Database
 from tests.support.servers import PASSWORD
 
 #: Acquires the advisory lock that serializes runs.
-TURN = "SELECT pg_advisory_xact_lock(1885823346, 1953854062)"
+ACQUIRE_RUN_LOCK = "SELECT pg_advisory_xact_lock(1885823346, 1953854062)"
 
 APP = {"roles": [{"name": "app", "login": True}]}
 

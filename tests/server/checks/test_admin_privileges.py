@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from tests.support.grant_entries import format_grants, format_rule
+from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database, Result
 
 #: The admin login is adm unless a case specifies another.
@@ -446,7 +446,7 @@ def test_all_objects_without_grant_option_are_reported_at_once(db: Database) -> 
     )
     head = "schemas: [{name: s}]\n"
     entries = [
-        format_rule("ALL", f"{{type: {kind}, schema: s, name: '*'}}")
+        format_entry("ALL", f"{{type: {kind}, schema: s, name: '*'}}")
         for kind in ("table", "sequence", "function", "type")
     ]
     result = db.fails(
@@ -466,7 +466,7 @@ def test_all_objects_without_grant_option_are_reported_at_once(db: Database) -> 
     db.sql("ALTER ROLE ex NOINHERIT" if db.version < 16 else "GRANT other TO ex WITH INHERIT FALSE, SET TRUE")
     db.converge(
         head.replace("[r]", "[r, other]")
-        + format_grants(*entries, format_rule("USAGE", "{type: schema, name: s}", "other")),
+        + format_grants(*entries, format_entry("USAGE", "{type: schema, name: s}", "other")),
         login_user="ex",
     )
     assert db.acl("s.ext") == {f"other={db.full}/other", f"r={db.full}/other"}
@@ -475,7 +475,7 @@ def test_all_objects_without_grant_option_are_reported_at_once(db: Database) -> 
 
 def test_plain_login_grants_columns_of_its_tables(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE ROLE ex LOGIN; CREATE SCHEMA s AUTHORIZATION ex; CREATE TABLE s.t (a int, b int)")
-    text = "schemas: [{name: s}]\n" + format_grants(format_rule("SELECT", TABLE, more=", columns: [a]"))
+    text = "schemas: [{name: s}]\n" + format_grants(format_entry("SELECT", TABLE, more=", columns: [a]"))
     db.fails(text, "insufficient_privilege", "s.t", "postgres", login_user="ex")
     db.sql("ALTER TABLE s.t OWNER TO ex")
     db.converge(text, login_user="ex")

@@ -12,7 +12,7 @@ from itertools import takewhile
 
 import pytest
 
-from tests.support.grant_entries import format_grants, format_rule
+from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database
 
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
@@ -136,15 +136,15 @@ def test_search_path_with_other_catalogs_does_not_matter(db: Database, path: str
     text = (
         "roles: [{name: r}, {name: d}, {name: x}]\nschemas: [{name: s}]\n"
         + format_grants(
-            format_rule("USAGE", "{type: schema, name: s}", "d"),
-            format_rule("SELECT", TABLE, "d", ", with_grant_option: true"),
-            format_rule("SELECT", TABLE, more=", columns: [a, b]"),
-            format_rule("SELECT", "{type: sequence, schema: s, name: '*'}", more=", future: false"),
-            format_rule("EXECUTE", "{type: function, schema: s, name: 'f(s.text, text, int4)'}"),
-            format_rule("USAGE", "{type: type, schema: s, name: text}"),
-            format_rule("SELECT", "{type: large_object, name: '9'}"),
-            format_rule("USAGE", "{type: foreign_data_wrapper, name: w}"),
-            format_rule(
+            format_entry("USAGE", "{type: schema, name: s}", "d"),
+            format_entry("SELECT", TABLE, "d", ", with_grant_option: true"),
+            format_entry("SELECT", TABLE, more=", columns: [a, b]"),
+            format_entry("SELECT", "{type: sequence, schema: s, name: '*'}", more=", future: false"),
+            format_entry("EXECUTE", "{type: function, schema: s, name: 'f(s.text, text, int4)'}"),
+            format_entry("USAGE", "{type: type, schema: s, name: text}"),
+            format_entry("SELECT", "{type: large_object, name: '9'}"),
+            format_entry("USAGE", "{type: foreign_data_wrapper, name: w}"),
+            format_entry(
                 "EXECUTE", "{type: function, schema: s, name: '*'}", "PUBLIC", ", state: absent, future: false"
             ),
         )

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.exports import get_rules
+from tests.support.exports import get_entries
 from tests.support.harness import Database, Result
 from tests.support.strategies import quote
 
@@ -62,7 +62,7 @@ def test_object_privileges_are_exported(db: Database, tmp_path: Path) -> None:
         "REVOKE USAGE ON TYPE s.t FROM PUBLIC",
     )
     result = db.export(tmp_path, schemas=["s"])
-    assert get_rules(result) == [
+    assert get_entries(result) == [
         ("PUBLIC", "function", "s", "f(integer, text)", "EXECUTE", "absent"),
         ("PUBLIC", "schema", None, "s", "USAGE", "absent"),
         ("PUBLIC", "table", "s", "b", "SELECT"),
@@ -102,7 +102,7 @@ def test_wildcard_needs_matching_default_privileges(db: Database, tmp_path: Path
         "REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA s FROM PUBLIC",
     )
     result = db.export(tmp_path)
-    assert get_rules(result) == [
+    assert get_entries(result) == [
         ("PUBLIC", "function", "s", "*", "EXECUTE", "absent"),
         ("r", "table", "s", "*", "SELECT"),
         ("r", "table", "s", "*", "UPDATE", "except", "c"),
@@ -123,9 +123,9 @@ def test_tables_of_extensions_do_not_prevent_a_wildcard(db: Database, tmp_path: 
         "ALTER EXTENSION plpgsql ADD TABLE s.member; ALTER EXTENSION plpgsql ADD SEQUENCE s.member_x_seq",
     )
     try:
-        assert get_rules(db.export(tmp_path)) == [("r", "table", "s", "*", "SELECT")]
+        assert get_entries(db.export(tmp_path)) == [("r", "table", "s", "*", "SELECT")]
         db.sql("GRANT INSERT ON s.member TO r")
-        assert get_rules(db.export(tmp_path)) == [
+        assert get_entries(db.export(tmp_path)) == [
             ("r", "sequence", "s", "member_x_seq", "USAGE", "absent"),
             ("r", "table", "s", "*", "SELECT"),
             ("r", "table", "s", "member", "INSERT"),
@@ -211,7 +211,7 @@ def test_objects_outside_schemas_are_exported(db: Database, tmp_path: Path) -> N
         "ALTER LARGE OBJECT 4243 OWNER TO own",
         "GRANT SET, ALTER SYSTEM ON PARAMETER work_mem TO r; GRANT SET ON PARAMETER my.own TO r",
     )
-    assert get_rules(db.export(tmp_path)) == [
+    assert get_entries(db.export(tmp_path)) == [
         ("r", "database", None, None, "CONNECT", "CREATE", "option"),
         ("r", "foreign_data_wrapper", None, "w", "USAGE"),
         ("r", "foreign_server", None, "f", "USAGE"),
@@ -237,7 +237,7 @@ def test_roles_option_limits_the_export(db: Database, tmp_path: Path) -> None:
     assert get_roles(result) == {"app": {"login": True}}
     assert result["manifest"]["memberships"] == [{"role": "team", "members": ["app"]}]
     assert result["manifest"]["schemas"] == [{"name": "s", "owner": "own"}]
-    assert get_rules(result) == [("app", "table", "s", "t", "SELECT"), ("other", "table", "s", "t", "INSERT")]
+    assert get_entries(result) == [("app", "table", "s", "t", "SELECT"), ("other", "table", "s", "t", "INSERT")]
 
 
 def test_schemas_option_limits_the_export(db: Database, tmp_path: Path) -> None:
@@ -249,7 +249,7 @@ def test_schemas_option_limits_the_export(db: Database, tmp_path: Path) -> None:
     )
     result = db.export(tmp_path, schemas=["sal*s", "*_old"])
     assert result["manifest"]["schemas"] == [{"name": ["sales", "sales_old"]}]
-    assert get_rules(result) == [("app", "schema", None, "sales", "USAGE")]
+    assert get_entries(result) == [("app", "schema", None, "sales", "USAGE")]
     assert [entry.get("schema") for entry in result["manifest"]["default_privileges"]] == [None]
 
 
@@ -263,7 +263,7 @@ def test_ignored_roles_appear_only_as_patterns(db: Database, tmp_path: Path) -> 
     assert result["manifest"]["ignore_roles"] == ["legacy_*"]
     assert "legacy_1" not in result["yaml"]
     assert "legacy_2" not in result["yaml"]
-    assert get_rules(result) == [("app", "table", "s", "t", "SELECT")]
+    assert get_entries(result) == [("app", "table", "s", "t", "SELECT")]
     assert {"name": "s"} in result["manifest"]["schemas"]
 
 
@@ -277,7 +277,7 @@ def test_roles_that_a_manifest_cannot_name_are_skipped(db: Database, tmp_path: P
     result = db.export(tmp_path)
     assert result["manifest"]["ignore_roles"] == ["None", "PUBLIC", "*{ x }}*"]
     assert get_skipped(result, "name") == [("role", name, None) for name in ("None", "PUBLIC", "{{ x }}*")]
-    assert get_rules(result) == [("PUBLIC", "table", "s", "t", "INSERT"), ("app", "table", "s", "t", "INSERT")]
+    assert get_entries(result) == [("PUBLIC", "table", "s", "t", "INSERT"), ("app", "table", "s", "t", "INSERT")]
     # PUBLIC itself is not affected.
     result["manifest"].pop("grants")
     assert any("FROM PUBLIC" in text for text in db.converge(result["manifest"], approve=True).sql)
@@ -323,7 +323,7 @@ def test_names_that_are_not_utf_8_are_omitted(db: Database, tmp_path: Path) -> N
         result = db.run_export(login_db=other)
         assert not result.failed, result
         assert get_skipped(result, "name") == [("role", "raw_\\udce9", None), ("schema", None, "u")]
-        assert get_rules(result) == [("app", "table", "s", "t", "SELECT")]
+        assert get_entries(result) == [("app", "table", "s", "t", "SELECT")]
         file = tmp_path / "access.yml"
         file.write_text(result["yaml"], encoding="utf-8")
         for given in (result["manifest"], [str(file)]):
@@ -415,7 +415,7 @@ def test_column_privilege_on_a_sequence_excludes_the_schema(db: Database, tmp_pa
     db.sql("GRANT SELECT (last_value) ON s.q TO r")
     result = db.export(tmp_path)
     assert get_skipped(result, "name") == [("schema", None, "s")]
-    assert get_rules(result) == []
+    assert get_entries(result) == []
     assert "schemas" not in result["manifest"]
 
 
@@ -439,8 +439,8 @@ def test_names_survive_yaml(db: Database, tmp_path: Path) -> None:
         db.connection.execute(f"COMMENT ON ROLE {quote(name)} IS '{name.replace(chr(39), chr(39) * 2)}'")
     result = db.export(tmp_path)
     assert set(names) <= set(get_roles(result))
-    assert {entry[0] for entry in get_rules(result)} == set(names)
-    assert all(entry[0] == entry[2] == entry[3] for entry in get_rules(result) if entry[-1] != "absent")
+    assert {entry[0] for entry in get_entries(result)} == set(names)
+    assert all(entry[0] == entry[2] == entry[3] for entry in get_entries(result) if entry[-1] != "absent")
     assert all(get_roles(result)[name]["comment"] == name for name in names)
 
 
@@ -458,7 +458,7 @@ def test_routines_of_every_kind_are_exported_with_their_arguments(db: Database, 
     for routine in ("s.f(int, text[])", 's.f("o.p".t, s."A b"[])', 's.f(timestamptz, float8, bpchar, "char")',
                     's."F (x"(int)', "s.p(int)", "s.agg(int)"):  # fmt: skip
         db.sql(f"GRANT EXECUTE ON ROUTINE {routine} TO r")
-    names = [entry[3] for entry in get_rules(db.export(tmp_path)) if entry[0] == "r" and entry[1] == "function"]
+    names = [entry[3] for entry in get_entries(db.export(tmp_path)) if entry[0] == "r" and entry[1] == "function"]
     assert names == [
         "F (x(integer)",
         "agg(integer)",
@@ -487,7 +487,7 @@ def test_privileges_on_toast_tables_are_listed(db: Database, tmp_path: Path) -> 
             ("n", ["chunk_id"], "a column of the TOAST table"),
         )
     ]
-    assert [grant for grant in get_rules(result) if grant[2] == "pg_toast"] == []
+    assert [grant for grant in get_entries(result) if grant[2] == "pg_toast"] == []
     assert db.run_export(roles=["n"])["counts"]["not_exported"] == 1
 
 
@@ -521,7 +521,7 @@ def test_pattern_for_an_invalid_name_matches_no_valid_one(db: Database, name: st
             again = db.reconcile(given)
             assert not again.failed, again
             assert again.sql == []
-        assert get_rules(result)[-1] == (name, "table", "s", "t", "SELECT")
+        assert get_entries(result)[-1] == (name, "table", "s", "t", "SELECT")
     finally:
         session.execute(b'DROP ROLE "r\xe4w"')
         session.close()

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.exports import get_rules
+from tests.support.exports import get_entries
 from tests.support.harness import Database
 
 
@@ -22,7 +22,7 @@ def test_changed_privileges_of_public_are_exported(db: Database, tmp_path: Path)
         "REVOKE EXECUTE ON FUNCTION pg_sleep(float8) FROM PUBLIC",
         "GRANT EXECUTE ON FUNCTION pg_ls_dir(text) TO PUBLIC; GRANT SELECT (rolname) ON pg_authid TO PUBLIC",
     )
-    exported = get_rules(db.export(tmp_path))
+    exported = get_entries(db.export(tmp_path))
     assert exported == [
         ("PUBLIC", "database", None, None, "CONNECT", "absent"),
         ("PUBLIC", "database", None, None, "CREATE"),
@@ -47,7 +47,7 @@ def test_changed_privileges_of_predefined_roles_are_exported(db: Database, tmp_p
         "REVOKE EXECUTE ON FUNCTION pg_ls_waldir() FROM pg_monitor; CREATE ROLE r",
         "GRANT EXECUTE ON FUNCTION pg_ls_logdir() TO r WITH GRANT OPTION",
     )
-    assert get_rules(db.export(tmp_path)) == [
+    assert get_entries(db.export(tmp_path)) == [
         ("pg_monitor", "function", "pg_catalog", "pg_ls_waldir()", "EXECUTE", "absent"),
         ("r", "function", "pg_catalog", "pg_ls_logdir()", "EXECUTE", "option"),
     ]
@@ -55,13 +55,13 @@ def test_changed_privileges_of_predefined_roles_are_exported(db: Database, tmp_p
 
 def test_only_changed_objects_of_extensions_are_exported(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE r; CREATE ROLE x; CREATE SCHEMA s; CREATE EXTENSION pg_trgm SCHEMA s")
-    assert [entry for entry in get_rules(db.export(tmp_path)) if entry[2] == "s"] == []
+    assert [entry for entry in get_entries(db.export(tmp_path)) if entry[2] == "s"] == []
     functions = "SELECT oid::regprocedure::text FROM pg_proc WHERE pronamespace = 's'::regnamespace AND prokind = 'f'"
     one, two = [row[0] for row in db.query(f"{functions} ORDER BY oid LIMIT 2")]
     db.sql(f"GRANT EXECUTE ON FUNCTION {one} TO r; REVOKE EXECUTE ON FUNCTION {two} FROM PUBLIC")
     db.sql("CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; GRANT EXECUTE ON FUNCTION s.f() TO x")
     exported = [
-        (role, name, *rest) for role, _kind, schema, name, *rest in get_rules(db.export(tmp_path)) if schema == "s"
+        (role, name, *rest) for role, _kind, schema, name, *rest in get_entries(db.export(tmp_path)) if schema == "s"
     ]
     assert {(role, *rest) for role, _name, *rest in exported} == {
         ("PUBLIC", "EXECUTE", "absent"), ("r", "EXECUTE"), ("x", "EXECUTE")
@@ -77,21 +77,21 @@ def test_schema_of_an_extension_is_not_declared(db: Database, tmp_path: Path) ->
     db.sql("GRANT USAGE ON SCHEMA ext TO PUBLIC; ALTER EXTENSION plpgsql ADD SCHEMA ext")
     db.sql("ALTER EXTENSION plpgsql ADD TABLE ext.member; ALTER EXTENSION plpgsql ADD VIEW ext.other")
     try:
-        assert get_rules(db.export(tmp_path)) == []
+        assert get_entries(db.export(tmp_path)) == []
         # Objects from outside the extension make the schema managed, so all of its privileges must be exported.
         db.sql("GRANT USAGE ON SCHEMA ext TO x; CREATE TABLE ext.own (); GRANT SELECT ON ext.own TO r")
         found = [("r", "table", "ext", "own", "SELECT"), ("x", "schema", None, "ext", "USAGE")]
-        assert get_rules(db.export(tmp_path)) == found
+        assert get_entries(db.export(tmp_path)) == found
         # The same applies if there is only a default privilege.
         db.sql("DROP TABLE ext.own; ALTER DEFAULT PRIVILEGES IN SCHEMA ext GRANT SELECT ON TABLES TO r")
         result = db.export(tmp_path)
-        assert get_rules(result) == [("x", "schema", None, "ext", "USAGE")]
+        assert get_entries(result) == [("x", "schema", None, "ext", "USAGE")]
         # If a member of the extension was changed, all of its entries are exported by name.
         db.sql(
             "GRANT SELECT, INSERT ON ext.member TO r; GRANT SELECT ON ext.member TO x WITH GRANT OPTION; GRANT SELECT (a) ON ext.other TO x"
         )
         result = db.export(tmp_path)
-        assert get_rules(result) == [
+        assert get_entries(result) == [
             ("r", "table", "ext", "member", "SELECT", "INSERT"),
             ("x", "schema", None, "ext", "USAGE"),
             ("x", "table", "ext", "member", "SELECT", "option"),
@@ -115,15 +115,15 @@ def test_privilege_that_an_extension_revoked_and_an_admin_restored_is_exported(d
     )
     db.sql("ALTER EXTENSION plpgsql ADD FUNCTION s.f(); ALTER EXTENSION plpgsql ADD FUNCTION s.g()")
     try:
-        assert [entry for entry in get_rules(db.export(tmp_path)) if entry[2] == "s"] == []
+        assert [entry for entry in get_entries(db.export(tmp_path)) if entry[2] == "s"] == []
         db.sql("GRANT EXECUTE ON FUNCTION s.f() TO PUBLIC; GRANT EXECUTE ON FUNCTION s.f() TO r")
-        assert [entry for entry in get_rules(db.export(tmp_path)) if entry[2] == "s"] == [
+        assert [entry for entry in get_entries(db.export(tmp_path)) if entry[2] == "s"] == [
             ("PUBLIC", "function", "s", "f()", "EXECUTE"),
             ("pg_monitor", "function", "s", "f()", "EXECUTE"),
             ("r", "function", "s", "f()", "EXECUTE"),
         ]
         db.sql("REVOKE EXECUTE ON FUNCTION s.f() FROM pg_monitor")
-        assert ("pg_monitor", "function", "s", "f()", "EXECUTE", "absent") in get_rules(db.export(tmp_path))
+        assert ("pg_monitor", "function", "s", "f()", "EXECUTE", "absent") in get_entries(db.export(tmp_path))
     finally:
         db.sql("ALTER EXTENSION plpgsql DROP FUNCTION s.f(); ALTER EXTENSION plpgsql DROP FUNCTION s.g()")
 
@@ -136,10 +136,10 @@ def test_column_privilege_that_public_lost_is_absent(db: Database, tmp_path: Pat
     db.sql("CREATE ROLE m; REVOKE SELECT (subname) ON pg_subscription FROM PUBLIC")
     result = db.export(tmp_path)
     entry = ("PUBLIC", "table", "pg_catalog", "pg_subscription", "SELECT", "(subname)", "absent")
-    assert entry in get_rules(result)
+    assert entry in get_entries(result)
     db.sql("GRANT SELECT (subname) ON pg_subscription TO PUBLIC")
     assert db.value(SUBNAME)
-    assert entry not in get_rules(db.export(tmp_path))
+    assert entry not in get_entries(db.export(tmp_path))
     db.converge(result["manifest"])
     assert not db.value(SUBNAME)
 
@@ -151,9 +151,9 @@ def test_revoked_column_privilege_on_an_extensions_table_is_absent(db: Database,
         "ALTER EXTENSION plpgsql ADD TABLE s.t",
     )
     try:
-        assert [entry for entry in get_rules(db.export(tmp_path)) if entry[2] == "s"] == []
+        assert [entry for entry in get_entries(db.export(tmp_path)) if entry[2] == "s"] == []
         db.sql("REVOKE SELECT (a) ON s.t FROM m, PUBLIC; REVOKE SELECT (b) ON s.t FROM m; ALTER TABLE s.t DROP gone")
-        exported = [entry for entry in get_rules(db.export(tmp_path)) if entry[2] == "s"]
+        exported = [entry for entry in get_entries(db.export(tmp_path)) if entry[2] == "s"]
         assert exported == [
             ("PUBLIC", "table", "s", "t", "SELECT", "(a)", "absent"),
             ("m", "table", "s", "t", "SELECT", "(a, b)", "absent"),

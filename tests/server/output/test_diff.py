@@ -12,7 +12,7 @@ from pathlib import Path
 import yaml
 
 from tests.support import surplus as surplus
-from tests.support.grant_entries import format_grants, format_rule
+from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database
 from tests.support.playbooks import play
 
@@ -88,10 +88,10 @@ def test_diff_reads_like_the_manifest(db: Database) -> None:
     text = (
         "roles: [{name: r}, {name: x}, {name: o}]\nschemas: [{name: s}]\n"
         + format_grants(
-            format_rule("SELECT", TABLE, more=", columns: [a], with_grant_option: true"),
-            format_rule("SELECT", TABLE, "x"),
-            format_rule("TEMPORARY", "{type: database}", "PUBLIC", ", state: absent"),
-            format_rule("USAGE", "{type: schema, name: s}", "PUBLIC"),
+            format_entry("SELECT", TABLE, more=", columns: [a], with_grant_option: true"),
+            format_entry("SELECT", TABLE, "x"),
+            format_entry("TEMPORARY", "{type: database}", "PUBLIC", ", state: absent"),
+            format_entry("USAGE", "{type: schema, name: s}", "PUBLIC"),
         )
         + "default_privileges:\n"
         "  - {owner: o, schema: s, grant: [{role: r, privileges: [INSERT], on_type: table, with_grant_option: true}]}\n"
@@ -129,8 +129,8 @@ def test_diff_groups_objects_with_equal_changes(db: Database) -> None:
         *(f"CREATE TABLE s.t{n} (a int, b int)" for n in range(20)),
     )
     text = R + format_grants(
-        format_rule("SELECT", "{type: table, schema: s, name: '*'}", more=", columns: [a], with_grant_option: true"),
-        format_rule("INSERT", "{type: table, schema: s, name: '*'}", more=", future: false"),
+        format_entry("SELECT", "{type: table, schema: s, name: '*'}", more=", columns: [a], with_grant_option: true"),
+        format_entry("INSERT", "{type: table, schema: s, name: '*'}", more=", future: false"),
     )
     (diff,) = db.reconcile(text, check=True, diff=True).diff
     assert len(diff["after"].splitlines()) <= 4
@@ -169,7 +169,7 @@ def test_diff_distinguishes_suppressed_revokes_from_changes(db: Database) -> Non
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (); GRANT SELECT ON s.t TO r WITH GRANT OPTION")
     db.sql("ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT DELETE ON TABLES TO r")
     manifest = "roles: [{name: r, privilege_reconciliation: additive}]\nschemas: [{name: s}]\n"
-    (diff,) = db.reconcile(manifest + format_grants(format_rule("SELECT", TABLE)), check=True, diff=True).diff
+    (diff,) = db.reconcile(manifest + format_grants(format_entry("SELECT", TABLE)), check=True, diff=True).diff
     assert (diff["before"], diff["after"]) == ("", "grants:\n  - {role: r, privileges: [USAGE], object: schema s}\n")
     assert yaml.safe_load(diff["suppressed"]) == {
         "grants": [{"role": "r", "privileges": ["SELECT"], "object": "table s.t", "grant_option_only": True}],

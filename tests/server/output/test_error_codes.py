@@ -15,7 +15,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 
 from tests.support import patches, preludes
 from tests.support.harness import Database, Result
-from tests.support.interference import TURN, holder
+from tests.support.interference import ACQUIRE_RUN_LOCK, holder
 from tests.support.old_server import OldServer
 from tests.support.servers import PASSWORD
 
@@ -173,9 +173,9 @@ def state_store_unusable(db: Database) -> Result:
 
 
 def lock_timeout(db: Database) -> Result:
-    holder(db, TURN, application_name="nightly")
+    holder(db, ACQUIRE_RUN_LOCK, application_name="nightly")
     result = db.reconcile(WITH_PASSWORD, lock_timeout=1, **KEY)
-    assert (result.sqlstate, result.statement) == ("55P03", TURN)
+    assert (result.sqlstate, result.statement) == ("55P03", ACQUIRE_RUN_LOCK)
     assert "nightly" in result.msg
     return result
 

@@ -20,7 +20,7 @@ def setup(db: Database, columns: str = "a int, b int, c int") -> None:
     db.sql(f"CREATE ROLE r; CREATE ROLE x; CREATE ROLE o; CREATE SCHEMA s; CREATE TABLE s.t ({columns})")
 
 
-def format_rule(
+def format_entry(
     privileges: str, columns: str | None, role: str = "r", more: str = "", *, name: str = "t", kind: str = "table"
 ) -> str:
     where = f", columns: [{columns}]" if columns else ""
@@ -40,7 +40,7 @@ def read_column_acls(db: Database, table: str = "s.t") -> dict[str, set[str]]:
 def test_columns_are_granted_in_one_statement(db: Database) -> None:
     setup(db)
     db.sql("GRANT USAGE ON SCHEMA s TO r")
-    result = db.converge(R + format_grants(format_rule("SELECT, UPDATE", "a, b")))
+    result = db.converge(R + format_grants(format_entry("SELECT, UPDATE", "a, b")))
     assert read_column_acls(db) == {"a": {"r=rw/postgres"}, "b": {"r=rw/postgres"}}
     assert db.acl("s.t") is None
     assert len(result.sql) == 1
@@ -49,23 +49,23 @@ def test_columns_are_granted_in_one_statement(db: Database) -> None:
 
 def test_all_grants_every_column_privilege(db: Database) -> None:
     setup(db)
-    db.converge(R + format_grants(format_rule("ALL", "a")))
+    db.converge(R + format_grants(format_entry("ALL", "a")))
     assert read_column_acls(db) == {"a": {"r=arwx/postgres"}}
-    db.converge(R + format_grants(format_rule("references", "a")))
+    db.converge(R + format_grants(format_entry("references", "a")))
     assert read_column_acls(db) == {"a": {"r=x/postgres"}}
 
 
 @UNCONNECTED
 @pytest.mark.parametrize("privilege", ["DELETE", "TRUNCATE", "TRIGGER", "MAINTAIN", "USAGE"])
 def test_privileges_that_do_not_apply_to_columns_are_refused(db: Database, privilege: str) -> None:
-    db.rejects(R + format_grants(format_rule(privilege, "a")), privilege, "grants[0].privileges[0]")
+    db.rejects(R + format_grants(format_entry(privilege, "a")), privilege, "grants[0].privileges[0]")
 
 
 @UNCONNECTED
 @pytest.mark.parametrize("kind", ["sequence", "function", "schema", "database", "type"])
 def test_columns_of_other_object_types_are_refused(db: Database, kind: str) -> None:
     words = {"sequence": "SELECT", "function": "EXECUTE", "schema": "USAGE", "database": "CONNECT", "type": "USAGE"}
-    text = format_rule(words[kind], "a", kind=kind, name="t()" if kind == "function" else "t")
+    text = format_entry(words[kind], "a", kind=kind, name="t()" if kind == "function" else "t")
     if kind in ("schema", "database"):
         text = text.replace("schema: s, ", "")
     db.rejects(R + format_grants(text), "columns", "grants[0]")
@@ -75,7 +75,7 @@ def test_undeclared_columns_are_revoked(db: Database) -> None:
     setup(db)
     db.sql("GRANT USAGE ON SCHEMA s TO r; GRANT SELECT (a, b), UPDATE (c) ON s.t TO r")
     db.sql("GRANT INSERT (a) ON s.t TO x WITH GRANT OPTION")
-    result = db.converge(R + format_grants(format_rule("SELECT", "a")))
+    result = db.converge(R + format_grants(format_entry("SELECT", "a")))
     assert read_column_acls(db) == {"a": {"r=r/postgres"}}
     assert result.counts["grants"] == {"granted": 0, "revoked": 3}
     assert not result.find_statements("GRANT OPTION")
@@ -92,7 +92,7 @@ def test_undeclared_grantees_lose_their_columns_unless_ignored(db: Database, ign
 def test_only_missing_columns_are_granted(db: Database) -> None:
     setup(db)
     db.sql("GRANT USAGE ON SCHEMA s TO r; GRANT SELECT (a) ON s.t TO r")
-    result = db.converge(R + format_grants(format_rule("SELECT", "a, b")))
+    result = db.converge(R + format_grants(format_entry("SELECT", "a, b")))
     assert len(result.sql) == 1
     assert re.match(r'GRANT SELECT \("?b"?\) ON ', result.sql[0])
     assert result.counts["grants"]["granted"] == 1
@@ -100,7 +100,7 @@ def test_only_missing_columns_are_granted(db: Database) -> None:
 
 def test_table_and_column_privileges_can_both_be_declared(db: Database) -> None:
     setup(db)
-    manifest = R + format_grants(format_rule("SELECT", None), format_rule("SELECT, UPDATE", "a"))
+    manifest = R + format_grants(format_entry("SELECT", None), format_entry("SELECT, UPDATE", "a"))
     db.converge(manifest)
     assert db.acl("s.t") == {f"postgres={db.full}/postgres", "r=r/postgres"}
     assert read_column_acls(db) == {"a": {"r=rw/postgres"}}
@@ -110,7 +110,7 @@ def test_revoke_on_a_table_keeps_declared_columns(db: Database) -> None:
     setup(db)
     db.sql("GRANT SELECT, UPDATE ON s.t TO r; GRANT SELECT (a), SELECT (b), UPDATE (c) ON s.t TO r WITH GRANT OPTION")
     result = db.converge(
-        R + format_grants(format_rule("SELECT", "a"), format_rule("SELECT", "b", more=", with_grant_option: true"))
+        R + format_grants(format_entry("SELECT", "a"), format_entry("SELECT", "b", more=", with_grant_option: true"))
     )
     assert db.acl("s.t") == {f"postgres={db.full}/postgres"}
     assert read_column_acls(db) == {"a": {"r=r/postgres"}, "b": {"r=r*/postgres"}}
@@ -121,7 +121,7 @@ def test_revoke_on_a_table_keeps_new_columns(db: Database) -> None:
     """A REVOKE on the table would also revoke columns that were granted before it."""
     setup(db)
     db.sql("GRANT SELECT ON s.t TO r")
-    db.converge(R + format_grants(format_rule("SELECT", "a, c")))
+    db.converge(R + format_grants(format_entry("SELECT", "a, c")))
     assert db.acl("s.t") == {f"postgres={db.full}/postgres"}
     assert read_column_acls(db) == {"a": {"r=r/postgres"}, "c": {"r=r/postgres"}}
 
@@ -130,7 +130,7 @@ def test_revoke_on_a_table_from_public_includes_its_columns(db: Database) -> Non
     """Privileges that no entry mentions are kept."""
     setup(db)
     db.sql("GRANT SELECT ON s.t TO PUBLIC; GRANT SELECT (a), UPDATE (b) ON s.t TO PUBLIC")
-    db.converge(format_grants(format_rule("SELECT", None, "PUBLIC", ", state: absent")))
+    db.converge(format_grants(format_entry("SELECT", None, "PUBLIC", ", state: absent")))
     assert db.acl("s.t") == {f"postgres={db.full}/postgres"}
     assert read_column_acls(db) == {"b": {"=w/postgres"}}
 
@@ -138,8 +138,8 @@ def test_revoke_on_a_table_from_public_includes_its_columns(db: Database) -> Non
 def test_absent_table_entry_also_revokes_columns_of_other_entries(db: Database) -> None:
     setup(db)
     granted = "GRANT SELECT ON s.t TO r; GRANT SELECT (a, b), UPDATE (c) ON s.t TO r; GRANT SELECT (a) ON s.t TO x"
-    absent = format_rule("SELECT", None, more=", state: absent")
-    lines = [format_rule("SELECT", "a"), format_rule("UPDATE", "c"), format_rule("SELECT", "a", "x")]
+    absent = format_entry("SELECT", None, more=", state: absent")
+    lines = [format_entry("SELECT", "a"), format_entry("UPDATE", "c"), format_entry("SELECT", "a", "x")]
     for manifest in (R + format_grants(absent, *lines), format_grants(absent)):
         db.sql(granted)
         result = db.converge(manifest)
@@ -151,13 +151,13 @@ def test_absent_table_entry_also_revokes_columns_of_other_entries(db: Database) 
 def test_absent_column_entry_revokes_only_that_column(db: Database) -> None:
     setup(db)
     db.sql("GRANT SELECT (a, b) ON s.t TO r; GRANT SELECT (a) ON s.t TO x")
-    db.converge("roles: [{name: r}]\n" + format_grants(format_rule("SELECT", "a", more=", state: absent")))
+    db.converge("roles: [{name: r}]\n" + format_grants(format_entry("SELECT", "a", more=", state: absent")))
     assert read_column_acls(db) == {"a": {"x=r/postgres"}, "b": {"r=r/postgres"}}
 
 
 def test_columns_are_granted_to_and_revoked_from_public(db: Database) -> None:
     setup(db)
-    manifest = format_grants(format_rule("SELECT", "a, b", "PUBLIC"))
+    manifest = format_grants(format_entry("SELECT", "a, b", "PUBLIC"))
     result = db.converge(manifest)
     assert read_column_acls(db) == {"a": {"=r/postgres"}, "b": {"=r/postgres"}}
     assert not result.counts["managed"]
@@ -170,7 +170,7 @@ def test_column_grant_options_are_granted_and_revoked(db: Database) -> None:
     db.sql("GRANT USAGE ON SCHEMA s TO r")
     db.sql("GRANT SELECT (a, b) ON s.t TO r WITH GRANT OPTION; GRANT UPDATE (c) ON s.t TO r")
     result = db.converge(
-        R + format_grants(format_rule("SELECT", "a, b"), format_rule("UPDATE", "c", more=", with_grant_option: true"))
+        R + format_grants(format_entry("SELECT", "a, b"), format_entry("UPDATE", "c", more=", with_grant_option: true"))
     )
     assert read_column_acls(db) == {"a": {"r=r/postgres"}, "b": {"r=r/postgres"}, "c": {"r=w*/postgres"}}
     assert len(result.find_statements("REVOKE GRANT OPTION FOR SELECT")) == len(result.find_statements("REVOKE")) == 1
@@ -185,9 +185,9 @@ def test_revoked_table_grant_option_keeps_declared_column_option(db: Database) -
     db.converge(
         R
         + format_grants(
-            format_rule("SELECT", None),
-            format_rule("SELECT", "a, b", more=", with_grant_option: true"),
-            format_rule("SELECT", "a", "x"),
+            format_entry("SELECT", None),
+            format_entry("SELECT", "a, b", more=", with_grant_option: true"),
+            format_entry("SELECT", "a", "x"),
         )
     )
     assert db.acl("s.t") == {f"postgres={db.full}/postgres", "r=r/postgres"}
@@ -199,18 +199,18 @@ def test_revoked_table_grant_option_keeps_declared_column_option(db: Database) -
 def test_wildcard_grants_a_column_of_every_table(db: Database) -> None:
     setup(db)
     db.sql("GRANT USAGE ON SCHEMA s TO r; CREATE TABLE s.u (a int, z int); CREATE VIEW s.v AS SELECT 1 AS a")
-    result = db.converge(R + format_grants(format_rule("SELECT", "a", name="*")))
+    result = db.converge(R + format_grants(format_entry("SELECT", "a", name="*")))
     assert read_column_acls(db) == read_column_acls(db, "s.u") == {"a": {"r=r/postgres"}}
     assert read_column_acls(db, "s.v") == {"a": {"r=r/postgres"}}
     assert len(result.sql) == 1
-    db.changes_nothing(R + format_grants(format_rule("SELECT", "a", name="*"), format_rule("SELECT", "a")))
+    db.changes_nothing(R + format_grants(format_entry("SELECT", "a", name="*"), format_entry("SELECT", "a")))
 
 
 def test_absent_column_overrides_a_wildcard(db: Database) -> None:
     setup(db)
     db.sql("CREATE TABLE s.u (a int)")
     db.converge(
-        R + format_grants(format_rule("SELECT", "a", name="*"), format_rule("SELECT", "a", more=", state: absent"))
+        R + format_grants(format_entry("SELECT", "a", name="*"), format_entry("SELECT", "a", more=", state: absent"))
     )
     assert read_column_acls(db) == {}
     assert read_column_acls(db, "s.u") == {"a": {"r=r/postgres"}}
@@ -220,7 +220,7 @@ def test_absent_column_overrides_a_wildcard(db: Database) -> None:
 def test_missing_column_is_reported(db: Database, name: str) -> None:
     setup(db)
     db.sql("ALTER TABLE s.t DROP COLUMN b")
-    db.fails(R + format_grants(format_rule("SELECT", f"a, '{name}'")), ("object_missing", "manifest_invalid"), name)
+    db.fails(R + format_grants(format_entry("SELECT", f"a, '{name}'")), ("object_missing", "manifest_invalid"), name)
     assert read_column_acls(db) == {}
 
 
@@ -229,7 +229,7 @@ def test_system_columns_are_managed(db: Database) -> None:
     setup(db)
     acl = "SELECT attacl::text FROM pg_attribute WHERE attrelid = 's.t'::regclass AND attname = 'ctid'"
     db.sql("GRANT SELECT (ctid) ON s.t TO x")
-    db.converge(R + format_grants(format_rule("SELECT", "a, ctid")))
+    db.converge(R + format_grants(format_entry("SELECT", "a, ctid")))
     assert db.value(acl) == "{r=r/postgres}"
     db.converge(R)
     assert db.value(acl) in (None, "{}")
@@ -274,7 +274,7 @@ def test_columns_of_views_and_foreign_tables_are_granted(db: Database, kind: str
         }[kind]
     )
     db.sql("GRANT UPDATE (b) ON s.t TO x")
-    db.converge(R + format_grants(format_rule("SELECT", "a", kind=kind if "view" in kind else "table")))
+    db.converge(R + format_grants(format_entry("SELECT", "a", kind=kind if "view" in kind else "table")))
     assert read_column_acls(db) == {"a": {"r=r/postgres"}}
     db.converge(R)
     assert read_column_acls(db) == {}
@@ -283,7 +283,7 @@ def test_columns_of_views_and_foreign_tables_are_granted(db: Database, kind: str
 def test_table_owner_needs_no_column_grants(db: Database) -> None:
     setup(db)
     db.sql("ALTER TABLE s.t OWNER TO o; GRANT USAGE ON SCHEMA s TO o")
-    manifest = R.replace("{name: x}", "{name: x}, {name: o}") + format_grants(format_rule("SELECT", "a", "o"))
+    manifest = R.replace("{name: x}", "{name: x}, {name: o}") + format_grants(format_entry("SELECT", "a", "o"))
     db.changes_nothing(manifest)
     assert db.acl("s.t") is None
     # An owner without the privilege gets it on the column.
@@ -320,7 +320,7 @@ def test_absent_table_entry_applies_despite_additive_override(db: Database) -> N
     setup(db)
     db.sql("GRANT SELECT ON s.t TO x; GRANT SELECT (a), UPDATE (b) ON s.t TO x")
     manifest = R.replace("{name: x}", "{name: x, privilege_reconciliation: additive}")
-    result = db.converge(manifest + format_grants(format_rule("SELECT", None, "x", ", state: absent")))
+    result = db.converge(manifest + format_grants(format_entry("SELECT", None, "x", ", state: absent")))
     assert db.acl("s.t") == {f"postgres={db.full}/postgres"}
     assert read_column_acls(db) == {"b": {"x=w/postgres"}}
     assert result.suppressed_revoke_count == 1
@@ -330,7 +330,7 @@ def test_kept_column_grant_options_are_counted(db: Database) -> None:
     setup(db)
     db.sql("GRANT USAGE ON SCHEMA s TO x; GRANT SELECT (a, b) ON s.t TO x WITH GRANT OPTION")
     manifest = R.replace("{name: x}", "{name: x, privilege_reconciliation: additive}")
-    result = db.changes_nothing(manifest + format_grants(format_rule("SELECT", "a, b", "x")))
+    result = db.changes_nothing(manifest + format_grants(format_entry("SELECT", "a, b", "x")))
     assert {(kept.column, kept.option) for kept in list_kept(result)} == {("a", True), ("b", True)}
     assert result.suppressed_revoke_count == 2
 
@@ -351,7 +351,7 @@ def test_columns_of_many_tables_need_few_statements(db: Database) -> None:
     wide = ", ".join(f"c{n} int" for n in range(40))
     db.sql(*(f"CREATE TABLE s.t{n} ({wide})" for n in range(30)))
     names = ", ".join(f"c{n}" for n in range(0, 40, 2))
-    manifest = R + format_grants(format_rule("SELECT, INSERT", names, name="*"))
+    manifest = R + format_grants(format_entry("SELECT, INSERT", names, name="*"))
     result = db.converge(manifest)
     assert result.counts["grants"]["granted"] == 2 * 20 * 30
     assert len(result.sql) <= 3
@@ -382,7 +382,8 @@ def test_column_is_granted_again_before_its_owner_loses_the_schema(db: Database)
     db.sql("SET ROLE adm; GRANT USAGE ON SCHEMA s TO o, r; RESET ROLE")
     db.sql("SET ROLE o; GRANT UPDATE ON s.t TO r; GRANT UPDATE (a) ON s.t TO r; RESET ROLE")
     manifest = "roles: [{name: r}, {name: o}]\nschemas: [{name: s}]\n" + format_grants(
-        format_rule("UPDATE", "a"), "  - {role: o, privileges: USAGE, object: {type: schema, name: s}, state: absent}\n"
+        format_entry("UPDATE", "a"),
+        "  - {role: o, privileges: USAGE, object: {type: schema, name: s}, state: absent}\n",
     )
     result = db.converge(manifest, login_user="adm")
     assert read_column_acls(db) == {"a": {"r=w/o"}}

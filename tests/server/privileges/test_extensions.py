@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.grant_entries import format_grants, format_rule
+from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database
 
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
@@ -53,7 +53,7 @@ def test_extension_objects_of_every_type_are_skipped(db: Database) -> None:
         "roles: [{name: r}, {name: x}]\nschemas: [{name: s}]\n"
         + format_grants(
             *(
-                format_rule("ALL", f"{{type: {kind}, schema: s, name: '*'}}", more=", future: false")
+                format_entry("ALL", f"{{type: {kind}, schema: s, name: '*'}}", more=", future: false")
                 for kind in ("function", "type", "table")
             )
         )

@@ -36,7 +36,7 @@ def format_manifest(*entries: str, declared: str = "o d e f r x", usage: bool = 
     return f"roles: [{roles}]\nschemas: [{{name: s}}]\ngrants:\n" + (USAGE if usage else "") + "".join(entries)
 
 
-def format_rule(
+def format_entry(
     role: str, privileges: str = "SELECT", more: str = "", target: str = "{type: table, schema: s, name: t}"
 ) -> str:
     return f"  - {{role: {role}, privileges: [{privileges}], object: {target}{more}}}\n"
@@ -81,7 +81,7 @@ def test_privilege_from_several_grantors_is_revoked_in_one_run(db: Database) -> 
     grant_as(db, "d", "SELECT ON s.t TO r")
     grant_as(db, "e", "SELECT ON s.t TO r")
     assert {"r=r/o", "r=r/d", "r=r/e"} <= (db.acl("s.t") or set())
-    result = db.converge(format_manifest(format_rule("d", more=OPTION), format_rule("e", more=OPTION)))
+    result = db.converge(format_manifest(format_entry("d", more=OPTION), format_entry("e", more=OPTION)))
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r*/o", "e=r*/o"}
     assert {("d", "r"), ("e", "r")} <= set(list_revokes(result))
     assert result.counts["grants"] == {"granted": 0, "revoked": 3}
@@ -104,7 +104,7 @@ def test_declared_end_of_a_chain_is_granted_by_the_owner(db: Database) -> None:
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO e WITH GRANT OPTION")
     grant_as(db, "e", "SELECT ON s.t TO r")
-    result = db.converge(format_manifest(format_rule("r")))
+    result = db.converge(format_manifest(format_entry("r")))
     assert db.acl("s.t") == get_owner_entry(db) | {"r=r/o"}
     texts = [text for _role, text in list_statements(result)]
     assert texts[0].startswith("GRANT SELECT ON"), "the owner grants to r before its grantor loses the privilege"
@@ -115,7 +115,7 @@ def test_declared_middle_of_a_chain_is_granted_by_the_owner(db: Database) -> Non
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO e WITH GRANT OPTION")
     grant_as(db, "e", "SELECT ON s.t TO r")
-    db.converge(format_manifest(format_rule("e", more=OPTION), format_rule("r")))
+    db.converge(format_manifest(format_entry("e", more=OPTION), format_entry("r")))
     # The owner grants the privilege to e. The grants made by e can either remain or be reissued by the owner.
     assert db.acl("s.t") in (get_owner_entry(db) | {"e=r*/o", "r=r/e"}, get_owner_entry(db) | {"e=r*/o", "r=r/o"})
 
@@ -129,7 +129,7 @@ def test_cycle_of_grants_is_revoked(db: Database) -> None:
     grant_as(db, "e", "SELECT ON s.t TO f WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO f WITH GRANT OPTION")
     grant_as(db, "f", "SELECT ON s.t TO r")
-    db.converge(format_manifest(format_rule("e", more=OPTION)))
+    db.converge(format_manifest(format_entry("e", more=OPTION)))
     assert "e=r*/o" in (db.acl("s.t") or ())
     assert db.acl("s.t") in (get_owner_entry(db) | {"e=r*/o"}, get_owner_entry(db) | {"e=r*/o", "e=r*/d"})
     db.converge(format_manifest())
@@ -144,7 +144,7 @@ def test_grants_of_different_grantors_are_corrected_in_one_run(db: Database) -> 
     grant_as(db, "e", "UPDATE ON s.t TO r WITH GRANT OPTION")
     grant_as(db, "r", "UPDATE ON s.t TO x")
     db.converge(
-        format_manifest(format_rule("d", "SELECT", OPTION), format_rule("r", "INSERT"), format_rule("x", "UPDATE"))
+        format_manifest(format_entry("d", "SELECT", OPTION), format_entry("r", "INSERT"), format_entry("x", "UPDATE"))
     )
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r*/o", "r=a/o", "x=w/o"}
 
@@ -177,7 +177,7 @@ def test_grant_is_revoked_although_its_grantor_lost_the_option(db: Database) -> 
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r")
     db.sql(f"UPDATE pg_class SET relacl = '{{o={db.full}/o,d=r/o,r=r/d}}' WHERE oid = 's.t'::regclass")
-    db.converge(format_manifest(format_rule("d")))
+    db.converge(format_manifest(format_entry("d")))
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r/o"}
 
 
@@ -196,10 +196,10 @@ def test_grant_by_a_superuser_is_reported_as_a_problem(db: Database) -> None:
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r")
     db.sql("ALTER ROLE d SUPERUSER")
-    text = format_manifest(format_rule("d", more=OPTION)).replace("{name: d}", "{name: d, superuser: true}")
+    text = format_manifest(format_entry("d", more=OPTION)).replace("{name: d}", "{name: d, superuser: true}")
     db.fails(text, "dependent_privileges", "d", "r", "s.t")
     db.sql("ALTER ROLE d NOSUPERUSER")
-    db.converge(format_manifest(format_rule("d", more=OPTION)))
+    db.converge(format_manifest(format_entry("d", more=OPTION)))
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r*/o"}
 
 
@@ -208,7 +208,7 @@ def test_grants_of_others_to_public_are_revoked_by_name(db: Database) -> None:
     grant_as(db, "o", "SELECT, INSERT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT, INSERT ON s.t TO PUBLIC")
     grant_as(db, "o", "SELECT ON s.t TO PUBLIC")
-    option, absent = format_rule("d", "SELECT, INSERT", OPTION), format_rule("PUBLIC", "SELECT", ", state: absent")
+    option, absent = format_entry("d", "SELECT, INSERT", OPTION), format_entry("PUBLIC", "SELECT", ", state: absent")
     db.converge("grants:\n" + option + absent)
     assert db.acl("s.t") == get_owner_entry(db) | {"d=a*r*/o", "=a/d"}
     # In a managed schema, PUBLIC also loses its remaining privileges.
@@ -220,7 +220,7 @@ def test_declared_privilege_of_public_is_granted_by_the_owner(db: Database) -> N
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO PUBLIC")
-    db.converge(format_manifest(format_rule("PUBLIC")))
+    db.converge(format_manifest(format_entry("PUBLIC")))
     assert db.acl("s.t") == get_owner_entry(db) | {"=r/o"}
 
 
@@ -230,13 +230,13 @@ def test_additive_override_keeps_grants_of_other_grantors(db: Database) -> None:
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO x")
     grant_as(db, "o", "SELECT ON s.t TO x")
-    keeps = format_manifest(format_rule("d", more=OPTION)).replace(
+    keeps = format_manifest(format_entry("d", more=OPTION)).replace(
         "{name: x}", "{name: x, privilege_reconciliation: additive}"
     )
     result = db.changes_nothing(keeps)
     assert list_kept(result) == {Kept("x", "table", "s", "t", "SELECT")}
     assert result.suppressed_revoke_count == 2
-    db.converge(keeps.replace(format_rule("d", more=OPTION), ""))
+    db.converge(keeps.replace(format_entry("d", more=OPTION), ""))
     assert db.acl("s.t") == get_owner_entry(db) | {"x=r/o"}
 
 
@@ -255,7 +255,7 @@ def test_grant_option_is_kept_and_counted_without_its_grantor(db: Database) -> N
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO x WITH GRANT OPTION")
     result = db.converge(
-        format_manifest(format_rule("x")).replace("{name: x}", "{name: x, privilege_reconciliation: additive}")
+        format_manifest(format_entry("x")).replace("{name: x}", "{name: x, privilege_reconciliation: additive}")
     )
     assert db.acl("s.t") == get_owner_entry(db) | {"x=r*/o"}
     assert list_kept(result) == {Kept("x", "table", "s", "t", "SELECT", option=True)}
@@ -269,7 +269,7 @@ def test_column_grant_through_a_table_option_is_revoked(db: Database) -> None:
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT (a) ON s.t TO r")
     assert db.column_acl("s.t", "a") == {"r=r/d"}
-    result = db.converge(format_manifest(format_rule("d", more=OPTION)))
+    result = db.converge(format_manifest(format_entry("d", more=OPTION)))
     assert not db.column_acl("s.t", "a")
     assert list_revokes(result) == [("d", "r")]
 
@@ -278,7 +278,7 @@ def test_declared_column_grant_through_a_table_option_is_kept(db: Database) -> N
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT (a, b) ON s.t TO r")
-    db.converge(format_manifest(format_rule("r", more=", columns: [a]")))
+    db.converge(format_manifest(format_entry("r", more=", columns: [a]")))
     assert db.acl("s.t") == get_owner_entry(db)
     assert db.column_acl("s.t", "a") == {"r=r/o"}
     assert not db.column_acl("s.t", "b")
@@ -288,7 +288,7 @@ def test_column_grants_are_revoked_with_the_table_option(db: Database) -> None:
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT (a, b) ON s.t TO r")
-    db.converge(format_manifest(format_rule("d")))
+    db.converge(format_manifest(format_entry("d")))
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r/o"}
     assert not db.column_acl("s.t", "a")
 
@@ -301,7 +301,7 @@ def test_column_grants_of_several_grantors_are_corrected(db: Database) -> None:
     grant_as(db, "r", "SELECT (a) ON s.t TO x")
     db.converge(
         format_manifest(
-            format_rule("r", "UPDATE", ", columns: [b]"), format_rule("e", "UPDATE", ", columns: [b]" + OPTION)
+            format_entry("r", "UPDATE", ", columns: [b]"), format_entry("e", "UPDATE", ", columns: [b]" + OPTION)
         )
     )
     assert not db.column_acl("s.t", "a")
@@ -357,7 +357,7 @@ def test_grants_by_non_owners_are_corrected_on_every_object_type(
     grant_as(db, "d", f"{word} ON {on} TO r, x")
     grant_as(db, "d", f"{word} ON {on} TO e WITH GRANT OPTION")
     grant_as(db, "e", f"{word} ON {on} TO f")
-    manifest = format_manifest(format_rule("r", word, target=target), format_rule("f", word, target=target))
+    manifest = format_manifest(format_entry("r", word, target=target), format_entry("f", word, target=target))
     db.converge(manifest.replace("schemas: [{name: s}]", "schemas: [{name: [s, o]}]"))
     entries = set(db.value(query))
     letter = "X" if word == "EXECUTE" else "U"
@@ -382,7 +382,7 @@ def format_assumed(*entries: str) -> str:
 
 def test_member_of_the_owner_grants_as_the_owner(db: Database) -> None:
     create_plain_login(db)
-    db.converge(format_assumed(format_rule("r")), login_user="ex")
+    db.converge(format_assumed(format_entry("r")), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db) | {"r=r/o"}
     db.converge(format_assumed(), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db)
@@ -391,7 +391,7 @@ def test_member_of_the_owner_grants_as_the_owner(db: Database) -> None:
 def test_member_that_does_not_inherit_acts_as_the_owner(db: Database) -> None:
     setup(db)
     db.sql("CREATE ROLE ex LOGIN NOINHERIT; GRANT o TO ex")
-    result = db.converge(format_assumed(format_rule("r")), login_user="ex")
+    result = db.converge(format_assumed(format_entry("r")), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db) | {"r=r/o"}
     assert [role for role, _text in list_statements(result)] == ["o"]
 
@@ -401,7 +401,7 @@ def test_owner_revokes_with_cascade_if_it_cannot_act_as_the_grantor(db: Database
     create_plain_login(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r, x")
-    result = db.converge(format_assumed(format_rule("d", more=OPTION), format_rule("x")), login_user="ex")
+    result = db.converge(format_assumed(format_entry("d", more=OPTION), format_entry("x")), login_user="ex")
     assert "d=r*/o" in (db.acl("s.t") or ())
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r*/o", "x=r/o"}
     assert result.find_statements("CASCADE")
@@ -412,7 +412,7 @@ def test_owner_revokes_a_grantor_with_its_grants(db: Database) -> None:
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r WITH GRANT OPTION")
     grant_as(db, "r", "SELECT ON s.t TO x")
-    db.converge(format_assumed(format_rule("x")), login_user="ex")
+    db.converge(format_assumed(format_entry("x")), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db) | {"x=r/o"}
 
 
@@ -420,7 +420,7 @@ def test_run_acts_as_the_grantor_if_it_can(db: Database) -> None:
     create_plain_login(db, joins="d")
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r")
-    result = db.converge(format_assumed(format_rule("d", more=OPTION)), login_user="ex")
+    result = db.converge(format_assumed(format_entry("d", more=OPTION)), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r*/o"}
     assert list_revokes(result) == [("d", "r")]
 
@@ -435,7 +435,7 @@ def test_owner_revokes_grants_with_several_grantors(db: Database) -> None:
     grant_as(db, "e", "SELECT ON s.t TO d")
     grant_as(db, "e", "SELECT ON s.t TO r WITH GRANT OPTION")
     grant_as(db, "r", "SELECT ON s.t TO x WITH GRANT OPTION")
-    db.converge(format_assumed(format_rule("f"), format_rule("r", more=OPTION)), login_user="ex")
+    db.converge(format_assumed(format_entry("f"), format_entry("r", more=OPTION)), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db) | {"f=r/o", "r=r*/o"}
 
 
@@ -446,7 +446,7 @@ def test_owner_revokes_grantors_that_depend_on_each_other(db: Database) -> None:
     grant_as(db, "d", "SELECT ON s.t TO e, f WITH GRANT OPTION")
     grant_as(db, "e", "SELECT ON s.t TO f WITH GRANT OPTION")
     grant_as(db, "f", "SELECT ON s.t TO r")
-    db.converge(format_assumed(format_rule("e", more=OPTION)), login_user="ex")
+    db.converge(format_assumed(format_entry("e", more=OPTION)), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db) | {"e=r*/o"}
 
 
@@ -456,7 +456,7 @@ def test_owner_revokes_column_grants_with_several_grantors(db: Database) -> None
     grant_as(db, "d", "SELECT (a) ON s.t TO r WITH GRANT OPTION")
     grant_as(db, "e", "UPDATE (b), SELECT (a) ON s.t TO r")
     grant_as(db, "r", "SELECT (a) ON s.t TO x")
-    entries = (format_rule("r", "UPDATE", ", columns: [b]"), format_rule("e", "UPDATE", ", columns: [b]" + OPTION))
+    entries = (format_entry("r", "UPDATE", ", columns: [b]"), format_entry("e", "UPDATE", ", columns: [b]" + OPTION))
     db.converge(format_assumed(*entries), login_user="ex")
     assert not db.column_acl("s.t", "a")
     assert db.column_acl("s.t", "b") == {"e=w*/o", "r=w/e"}
@@ -469,7 +469,7 @@ def test_owner_keeps_columns_while_their_grantor_loses_the_table(db: Database, k
     grant_as(db, "o", "SELECT ON s.t TO d; GRANT SELECT (a) ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT (a) ON s.t TO r")
     db.converge(
-        format_assumed(format_rule("d", more=", columns: [a]" + kept), format_rule("r", more=", columns: [a]")),
+        format_assumed(format_entry("d", more=", columns: [a]" + kept), format_entry("r", more=", columns: [a]")),
         login_user="ex",
     )
     assert db.acl("s.t") == get_owner_entry(db)
@@ -497,11 +497,13 @@ def test_owner_revokes_column_grants_through_a_table_option(db: Database) -> Non
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT (a) ON s.t TO r")
     grant_as(db, "d", "SELECT (a, b) ON s.t TO x")
-    db.converge(format_assumed(format_rule("d", more=OPTION), format_rule("x", more=", columns: [a]")), login_user="ex")
+    db.converge(
+        format_assumed(format_entry("d", more=OPTION), format_entry("x", more=", columns: [a]")), login_user="ex"
+    )
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r*/o"}
     assert db.column_acl("s.t", "a") in ({"x=r/o"}, {"x=r/d"})
     assert not db.column_acl("s.t", "b")
-    db.converge(format_assumed(format_rule("x", more=", columns: [a]")), login_user="ex")
+    db.converge(format_assumed(format_entry("x", more=", columns: [a]")), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db)
     assert db.column_acl("s.t", "a") == {"x=r/o"}
 
@@ -515,10 +517,10 @@ def test_owner_grants_although_the_login_has_another_grant_option(db: Database, 
     if other == "d":
         grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "o", "SELECT ON s.t TO r, e")
-    entries = [format_rule("x"), format_rule("e")]
+    entries = [format_entry("x"), format_entry("e")]
     if other == "new":
         # It gets the option in this run.
-        entries.append(format_rule("d", more=OPTION))
+        entries.append(format_entry("d", more=OPTION))
     db.converge(format_assumed(*entries), login_user="ex")
     kept = {"d=r*/o"} if other == "new" else set()
     assert db.acl("s.t") == get_owner_entry(db) | {"x=r/o", "e=r/o"} | kept
@@ -527,7 +529,7 @@ def test_owner_grants_although_the_login_has_another_grant_option(db: Database, 
 def test_owner_revokes_a_grant_whose_grantor_lost_the_option(db: Database) -> None:
     create_plain_login(db)
     db.sql(f"UPDATE pg_class SET relacl = '{{o={db.full}/o,d=r/o,r=r/d}}' WHERE oid = 's.t'::regclass")
-    db.converge(format_assumed(format_rule("d")), login_user="ex")
+    db.converge(format_assumed(format_entry("d")), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r/o"}
 
 
@@ -539,9 +541,9 @@ def test_grantor_that_is_a_member_of_the_owner_stops_the_run(db: Database) -> No
     db.sql("GRANT o TO d")
     before = db.acl("s.t")
     assert "r=r/d" in (before or ())
-    db.fails(format_assumed(format_rule("d", more=OPTION)), "dependent_privileges", "d", "r", "s.t", login_user="ex")
+    db.fails(format_assumed(format_entry("d", more=OPTION)), "dependent_privileges", "d", "r", "s.t", login_user="ex")
     # A superuser either revokes it as the grantor or reports the same problem.
-    text = format_manifest(format_rule("d", more=OPTION)) + "memberships: [{role: o, members: [d, ex]}]\n"
+    text = format_manifest(format_entry("d", more=OPTION)) + "memberships: [{role: o, members: [d, ex]}]\n"
     text = text.replace("{name: x}", "{name: x}, {name: ex, login: true}")
     result = db.reconcile(text)
     if result.failed:
@@ -558,7 +560,7 @@ def test_session_role_is_restored_after_acting_as_a_grantor(db: Database) -> Non
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r")
     grant_as(db, "o", "INSERT ON s.t TO r")
-    result = db.reconcile(format_assumed(format_rule("d", more=OPTION)), login_user="ex", session_role="boss")
+    result = db.reconcile(format_assumed(format_entry("d", more=OPTION)), login_user="ex", session_role="boss")
     assert not result.failed, result
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r*/o"}
     roles = [text for text in result.sql if text.startswith("SET LOCAL ROLE")]
@@ -570,16 +572,16 @@ def test_login_with_a_grant_option_grants_and_revokes_its_own(db: Database) -> N
     setup(db)
     db.sql("CREATE ROLE ex LOGIN")
     grant_as(db, "o", "SELECT ON s.t TO ex WITH GRANT OPTION")
-    keep = format_rule("ex", more=OPTION)
-    text = format_assumed(keep, format_rule("r")).replace("[o,", "[ex, o,")
+    keep = format_entry("ex", more=OPTION)
+    text = format_assumed(keep, format_entry("r")).replace("[o,", "[ex, o,")
     db.converge(text, login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db) | {"ex=r*/o", "r=r/ex"}
     # The login can revoke its own grants.
-    db.converge(text.replace(format_rule("r"), ""), login_user="ex")
+    db.converge(text.replace(format_entry("r"), ""), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db) | {"ex=r*/o"}
     # It can neither grant more nor revoke the owner's grants. The problem names the owner.
     db.fails(
-        format_assumed(keep, format_rule("r", "INSERT")).replace("[o,", "[ex, o,"),
+        format_assumed(keep, format_entry("r", "INSERT")).replace("[o,", "[ex, o,"),
         "insufficient_privilege",
         "s.t",
         "o",
@@ -597,9 +599,9 @@ def test_grant_by_a_dropped_role_is_reported(db: Database) -> None:
     oid = db.value("SELECT 'd'::regrole::oid")
     db.sql(f"DELETE FROM pg_shdepend WHERE refobjid = {oid}; DROP ROLE d")
     before = db.snapshot()
-    result = db.reconcile(format_manifest(format_rule("r"), declared="o e f r x"))
+    result = db.reconcile(format_manifest(format_entry("r"), declared="o e f r x"))
     if result.failed:
         assert result.error_code == "dependent_privileges"
         assert db.snapshot() == before
     else:
-        db.changes_nothing(format_manifest(format_rule("r"), declared="o e f r x"))
+        db.changes_nothing(format_manifest(format_entry("r"), declared="o e f r x"))

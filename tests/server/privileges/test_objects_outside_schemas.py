@@ -10,7 +10,7 @@ import os
 
 import pytest
 
-from tests.support.grant_entries import format_grants, format_rule
+from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database
 
 
@@ -99,15 +99,15 @@ def test_missing_database_is_reported(db: Database) -> None:
 def test_shared_objects_of_other_owners_are_reported(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE ROLE ex LOGIN; SELECT lo_create(5); CREATE FOREIGN DATA WRAPPER w")
     entries = [
-        format_rule("CREATE", "{type: tablespace, name: pg_default}"),
-        format_rule("USAGE", "{type: language, name: plpgsql}"),
-        format_rule("SELECT", "{type: large_object, name: '5'}"),
-        format_rule("USAGE", "{type: foreign_data_wrapper, name: w}"),
-        format_rule("CREATE", "{type: database, name: postgres}"),
+        format_entry("CREATE", "{type: tablespace, name: pg_default}"),
+        format_entry("USAGE", "{type: language, name: plpgsql}"),
+        format_entry("SELECT", "{type: large_object, name: '5'}"),
+        format_entry("USAGE", "{type: foreign_data_wrapper, name: w}"),
+        format_entry("CREATE", "{type: database, name: postgres}"),
     ]
     words = ["pg_default", "plpgsql", "5", "w", "postgres"]
     if db.version >= 15:
-        entries.append(format_rule("SET", "{type: parameter, name: work_mem}"))
+        entries.append(format_entry("SET", "{type: parameter, name: work_mem}"))
         words.append("work_mem")
     result = db.fails("" + format_grants(*entries), "insufficient_privilege", *words, login_user="ex")
     assert len(result.problems) == len(entries)

@@ -10,7 +10,7 @@ import re
 
 import pytest
 
-from tests.support.grant_entries import format_grants, format_rule
+from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database
 
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
@@ -138,7 +138,7 @@ def test_owner_change_combines_the_grants_of_both_owners(db: Database) -> None:
     )
     roles = "roles: [{name: z}, {name: w}, {name: r}, {name: x}]\n"
     result = db.converge(
-        roles + "schemas: [{name: s, owner: z}]\n" + format_grants(format_rule("USAGE", "{type: schema, name: s}")),
+        roles + "schemas: [{name: s, owner: z}]\n" + format_grants(format_entry("USAGE", "{type: schema, name: s}")),
     )
     # z now holds its former grant options as the owner, so they are kept.
     assert db.acl("s", "schema") == {"z=U*C*/z", "r=U/z"}
@@ -151,7 +151,7 @@ def test_former_owner_keeps_only_declared_privileges(db: Database) -> None:
     db.converge(
         "roles: [{name: z}, {name: w}]\nschemas: [{name: s, owner: z}]\n"
         + format_grants(
-            format_rule("USAGE", "{type: schema, name: s}", "w"), format_rule("ALL", "{type: schema, name: s}", "z")
+            format_entry("USAGE", "{type: schema, name: s}", "w"), format_entry("ALL", "{type: schema, name: s}", "z")
         )
     )
     assert db.acl("s", "schema") == {"z=UC/z", "w=U/z"}
@@ -170,8 +170,8 @@ def test_new_schema_and_its_grants_need_one_run(db: Database) -> None:
     db.converge(
         "roles: [{name: z}, {name: r}]\nschemas: [{name: n, owner: z}]\n"
         + format_grants(
-            format_rule("ALL", "{type: schema, name: n}", more=", with_grant_option: true"),
-            format_rule("USAGE", "{type: schema, name: n}", "PUBLIC"),
+            format_entry("ALL", "{type: schema, name: n}", more=", with_grant_option: true"),
+            format_entry("USAGE", "{type: schema, name: n}", "PUBLIC"),
         )
     )
     assert db.acl("n", "schema") == {"z=UC/z", "r=U*C*/z", "=U/z"}

@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from tests.support.grant_entries import format_grants, format_rule
+from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import UNCONNECTED, Database
 
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
@@ -237,6 +237,6 @@ def test_sequences_are_not_granted_as_tables(db: Database) -> None:
     db.sql(
         "CREATE ROLE r; CREATE SCHEMA s; CREATE SEQUENCE s.q; GRANT SELECT ON TABLE s.q TO r; CREATE TABLE s.t (a int)"
     )
-    result = db.converge(R + format_grants(format_rule("SELECT", "{type: table, schema: s, name: '*'}")))
+    result = db.converge(R + format_grants(format_entry("SELECT", "{type: table, schema: s, name: '*'}")))
     assert db.acl("s.q") == {"postgres=rwU/postgres"}
     assert result.find_statements("REVOKE SELECT ON SEQUENCE")

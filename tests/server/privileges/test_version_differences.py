@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.grant_entries import format_grants, format_rule
+from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database
 
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
@@ -63,13 +63,13 @@ def test_owner_without_maintain_after_pg_upgrade_is_not_drift(db: Database) -> N
     db.sql("GRANT USAGE ON SCHEMA s TO r, o")
     db.sql("UPDATE pg_class SET relacl = '{o=arwdDxt/o,r=arwdDxt/o}' WHERE oid = 's.t'::regclass")
     full = "SELECT, INSERT, UPDATE, DELETE, TRUNCATE, REFERENCES, TRIGGER"
-    db.changes_nothing(R + format_grants(format_rule(full, TABLE)))
-    result = db.converge(R + format_grants(format_rule("ALL", TABLE)))
+    db.changes_nothing(R + format_grants(format_entry(full, TABLE)))
+    result = db.converge(R + format_grants(format_entry("ALL", TABLE)))
     assert db.acl("s.t") == {"o=arwdDxt/o", "r=arwdDxtm/o"}
     assert len(result.sql) == 1
     assert "MAINTAIN" in result.sql[0]
     declared = R.replace("{name: r}", "{name: r}, {name: o}") + format_grants(
-        format_rule("ALL", TABLE), format_rule("MAINTAIN", TABLE, "o")
+        format_entry("ALL", TABLE), format_entry("MAINTAIN", TABLE, "o")
     )
     db.converge(declared)
     assert db.acl("s.t") == {"o=arwdDxtm/o", "r=arwdDxtm/o"}
@@ -80,7 +80,7 @@ def test_owner_without_maintain_can_grant_it(db: Database) -> None:
     """Owners count as having all grant options."""
     db.sql("CREATE ROLE r; CREATE ROLE ex LOGIN; CREATE SCHEMA s AUTHORIZATION ex; CREATE TABLE s.t (a int)")
     db.sql("ALTER TABLE s.t OWNER TO ex; UPDATE pg_class SET relacl = '{ex=arwdDxt/ex}' WHERE oid = 's.t'::regclass")
-    text = "schemas: [{name: s}]\n" + format_grants(format_rule("MAINTAIN", TABLE, more=", with_grant_option: true"))
+    text = "schemas: [{name: s}]\n" + format_grants(format_entry("MAINTAIN", TABLE, more=", with_grant_option: true"))
     db.converge(text, login_user="ex")
     assert db.acl("s.t") == {"ex=arwdDxt/ex", "r=m*/ex"}
 
@@ -88,5 +88,5 @@ def test_owner_without_maintain_can_grant_it(db: Database) -> None:
 @pytest.mark.versions(min=17)
 def test_undeclared_maintain_is_revoked(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int); GRANT MAINTAIN, SELECT ON s.t TO r")
-    db.converge(R + format_grants(format_rule("SELECT", TABLE)))
+    db.converge(R + format_grants(format_entry("SELECT", TABLE)))
     assert db.acl("s.t") == {f"postgres={db.full}/postgres", "r=r/postgres"}

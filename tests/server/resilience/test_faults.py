@@ -36,7 +36,7 @@ from tests.support import faults, patches
 from tests.support.fault_plans import FaultPlan
 from tests.support.faults import AtMoment, Fault, Trial
 from tests.support.harness import Cluster, Database, Runner, start_another_server
-from tests.support.interference import APP, TURN, holder, through_proxy
+from tests.support.interference import ACQUIRE_RUN_LOCK, APP, holder, through_proxy
 from tests.support.passwords import KEY
 from tests.support.unit.arguments import as_arguments
 from tests.support.wire import Stop
@@ -258,7 +258,7 @@ def test_interrupted_run_reports_completed_databases(db: Database, step: str, wh
 
 def test_killed_run_stops_waiting_for_the_advisory_lock(db: Database) -> None:
     """The server notices long before the wait would time out."""
-    other = holder(db, TURN)
+    other = holder(db, ACQUIRE_RUN_LOCK)
     run = db.start_reconcile(APP, lock_timeout=600)
     while not db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):
         assert run.running()
@@ -274,7 +274,7 @@ def test_killed_run_stops_waiting_for_the_advisory_lock(db: Database) -> None:
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT, signal.SIGHUP])
 def test_waiting_run_can_be_interrupted(db: Database, number: signal.Signals) -> None:
-    holder(db, TURN)
+    holder(db, ACQUIRE_RUN_LOCK)
     run = db.start_reconcile(APP, lock_timeout=600)
     while not db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):
         assert run.running()

@@ -20,7 +20,7 @@ from tests.support import preludes
 from tests.support.fault_plans import FaultPlan
 from tests.support.harness import Database
 from tests.support.hostile_database import set_traps
-from tests.support.interference import APP, TURN, holder, through_proxy
+from tests.support.interference import ACQUIRE_RUN_LOCK, APP, holder, through_proxy
 from tests.support.other_databases import MANIFEST, Others, create_objects
 from tests.support.output_files import OutputFiles
 
@@ -64,14 +64,14 @@ def test_export_avoids_the_traps(hostile: Database) -> None:
 
 
 def test_waiting_run_avoids_the_traps(hostile: Database) -> None:
-    holder(hostile, TURN)
+    holder(hostile, ACQUIRE_RUN_LOCK)
     assert hostile.reconcile(APP, lock_timeout=1).error_code == "lock_timeout"
 
 
 def test_script_does_not_wait_for_an_unprivileged_login(db: Database, output: OutputFiles) -> None:
     db.sql("CREATE ROLE bob LOGIN")
     db.reconcile(APP, check=True, output_dir=output.output_dir)
-    holder(db, TURN, user="bob")
+    holder(db, ACQUIRE_RUN_LOCK, user="bob")
     done = db.psql(output.plan)
     assert done.returncode == 0, done.stderr
     assert "Another session holds the reconciliation advisory lock" in done.stderr

@@ -11,7 +11,7 @@ import time
 import pytest
 
 from tests.support.harness import UNCONNECTED, Cluster, Database, Runner, start_another_server
-from tests.support.interference import APP, TURN, holder, run_while_locked, through_proxy
+from tests.support.interference import ACQUIRE_RUN_LOCK, APP, holder, run_while_locked, through_proxy
 
 READER = """
 roles: [{name: app}]
@@ -26,16 +26,16 @@ grants: [{role: app, privileges: [SELECT], object: {type: table, schema: s, name
 def test_tests_use_the_same_lock_as_the_module(db: Database) -> None:
     with db.statements() as sent:
         db.reconcile(APP)
-    assert any(TURN.partition("(")[2] in statement for statement in sent), sent
+    assert any(ACQUIRE_RUN_LOCK.partition("(")[2] in statement for statement in sent), sent
 
 
 def test_run_waits_for_the_advisory_lock(db: Database) -> None:
-    result = run_while_locked(db, holder(db, TURN), APP)
+    result = run_while_locked(db, holder(db, ACQUIRE_RUN_LOCK), APP)
     assert result.sql == ['CREATE ROLE "app" LOGIN']
 
 
 def test_long_wait_is_reported_with_the_blocking_session(db: Database) -> None:
-    other = holder(db, TURN, application_name="nightly run")
+    other = holder(db, ACQUIRE_RUN_LOCK, application_name="nightly run")
     result = db.fails(APP, "lock_timeout", "another run".capitalize(), "nightly run", check_too=False, lock_timeout=1)
     assert f"session {other.info.backend_pid} of postgres" in result.msg
     assert result.sqlstate == "55P03"
@@ -43,7 +43,7 @@ def test_long_wait_is_reported_with_the_blocking_session(db: Database) -> None:
 
 def test_unprivileged_login_cannot_block_runs(db: Database) -> None:
     db.sql("CREATE ROLE bob LOGIN")
-    other = holder(db, TURN, user="bob")
+    other = holder(db, ACQUIRE_RUN_LOCK, user="bob")
     start = time.monotonic()
     result = db.reconcile(APP, lock_timeout=20)
     assert result.sql == ['CREATE ROLE "app" LOGIN'], result
@@ -53,21 +53,21 @@ def test_unprivileged_login_cannot_block_runs(db: Database) -> None:
 
 def test_schema_owner_cannot_block_runs_permanently(db: Database) -> None:
     db.sql("CREATE ROLE bob LOGIN", "CREATE SCHEMA his AUTHORIZATION bob")
-    holder(db, TURN, user="bob")
+    holder(db, ACQUIRE_RUN_LOCK, user="bob")
     result = db.reconcile(APP, lock_timeout=1)
     assert result.sql == ['CREATE ROLE "app" LOGIN'], result
     assert any("of bob" in text for text in result.warnings), result
 
 
 def test_check_mode_does_not_wait(db: Database) -> None:
-    holder(db, TURN)
+    holder(db, ACQUIRE_RUN_LOCK)
     assert db.reconcile(APP, check=True, lock_timeout=1).sql == ['CREATE ROLE "app" LOGIN']
 
 
 def test_advisory_lock_wait_ignores_the_timeouts_of_the_role(db: Database) -> None:
     db.sql("CREATE ROLE slow SUPERUSER LOGIN", "ALTER ROLE slow SET statement_timeout = '1s'")
     db.sql("ALTER ROLE slow SET lock_timeout = '1s'")
-    other = holder(db, TURN)
+    other = holder(db, ACQUIRE_RUN_LOCK)
     run = db.start_reconcile(APP, login_user="slow", statement_timeout=1)
     while not db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):
         assert run.running()
@@ -78,7 +78,7 @@ def test_advisory_lock_wait_ignores_the_timeouts_of_the_role(db: Database) -> No
 
 def test_runs_in_other_databases_do_not_wait(db: Database) -> None:
     other = db.connect(dbname="postgres", autocommit=False)
-    other.execute(TURN)
+    other.execute(ACQUIRE_RUN_LOCK)
     assert db.reconcile(APP, lock_timeout=1).changed
     other.rollback()
 
@@ -184,7 +184,7 @@ def test_blocking_prepared_transaction_is_reported(server: Cluster, runner: Runn
     with start_another_server(server.version, "max_prepared_transactions = 2") as cluster:
         db = Database(cluster, runner)
         db.sql("CREATE ROLE eve LOGIN")
-        holder(db, TURN, "ALTER ROLE eve PASSWORD 'x'", "PREPARE TRANSACTION 'a'", user="eve")
+        holder(db, ACQUIRE_RUN_LOCK, "ALTER ROLE eve PASSWORD 'x'", "PREPARE TRANSACTION 'a'", user="eve")
         result = db.reconcile({"roles": [{"name": "eve", "login": False}]})
         assert result.error_code == "lock_timeout", result
         assert "prepared transaction 'a' of eve" in result.msg
@@ -319,7 +319,7 @@ def test_trial_apply_reports_server_errors(db: Database) -> None:
 
 
 def test_trial_apply_waits_for_the_advisory_lock(db: Database) -> None:
-    holder(db, TURN)
+    holder(db, ACQUIRE_RUN_LOCK)
     assert db.reconcile(APP, check=True, trial_apply=True, lock_timeout=1).error_code == "lock_timeout"
 
 

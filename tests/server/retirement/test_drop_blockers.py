@@ -99,7 +99,7 @@ DEPENDENCIES = [
     Dependency("own default privileges in a schema", (
         "ALTER DEFAULT PRIVILEGES FOR ROLE {o} IN SCHEMA {s} GRANT SELECT ON TABLES TO other",
     )),
-    Dependency("default privileges of another", (
+    Dependency("default privileges of another role", (
         "ALTER DEFAULT PRIVILEGES FOR ROLE other GRANT SELECT ON TABLES TO {o}, mid",
         "ALTER DEFAULT PRIVILEGES FOR ROLE other IN SCHEMA {s} GRANT SELECT ON TABLES TO {o}",
     )),
@@ -147,10 +147,10 @@ DEPENDENCIES = [
         "GRANT other TO {o}",
     )),
     Dependency("privilege on a temporary table", ("CREATE TEMP TABLE tmp_{s} (a int)", "GRANT SELECT ON tmp_{s} TO {o}")),
-    Dependency("a view of another's on its table", (
+    Dependency("another role's view on its table", (
         "CREATE TABLE {s}.t (a int)", "ALTER TABLE {s}.t OWNER TO {o}", "CREATE VIEW {s}.v AS SELECT * FROM {s}.t"
     )),
-    Dependency("a key of another's to its table", (
+    Dependency("another role's foreign key to its table", (
         "CREATE TABLE {s}.t (a int PRIMARY KEY)", "ALTER TABLE {s}.t OWNER TO {o}", "CREATE TABLE {s}.u (a int REFERENCES {s}.t)"
     )),
     Dependency("its own key and view", (
@@ -174,7 +174,7 @@ DEPENDENCIES = [
         "CREATE TABLE {s}.t (a int PRIMARY KEY) PARTITION BY LIST (a)", "CREATE TABLE {s}.t1 PARTITION OF {s}.t FOR VALUES IN (1)",
         "ALTER TABLE {s}.t OWNER TO {o}", "ALTER TABLE {s}.t1 OWNER TO {o}",
     )),
-    Dependency("a partitioned table with another's partition", (
+    Dependency("a partitioned table with another role's partition", (
         "CREATE TABLE {s}.t (a int PRIMARY KEY) PARTITION BY LIST (a)", "CREATE TABLE {s}.t1 PARTITION OF {s}.t FOR VALUES IN (1)",
         "ALTER TABLE {s}.t OWNER TO {o}",
     )),
@@ -191,18 +191,25 @@ RETIREMENTS: dict[str, dict[str, Any]] = {
 }
 
 #: The server would drop these objects even though their owner is not being retired.
-OF_OTHERS = {"a partitioned table with another's partition"}
+OF_OTHERS = {"a partitioned table with another role's partition"}
 
 #: At least these must be refused or accepted, so that the comparison cannot pass by giving one answer for everything.
 REFUSED = {
     "plain": {"table", "database", "policy", "privilege", "user mapping", "own default privileges"},
-    "reassign": {"user mapping", "policy", "wrapper", "event trigger", "privilege", "default privileges of another"},
-    "drop_owned": {"database", "subscription", "a view of another's on its table", "extension's member", *OF_OTHERS},
+    "reassign": {
+        "user mapping",
+        "policy",
+        "wrapper",
+        "event trigger",
+        "privilege",
+        "default privileges of another role",
+    },
+    "drop_owned": {"database", "subscription", "another role's view on its table", "extension's member", *OF_OTHERS},
     "both": {"privilege from another grantor", "wrapper"},
 }
 ACCEPTED = {
     "plain": {"nothing", "settings and a comment", "member and group", "privilege in a managed schema"},
-    "reassign": {"table", "schema", "operator", "database", "extension", "a key of another's to its table"},
+    "reassign": {"table", "schema", "operator", "database", "extension", "another role's foreign key to its table"},
     "drop_owned": {"table", "extension", "policy", "privilege", "its own key and view", "a partitioned table"},
     "both": {"database", "user mapping", "privilege on a temporary table", "extension's member"},
 }

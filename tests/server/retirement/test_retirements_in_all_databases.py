@@ -18,7 +18,7 @@ from psycopg import sql
 
 from tests.support import patches
 from tests.support.harness import Database, Result
-from tests.support.interference import TURN, run_while_locked, through_proxy
+from tests.support.interference import ACQUIRE_RUN_LOCK, run_while_locked, through_proxy
 from tests.support.other_databases import MANIFEST, RETIRE, Others, Session, create_objects
 from tests.support.output_files import OutputFiles
 
@@ -486,7 +486,7 @@ def test_new_objects_in_another_database_need_a_new_approval(db: Database, other
     manifest = {"retirements": [{"role": "old", "drop_owned": True}]}
     digest = db.reconcile(manifest, check=True).plan_digest
     waiting = db.connect(dbname=f"{db.name}_b", autocommit=False)
-    waiting.execute(TURN)
+    waiting.execute(ACQUIRE_RUN_LOCK)
     waiting.execute("CREATE TABLE later (); ALTER TABLE later OWNER TO old")
     run = db.start_reconcile(manifest, approve=digest)
     wait_for_lock(db, run)
@@ -511,7 +511,7 @@ def test_run_waits_for_the_advisory_lock_in_other_databases(db: Database, others
     create_objects(first)
     create_objects(second)
     holder = db.connect(dbname=f"{db.name}_c", autocommit=False, application_name="nightly run")
-    holder.execute(TURN)
+    holder.execute(ACQUIRE_RUN_LOCK)
     result = db.reconcile(MANIFEST, lock_timeout=1)
     check_partial_result_of_a_wait(result, db)
     run = db.start_reconcile(MANIFEST)
@@ -563,7 +563,7 @@ def test_next_run_finishes_after_a_kill_between_two_databases(db: Database, othe
     create_objects(second)
     create_objects(db.connection)
     holder = db.connect(dbname=f"{db.name}_c", autocommit=False)
-    holder.execute(TURN)
+    holder.execute(ACQUIRE_RUN_LOCK)
     run = db.start_reconcile(MANIFEST)
     wait_for_lock(db, run)
     run.program.kill()
@@ -584,7 +584,7 @@ def test_lost_connection_between_two_databases_reports_completed_ones(db: Databa
     create_objects(first)
     create_objects(second)
     holder = db.connect(dbname=f"{db.name}_c", autocommit=False)
-    holder.execute(TURN)
+    holder.execute(ACQUIRE_RUN_LOCK)
     run = db.start_reconcile(MANIFEST)
     wait_for_lock(db, run)
     db.query(

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Explain how a role gets a privilege, which rule declares it, and how the plan changes it.
+"""Explain how a role gets a privilege, which entry declares it, and how the plan changes it.
 
-test_explain_property.py checks that explanations are complete and correct.
+properties/test_explain.py checks that explanations are complete and correct.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from tests.support.return_values import check_result
 
 
 def find_entries(result: Result, role: str, kind: str, name: str | None = None, **values: Any) -> list[dict[str, Any]]:
-    """Return the entries for a role and a kind of object, or for one object."""
+    """Return the items for a role and an object type, or for a single object."""
     return [
         entry
         for entry in result.privileges
@@ -51,7 +51,7 @@ def inventory(db: Database) -> Database:
     return db
 
 
-def test_explanation_has_all_memberships_and_the_rule(inventory: Database) -> None:
+def test_explanation_includes_every_membership_and_the_manifest_entry(inventory: Database) -> None:
     inventory.converge(MANIFEST)
     result = apply_and_report(inventory, MANIFEST, ["app"])
     assert find_entry(result, "app", "table", privilege="SELECT") == {
@@ -88,7 +88,7 @@ def test_check_mode_explains_what_the_run_will_grant(inventory: Database) -> Non
 
 
 @pytest.mark.versions(max=15)
-def test_before_16_the_role_attribute_decides_about_inheritance(inventory: Database) -> None:
+def test_role_attribute_controls_inheritance_before_16(inventory: Database) -> None:
     manifest = MANIFEST.replace("{name: app, login: true}", "{name: app, login: true, inherit: false}")
     result = explain_plan(inventory.reconcile, ["app"], manifest)
     entry = find_entry(result, "app", "table", privilege="SELECT")
@@ -101,7 +101,7 @@ def test_before_16_the_role_attribute_decides_about_inheritance(inventory: Datab
 
 
 @pytest.mark.versions(min=16)
-def test_from_16_on_each_membership_decides_about_inheritance(inventory: Database) -> None:
+def test_each_membership_controls_inheritance_in_16_and_later(inventory: Database) -> None:
     manifest = MANIFEST.replace("members: [{name: team}]", "members: [{name: team, inherit: false}]")
     result = explain_plan(inventory.reconcile, ["app", "team"], manifest)
     assert find_entry(result, "app", "table", privilege="SELECT")["set_role"] == "inventory_editor"
@@ -133,7 +133,7 @@ def test_lost_privileges_are_explained_with_their_reason(inventory: Database) ->
     assert find_entry(result, "legacy", "role", "old", privilege="INHERIT")["plan"] == "lost"
 
 
-def test_undeclared_privileges_that_stay_are_explained(inventory: Database) -> None:
+def test_retained_undeclared_privileges_are_explained(inventory: Database) -> None:
     inventory.sql("CREATE ROLE legacy; GRANT DELETE ON inventory.orders TO legacy")
     inventory.sql("CREATE ROLE team; GRANT TRUNCATE ON inventory.orders TO team")
     kept = WITH_LEGACY
@@ -166,8 +166,8 @@ def test_privileges_of_owners_public_and_superusers_are_explained(inventory: Dat
     assert (owned["source"], owned["via"]) == ("owner", ["owner"])
     deleted = find_entry(result, "deputy", "table", privilege="DELETE")
     assert (deleted["source"], deleted["status"], deleted["grant_option"]) == ("owner", "owner", True)
-    everybody = find_entry(result, "deputy", "function", privilege="EXECUTE")
-    assert (everybody["source"], everybody["via"], everybody["status"]) == ("public", ["PUBLIC"], "unmanaged")
+    public = find_entry(result, "deputy", "function", privilege="EXECUTE")
+    assert (public["source"], public["via"], public["status"]) == ("public", ["PUBLIC"], "unmanaged")
     assert find_entry(result, "PUBLIC", "function", privilege="EXECUTE")["via"] == []
     all_of_it = find_entry(result, "root", "*")
     assert (all_of_it["source"], all_of_it["privilege"], all_of_it["set_role"]) == ("superuser", "ALL", None)
@@ -203,7 +203,7 @@ def test_unmanaged_schemas_are_explained_too(inventory: Database) -> None:
 
 
 def test_system_schemas_are_explained_only_for_explicit_grants(db: Database) -> None:
-    """PUBLIC can execute thousands of functions there."""
+    """PUBLIC has EXECUTE on thousands of functions in those schemas."""
     grant = "grants: [{role: app, privileges: [EXECUTE], object: {type: function, schema: pg_catalog, name: FUNCTION}}]"
     manifest = "roles: [{name: app}]\n" + grant.replace("FUNCTION", "pg_sleep(float8)")
     db.converge(manifest)
@@ -213,10 +213,10 @@ def test_system_schemas_are_explained_only_for_explicit_grants(db: Database) -> 
     assert sum(other["count"] for other in find_entries(result, "app", "function") if other["object"]["schema"]) < 100
 
 
-def test_objects_with_equal_privileges_share_an_entry(inventory: Database) -> None:
+def test_objects_with_identical_privileges_share_an_item(inventory: Database) -> None:
     inventory.sql("DO $$BEGIN FOR i IN 1..40 LOOP EXECUTE format('CREATE TABLE inventory.t%s ()', i); END LOOP; END$$")
     result = apply_and_report(inventory, MANIFEST, ["app"])
-    # These have another owner.
+    # These have a different owner.
     owned = find_entries(result, "app", "table", privilege="SELECT")
     assert sorted((entry["object"]["name"], entry["count"], len(entry["objects"])) for entry in owned) == [
         ("orders", 1, 1),

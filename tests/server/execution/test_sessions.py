@@ -120,7 +120,7 @@ SHADOWS = (
 
 @pytest.mark.parametrize("path", ["hostile, s, pg_catalog", "s, hostile", '"$user", hostile, pg_catalog, pg_temp'])
 def test_search_path_with_other_catalogs_does_not_matter(db: Database, path: str) -> None:
-    """This covers every kind of object, columns, grantors and default privileges."""
+    """This covers every object type, as well as columns, grantors and default privileges."""
     db.sql(
         "CREATE ROLE r; CREATE ROLE d; CREATE ROLE x; CREATE ROLE ex SUPERUSER LOGIN; CREATE SCHEMA s; CREATE SCHEMA hostile"
     )

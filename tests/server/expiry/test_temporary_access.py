@@ -95,9 +95,9 @@ def test_temporary_access_expires(shop: Database) -> None:
     assert reconcile(shop).sql == []
     pass_hours(shop, 1)
     assert reconcile(shop, check=True).changed
-    ended = reconcile(shop, reconciliation_mode="expired_only")
-    assert len(ended.sql) == 1
-    assert ended.temporary_access == []
+    expired = reconcile(shop, reconciliation_mode="expired_only")
+    assert len(expired.sql) == 1
+    assert expired.temporary_access == []
     assert not may_update(shop)
     assert shop.value("SELECT revoked_at IS NOT NULL FROM role_reconcile.temporary_access")
     assert reconcile(shop).sql == []
@@ -118,7 +118,7 @@ def test_renewal_counts_from_the_first_grant(shop: Database) -> None:
     pass_hours(shop, 3)
     assert reconcile(shop).temporary_access == []
     assert not may_update(shop)
-    # Half an hour later, it is still the same need.
+    # A request half an hour later still counts as the same period of access.
     assert "Request 239m or less." in grant(shop, "4h").text
     assert grant(shop, "3h").changed
 
@@ -157,20 +157,20 @@ def test_access_is_revoked_when_the_member_is_no_longer_eligible(shop: Database)
 
 
 def test_access_is_revoked_when_the_member_expires(shop: Database) -> None:
-    person = MANIFEST.replace("eligible: oncall", "eligible: alice")
-    grant(shop, "1h", person)
+    alice_eligible = MANIFEST.replace("eligible: oncall", "eligible: alice")
+    grant(shop, "1h", alice_eligible)
     assert may_update(shop)
-    assert reconcile(shop, person.replace("{name: alice,", "{name: alice, until: '2020-01-01',")).changed
+    assert reconcile(shop, alice_eligible.replace("{name: alice,", "{name: alice, until: '2020-01-01',")).changed
     assert not may_update(shop)
 
 
 def test_access_of_a_removed_directory_user_expires_in_every_mode(shop: Database) -> None:
     roles = "roles: [{name: staff}, {name: shop_editor, temporary_access: {eligible: staff, max_duration: 8h}}]\n"
-    people = roles + "memberships: [{role: staff, members: [%s], manage_logins: true}]"
-    assert not reconcile(shop, people % "alice, bob, carol", approve=True).failed
-    assert grant(shop, "1h", people % "alice, bob, carol").changed
+    template = roles + "memberships: [{role: staff, members: [%s], manage_logins: true}]"
+    assert not reconcile(shop, template % "alice, bob, carol", approve=True).failed
+    assert grant(shop, "1h", template % "alice, bob, carol").changed
     pass_hours(shop, 2)
-    assert len(reconcile(shop, people % "bob, carol", reconciliation_mode="expired_only").sql) == 1
+    assert len(reconcile(shop, template % "bob, carol", reconciliation_mode="expired_only").sql) == 1
 
 
 def test_lower_max_duration_applies_to_active_memberships(shop: Database) -> None:
@@ -187,7 +187,7 @@ def test_record_alone_grants_nothing(shop: Database) -> None:
     assert reconcile(shop).sql == []
     assert not may_update(shop)
     assert shop.value("SELECT revoked_at IS NOT NULL FROM role_reconcile.temporary_access")
-    # Another membership than the one that was granted.
+    # A different membership from the one that was granted.
     shop.sql("GRANT shop_editor TO alice")
     assert reconcile(shop, approve=True).changed
     assert not may_update(shop)
@@ -289,12 +289,12 @@ def test_assertions_apply_to_temporary_access(shop: Database) -> None:
 
 
 def test_runs_in_other_databases_keep_temporary_access(shop: Database) -> None:
-    """Memberships belong to the whole cluster."""
+    """Memberships are cluster-wide."""
     grant(shop)
     shop.sql(f"CREATE DATABASE {shop.name}_crm")
     manifest = "roles: [{name: shop_editor, temporary_access: {eligible: oncall, max_duration: 8h}}]"
     assert reconcile(shop, manifest, login_db=f"{shop.name}_crm").sql == []
-    # Without the records, the membership is one that no manifest declares.
+    # Without its record, the membership is simply undeclared.
     assert shop.reconcile(manifest, login_db=f"{shop.name}_crm", check=True).sql != []
 
 
@@ -509,7 +509,7 @@ def test_another_database_does_not_bypass_assertions(shop: Database) -> None:
 
 @pytest.mark.each_version
 def test_revocation_terminates_open_transactions(shop: Database) -> None:
-    """A prepared statement that has its locks already does not notice a REVOKE."""
+    """A prepared statement that already holds its locks does not notice a REVOKE."""
     grant(shop)
     busy, idle = shop.connect("alice", autocommit=False), shop.connect("alice")
     busy.execute("PREPARE keep AS UPDATE shop.orders SET id = 1; EXECUTE keep")
@@ -565,7 +565,7 @@ def test_group_that_could_lock_the_store_indefinitely_is_refused(server: Cluster
 
 
 def test_documented_commands_grant_and_revoke(shop: Database, tmp_path: Path) -> None:
-    """The name of the manifest says which database it is about."""
+    """The manifest's file name determines its database."""
     (tmp_path / f"{shop.name}.yml").write_text(MANIFEST, encoding="utf-8")
     command = next(
         fence.text for fence in read_fences("temporary-access.md") if "reconcile.grant_temporary_access " in fence.text

@@ -48,7 +48,7 @@ def _reason(entry: dict[str, Any]) -> tuple[Any, ...]:
 
 
 def combine_access(data: dict[str, Any], role: str) -> set[tuple[Any, ...]]:
-    """Return everything that a role has after the plan: directly, from PUBLIC and through groups."""
+    """Return all of a role's access after the plan: direct, from PUBLIC and through groups."""
     own = [entry for entry in data["privileges"] if entry["role"] == role]
     paths = [
         (chain["via"], chain["set_role"])
@@ -99,7 +99,7 @@ def test_report_has_every_membership_of_the_catalog(db: Database, tmp_path: Path
     """This uses the role, in check mode and two runs. pg_access_info combines groups with equal access."""
     db.sql(ALIKE)
     manifest = {"schemas": [{"name": "public"}], "roles": [{"name": "guest", "external": True, "member_of": []}]}
-    page = OutputFiles(tmp_path, db.name).get(".html")
+    html = OutputFiles(tmp_path, db.name).get(".html")
     variables = {
         "reconcile_login_db": db.name,
         "reconcile_output_dir": str(tmp_path),
@@ -124,21 +124,21 @@ def test_report_has_every_membership_of_the_catalog(db: Database, tmp_path: Path
         ([], before - going, set()),
     ):
         played = play(db, tmp_path, "site.yml", *words)
-        # A new page does not count as a change.
+        # A new HTML report does not count as a change.
         assert (played.status, played.changed) == (0, 1 if gone else 0), played.output
-        shown = read_memberships(page.read_text(encoding="utf-8"))
+        shown = read_memberships(html.read_text(encoding="utf-8"))
         assert {pair for pair, goes in shown.items() if goes} == gone
         assert {pair for pair, goes in shown.items() if not goes} == there
     assert set(db.query(MEMBERSHIPS)) == before - going
 
 
-def read_memberships(page: str) -> dict[tuple[str, str], bool]:
-    """Return the table of memberships, and whether each is removed. The diagram must have the same number of lines."""
-    table = page[page.index('aria-label="Membership table"') :].partition("</table>")[0]
+def read_memberships(html: str) -> dict[tuple[str, str], bool]:
+    """Return the membership table, and whether each membership is removed. The graph must have one edge per row."""
+    table = html[html.index('aria-label="Membership table"') :].partition("</table>")[0]
     row = r'<tr( class="lost")?[^>]*>\s*<td>.*?<bdi>(.*?)</bdi>.*?</td>\s*<td>.*?<bdi>(.*?)</bdi>'
     memberships_ = {(group, member): bool(removed) for removed, member, group in re.findall(row, table)}
-    assert f"<summary>{len(memberships_)} memberships as a table" in page
-    lines = re.findall(r'<path class="\w+ (\w+)"', page[page.index("<svg") : page.index("</svg>")])
+    assert f"<summary>{len(memberships_)} memberships as a table" in html
+    lines = re.findall(r'<path class="\w+ (\w+)"', html[html.index("<svg") : html.index("</svg>")])
     assert (len(lines), lines.count("lost")) == (len(memberships_), sum(memberships_.values()))
     return memberships_
 

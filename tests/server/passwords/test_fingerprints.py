@@ -117,7 +117,7 @@ def test_existing_schema_is_used(db: Database) -> None:
     assert db.logs_in("r", "s3cret")
 
 
-#: Ways in which another login can tamper with the table. Each one must cause the table to be rejected.
+#: Tampering by another login. Each change must cause the table to be rejected.
 HOSTILE = {
     "schema owned by another role": "ALTER SCHEMA role_reconcile OWNER TO evil",
     "table owned by another role": f"ALTER TABLE {TABLE} OWNER TO evil",

@@ -178,7 +178,7 @@ def test_column_grant_options_are_granted_and_revoked(db: Database) -> None:
 
 
 def test_revoked_table_grant_option_keeps_declared_column_option(db: Database) -> None:
-    """REVOKE GRANT OPTION on the table includes its columns, so a declared option must be granted afterwards."""
+    """REVOKE GRANT OPTION on the table also affects its columns, so a declared option must be granted afterward."""
     setup(db)
     db.sql("GRANT SELECT ON s.t TO r WITH GRANT OPTION; GRANT SELECT (a) ON s.t TO r WITH GRANT OPTION")
     db.sql("GRANT USAGE ON SCHEMA s TO r; SET ROLE r; GRANT SELECT (a) ON s.t TO x; RESET ROLE")

@@ -340,7 +340,7 @@ def check_nothing_remains(db: Database) -> None:
 
 
 def converge(db: Database, databases: list[str], manifests: list[dict[str, Any]]) -> None:
-    """Run once more for each database without disturbance. Afterwards, all four are in their declared states."""
+    """Run once more on each database without interference, which must bring all four to their declared state."""
     for name, declared in zip(databases, manifests):
         last = db.reconcile(declared, login_db=name, **OPTIONS)
         assert not last.failed, last

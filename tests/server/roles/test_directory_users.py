@@ -305,7 +305,7 @@ def test_summary_counts_all_directory_users(db: Database) -> None:
     assert result.summary[2] == "  + roles editor, staff will be created"
 
 
-def test_summary_stays_complete_if_the_statements_are_shortened(db: Database) -> None:
+def test_summary_stays_complete_if_the_statements_are_truncated(db: Database) -> None:
     names = [f"s.table_{number}" for number in range(60)]
     db.sql("CREATE ROLE old; CREATE SCHEMA s", *(f"CREATE TABLE {name} ()" for name in names))
     db.sql(f"GRANT SELECT ON {', '.join(names[1:])} TO old")

@@ -259,7 +259,7 @@ def test_chain_of_memberships_is_revoked_in_one_run(db: Database) -> None:
 def test_managed_group_loses_undeclared_members(db: Database) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE m; CREATE ROLE x; CREATE ROLE other; GRANT g TO x; GRANT other TO m")
     result = db.converge(IN_G)
-    # It does not need an entry under memberships. m stays in the undeclared group, which is reported.
+    # The group needs no entry under memberships. m remains in the undeclared group, which is reported.
     assert {row[:2] for row in db.edges()} == {("g", "m"), ("other", "m")}
     assert [change["role"] for change in result.find_skipped(reason="unmanaged_membership")] == ["m"]
 

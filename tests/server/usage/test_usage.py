@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Say which privileges are used. What is called `not_seen` can be revoked, and every application still works."""
+"""Report which privileges are used. Revoking those reported as `not_seen` must not break any application."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from tests.support.return_values import check_result
 from tests.support.standbys import wait_for_replay
 from tests.support.state_store import USAGE_SNAPSHOT
 
-#: Ways to use a privilege that are easy to miss, and a workload that uses 28 of some 240 privileges.
+#: Uses of a privilege that are easy to miss, and a workload that uses 28 of about 240 privileges.
 CASES, WHOLE = yaml.safe_load((DATA / "usage_cases.yml").read_text(encoding="utf-8")).values()
 
 #: A replication slot needs the last two.
@@ -41,7 +41,7 @@ CREATE SCHEMA shop AUTHORIZATION own; GRANT USAGE ON SCHEMA shop TO app, mid
 
 @pytest.fixture(scope="module")
 def statistics(server: Cluster) -> Iterator[Cluster]:
-    """Start a server with statistics of statements."""
+    """Start a server with pg_stat_statements loaded."""
     with start_another_server(server.version, SETTINGS) as cluster:
         yield cluster
 
@@ -65,12 +65,12 @@ def track(database: Database, level: str = "all") -> None:
 
 
 def split(script: str) -> list[str]:
-    """Return the lines of a script. An indented one belongs to the one before."""
+    """Return the lines of a script. An indented line continues the previous one."""
     return re.sub(r"\n +", " ", script).splitlines()
 
 
 def use(database: Database, workload: str) -> None:
-    """Run a workload line by line. Each session ends before the next one begins, because it counts its reads then."""
+    """Run a workload line by line. Each session is closed before the next starts, which flushes its statistics."""
     session = database.connect("app")
     for line in split(workload):
         if line.startswith("-- "):
@@ -81,8 +81,8 @@ def use(database: Database, workload: str) -> None:
     session.close()
 
 
-def judge(database: Database, *grants: Any, check: bool = True, **options: Any) -> Result:
-    """Let all roles keep everything that no line names, which says of each privilege whether it is used."""
+def assess_usage(database: Database, *grants: Any, check: bool = True, **options: Any) -> Result:
+    """Run with the additive override on all roles, so that the result reports the usage of each undeclared privilege."""
     schemas = database.query("SELECT nspname FROM pg_namespace WHERE oid >= 16384 AND nspname !~ '^(pg_|role_)'")
     roles = database.query("SELECT rolname FROM pg_roles WHERE oid >= 16384 AND NOT rolsuper")
     manifest = {
@@ -96,7 +96,7 @@ def judge(database: Database, *grants: Any, check: bool = True, **options: Any) 
 
 
 def count(result: Result) -> dict[str, int]:
-    """Count the privileges by what is known about them."""
+    """Count the privileges by usage status."""
     found = {"not_seen": 0, "unknown": 0, "used": 0}
     for line in result.suppressed_revokes:
         names = line["object"]["name"]
@@ -106,23 +106,23 @@ def count(result: Result) -> dict[str, int]:
 
 
 def revoke_unused(database: Database, result: Result) -> None:
-    """Revoke what the result calls unused, by the manifest that a reviewer would write."""
+    """Revoke the privileges reported as unused, with the manifest that a reviewer would write."""
     unused = [
         {**{key: value for key, value in line.items() if key != "with_grant_option"}, "state": "absent"}
         for line in result.suppressed_revokes
         if line["usage"].startswith("not_seen")
     ]
-    judge(database, *unused, check=False)
+    assess_usage(database, *unused, check=False)
 
 
 def list_cases(*since: int) -> list[Any]:
-    """Return the cases for servers since these versions, as parameters."""
+    """Return the cases that apply to these server versions and later, as test parameters."""
     return [pytest.param(case, id=case["name"]) for case in CASES if case.get("since", 0) in since]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", list_cases(0))
-def test_what_is_used_is_never_called_unused(observed: Database, case: dict[str, Any]) -> None:
+def test_used_privilege_is_never_reported_as_unused(observed: Database, case: dict[str, Any]) -> None:
     check_case(observed, case)
 
 
@@ -130,7 +130,7 @@ def test_what_is_used_is_never_called_unused(observed: Database, case: dict[str,
 @pytest.mark.versions(min=18)
 @pytest.mark.parametrize("case", list_cases(15, 18))
 def test_statements_that_pg_stat_statements_merges(observed: Database, case: dict[str, Any]) -> None:
-    """From PostgreSQL 18 on, `SELECT a FROM t1 x` and `SELECT a FROM t2 x` are one statement with one text."""
+    """PostgreSQL 18 and later merge `SELECT a FROM t1 x` and `SELECT a FROM t2 x` into one entry with one query text."""
     check_case(observed, case)
 
 
@@ -140,16 +140,16 @@ def check_case(observed: Database, case: dict[str, Any]) -> None:
         observed.sql(line)
     observed.sql("SELECT pg_stat_reset(); SELECT pg_stat_statements_reset()")
     use(observed, case["run"])
-    revoke_unused(observed, judge(observed))
+    revoke_unused(observed, assess_usage(observed))
     use(observed, case["run"])
 
 
 @pytest.mark.each_version
-def test_most_of_what_is_unused_is_found(observed: Database) -> None:
+def test_most_unused_privileges_are_found(observed: Database) -> None:
     for line in split(WHOLE["setup"]):
         observed.sql(line)
     use(observed, WHOLE["run"])
-    result = judge(observed)
+    result = assess_usage(observed)
     found = count(result)
     assert found["not_seen"] > 0.85 * (sum(found.values()) - 28), found
     used = {line["usage"] for line in result.suppressed_revokes if line["role"] == "app"} & {
@@ -159,13 +159,13 @@ def test_most_of_what_is_unused_is_found(observed: Database) -> None:
     assert used == {"used: SELECT", "used: INSERT"}
     revoke_unused(observed, result)
     use(observed, WHOLE["run"])
-    # What was not used comes first.
+    # Unused privileges are listed first.
     words = [line["usage"].split()[0].rstrip(":") for line in result.suppressed_revokes]
     assert words == sorted(words, key=["not_seen", "unknown", "used"].index)
 
 
 def test_no_statement_is_parsed_on_the_server(observed: Database) -> None:
-    """To parse a constant of a domain runs the domain's check, with the rights of whoever parses."""
+    """Parsing a constant of a domain type runs the domain's check with the privileges of the current role."""
     observed.sql(
         "CREATE FUNCTION shop.attack(text) RETURNS bool LANGUAGE plpgsql AS $$BEGIN"
         " IF (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) THEN CREATE ROLE intruder SUPERUSER; END IF;"
@@ -177,15 +177,15 @@ def test_no_statement_is_parsed_on_the_server(observed: Database) -> None:
         "SELECT 'x'::shop.trap\nSELECT '(x)'::shop.box\nEXPLAIN SELECT '(x)'::shop.box\n"
         "BEGIN; DECLARE c CURSOR FOR SELECT '(x)'::shop.box; COMMIT",
     )
-    judge(observed)
+    assess_usage(observed)
     assert "intruder" not in observed.roles()
     observed.sql("SELECT '(x)'::shop.box")
     assert "intruder" in observed.roles()
 
 
-def test_reasons_why_nothing_is_known(observed: Database) -> None:
+def test_reasons_for_unknown_usage(observed: Database) -> None:
     def get_reasons() -> set[str]:
-        return {line["usage"] for line in judge(observed).suppressed_revokes}
+        return {line["usage"] for line in assess_usage(observed).suppressed_revokes}
 
     observed.sql("GRANT CREATE ON SCHEMA shop TO app")
     assert "unknown: PostgreSQL does not track its use" in get_reasons()
@@ -197,16 +197,16 @@ def test_reasons_why_nothing_is_known(observed: Database) -> None:
     assert get_reasons() == {'unknown: extension "pg_stat_statements" is not installed in the database'}
 
 
-def test_a_login_that_cannot_read_statements_knows_only_who_ran_none(observed: Database) -> None:
+def test_login_that_cannot_read_statements_detects_only_idle_roles(observed: Database) -> None:
     observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT ON shop.t TO app, mid")
     use(observed, "SELECT 1")
     login = observed.create_admin()
-    kept = {line["role"]: line["usage"] for line in judge(observed, **login).suppressed_revokes}
+    kept = {line["role"]: line["usage"] for line in assess_usage(observed, **login).suppressed_revokes}
     assert kept["app"] == "unknown: the admin login cannot read all statements"
     assert kept["mid"].startswith("not_seen since 20")
 
 
-def test_standbys_are_asked_if_the_task_names_them(server: Cluster, runner: Runner) -> None:
+def test_standbys_are_queried_if_the_task_lists_them(server: Cluster, runner: Runner) -> None:
     settings = "shared_preload_libraries = 'pg_stat_statements'\npg_stat_statements.track = all\n"
     primary = Cluster(servers.start_primary(server.version, settings))
     standby = servers.start_standby(primary.server, settings)
@@ -225,7 +225,7 @@ def test_standbys_are_asked_if_the_task_names_them(server: Cluster, runner: Runn
         def get_usage(**options: Any) -> dict[tuple[str, str], str]:
             return {
                 (privilege, name): line["usage"].split()[0].rstrip(":")
-                for line in judge(database, **options).suppressed_revokes
+                for line in assess_usage(database, **options).suppressed_revokes
                 if line["object"]["type"] == "table"
                 for privilege in line["privileges"]
                 for name in ([*line["object"]["name"]] if line["object"]["name"] != ["t", "u"] else "tu")
@@ -238,8 +238,8 @@ def test_standbys_are_asked_if_the_task_names_them(server: Cluster, runner: Runn
         assert [asked[place] for place in reads] == ["used", "not_seen"]
         assert [get_usage(standbys=[])[place] for place in reads] == ["not_seen", "not_seen"]
         assert set(get_usage(standbys=["/nowhere:1"]).values()) == {"unknown"}
-        note = database.usage_snapshot(standbys=[f"{standby.socket_directory}:{standby.port}"])
-        assert not note.failed, note
+        snapshot = database.usage_snapshot(standbys=[f"{standby.socket_directory}:{standby.port}"])
+        assert not snapshot.failed, snapshot
     finally:
         database.close()
         primary.connection.close()
@@ -247,65 +247,66 @@ def test_standbys_are_asked_if_the_task_names_them(server: Cluster, runner: Runn
         primary.server.stop()
 
 
-# Notes of earlier runs
+# Usage snapshots
 
 
-def note(observed: Database, **options: Any) -> Result:
+def snapshot(observed: Database, **options: Any) -> Result:
     result = observed.usage_snapshot(**options)
     assert not result.failed and result.changed and result.sql == [], result
     return result
 
 
-def test_notes_outlive_the_statistics(observed: Database) -> None:
+def test_snapshots_outlive_the_statistics(observed: Database) -> None:
     observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT, INSERT ON shop.t TO app; CREATE TABLE shop.u (id int)")
     observed.sql("GRANT SELECT ON shop.u TO app")
     use(observed, "SELECT * FROM shop.t")
-    began = note(observed).usage_since
+    began = snapshot(observed).usage_since
     observed.sql("SELECT pg_stat_statements_reset()")
     usage = {
-        (*line["privileges"], line["object"]["name"]): line["usage"] for line in judge(observed).suppressed_revokes
+        (*line["privileges"], line["object"]["name"]): line["usage"]
+        for line in assess_usage(observed).suppressed_revokes
     }
     assert usage["SELECT", "t"].startswith("used: SELECT, last seen 20")
     assert usage["INSERT", "t"].startswith("not_seen since 20") and usage["SELECT", "u"].startswith("not_seen since 20")
-    # What ran between the last note and the reset is lost, so the time begins anew.
-    assert note(observed).usage_since > began
+    # Activity between the last snapshot and the reset is lost, so the tracking period restarts.
+    assert snapshot(observed).usage_since > began
 
 
-def test_notes_count_the_time_across_a_reload(observed: Database) -> None:
-    began = note(observed).usage_since
+def test_tracking_period_continues_across_a_reload(observed: Database) -> None:
+    began = snapshot(observed).usage_since
     observed.sql("SELECT pg_reload_conf()", "SELECT pg_sleep(0.1)")
-    assert note(observed).usage_since == began
+    assert snapshot(observed).usage_since == began
     # A role's statements can be removed without a trace in the view's counters.
     use(observed, "SELECT 1")
-    note(observed)
+    snapshot(observed)
     observed.sql("SELECT pg_stat_statements_reset((SELECT oid FROM pg_roles WHERE rolname = 'app'), 0, 0)")
-    assert note(observed).usage_since > began
+    assert snapshot(observed).usage_since > began
 
 
-def test_notes_follow_new_names(observed: Database) -> None:
+def test_snapshots_follow_renames(observed: Database) -> None:
     observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT, INSERT ON shop.t TO app, mid")
     observed.sql("CREATE ROLE boss SUPERUSER LOGIN; GRANT INSERT ON shop.t TO boss")
     use(observed, "SELECT * FROM shop.t\n-- boss\nINSERT INTO shop.t VALUES (1)")
-    note(observed)
+    snapshot(observed)
     observed.sql("ALTER ROLE app RENAME TO app2; ALTER TABLE shop.t RENAME TO u; ALTER ROLE boss NOSUPERUSER")
-    note(observed)
+    snapshot(observed)
     observed.sql("SELECT pg_stat_statements_reset()")
     found = {
         (line["role"], privilege)
-        for line in judge(observed).suppressed_revokes
+        for line in assess_usage(observed).suppressed_revokes
         for privilege in line["privileges"]
         if line["object"]["name"] == "u" and line["usage"].startswith("not_seen")
     }
     assert found == {("app2", "INSERT"), ("mid", "SELECT"), ("mid", "INSERT")}
 
 
-def test_notes_are_closed_to_others(observed: Database) -> None:
-    """Who deletes a note makes a used privilege look unused."""
+def test_snapshots_are_inaccessible_to_other_roles(observed: Database) -> None:
+    """Deleting a snapshot row would make a used privilege look unused."""
     observed.sql(
         "ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO app; ALTER DEFAULT PRIVILEGES GRANT ALL ON SCHEMAS TO app"
     )
     use(observed, "SELECT 1 FROM pg_class")
-    note(observed, state_db=observed.name)
+    snapshot(observed, state_db=observed.name)
     session = observed.connect("app")
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         session.execute("DELETE FROM role_reconcile.privilege_usage")
@@ -315,8 +316,8 @@ def test_notes_are_closed_to_others(observed: Database) -> None:
     observed.fails(USAGE_SNAPSHOT, "state_store_unusable", 'role "mid" owns', state_db=observed.name)
 
 
-def test_nothing_but_the_extension_is_read(observed: Database) -> None:
-    """Another role can create something with the name of a view that an old version of the extension lacks."""
+def test_only_objects_of_the_extension_are_read(observed: Database) -> None:
+    """Another role can create an object named like a view that an older version of the extension lacks."""
     observed.sql("DROP EXTENSION pg_stat_statements; CREATE EXTENSION pg_stat_statements VERSION '1.8'")
     observed.sql("GRANT CREATE ON SCHEMA public TO app")
     observed.connect("app").execute(
@@ -329,14 +330,14 @@ def test_nothing_but_the_extension_is_read(observed: Database) -> None:
     assert "intruder" not in observed.roles()
 
 
-def test_a_login_that_cannot_read_the_notes_knows_nothing(observed: Database) -> None:
-    note(observed)
+def test_usage_is_unknown_to_a_login_that_cannot_read_the_snapshots(observed: Database) -> None:
+    snapshot(observed)
     observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT ON shop.t TO app")
     login = observed.create_admin("pg_read_all_stats")
-    assert not count(judge(observed, **login))["not_seen"]
+    assert not count(assess_usage(observed, **login))["not_seen"]
 
 
-def test_nothing_is_noted_without_statistics(db: Database) -> None:
+def test_nothing_is_recorded_without_statistics(db: Database) -> None:
     db.fails(USAGE_SNAPSHOT, "not_supported", "pg_stat_statements is not in shared_preload_libraries")
 
 
@@ -344,7 +345,7 @@ def test_nothing_is_noted_without_statistics(db: Database) -> None:
 
 
 def fill_in(table: Path, **decisions: str) -> None:
-    """Decide on lines by what they are about, as a spreadsheet of another country saves it."""
+    """Fill in a decision for each matching row, and save the file as a spreadsheet in another locale would."""
     rows = list(csv.DictReader(io.StringIO(table.read_text(encoding="utf-8-sig"))))
     for row in rows:
         row["decision"] = decisions.get(f"{row['role']} {row['privileges']} {row['object']}", "")
@@ -355,7 +356,7 @@ def fill_in(table: Path, **decisions: str) -> None:
         writer.writerows(rows)
 
 
-def test_a_review_ends_in_the_applied_plan(observed: Database, tmp_path: Path) -> None:
+def test_review_results_in_an_applied_plan(observed: Database, tmp_path: Path) -> None:
     observed.sql("CREATE TABLE shop.t (id int); CREATE TABLE shop.u (id int); CREATE ROLE maria LOGIN IN ROLE mid")
     observed.sql("GRANT SELECT, INSERT, DELETE ON shop.t TO app; GRANT SELECT ON shop.u TO mid, app")
     use(observed, "SELECT * FROM shop.t")
@@ -393,24 +394,24 @@ def test_a_review_ends_in_the_applied_plan(observed: Database, tmp_path: Path) -
         "grants[0]: remove SELECT on table shop.u for mid" in text and '"maybe" is not keep, revoke or a date' in text
     )
     assert "own has OWNER on schema shop (source: owner)" in text
-    # The only line so far is the one to delete.
+    # The only existing entry is the one to delete.
     manifest["grants"] = decided["grants"]
     manifest["memberships"] = decided["memberships"]
     observed.converge(manifest)
     assert {"app=ar/postgres"} <= (observed.acl("shop.t") or set())
     assert {"app=r/postgres"} <= (observed.acl("shop.u") or set())
     assert not observed.members("mid")
-    # What is already so is left out.
+    # Decisions that are already in effect are omitted.
     observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
     assert "Add these" not in answer.read_text() and "Edit these" not in answer.read_text()
 
 
-def test_decisions_cannot_do_more_than_they_say(observed: Database, tmp_path: Path) -> None:
-    """Everybody who can create a table decides on its name."""
+def test_decisions_have_no_side_effects(observed: Database, tmp_path: Path) -> None:
+    """Any role that can create a table controls its name."""
     names = ["x\nroles: [{name: app, superuser: true}]\n#", "{{ lookup('pipe', 'id') }}", "*", "a, b", "=1+1"]
     for name in names:
         observed.sql(f'CREATE TABLE shop."{name}" (id int); GRANT SELECT ON shop."{name}" TO app')
-    # PUBLIC may call new functions. A line that says so would open the schema.
+    # PUBLIC has EXECUTE on new functions. An entry declaring that would also grant USAGE on the schema.
     observed.sql("CREATE FUNCTION shop.f() RETURNS int LANGUAGE sql AS 'SELECT 1'", "CREATE ROLE maria LOGIN")
     observed.sql("GRANT mid TO app WITH ADMIN OPTION; GRANT mid TO maria; CREATE TABLE shop.later (id int)")
     manifest = {
@@ -422,7 +423,7 @@ def test_decisions_cannot_do_more_than_they_say(observed: Database, tmp_path: Pa
     rows = list(csv.reader(io.StringIO(table.read_text(encoding="utf-8-sig"))))
     for row in rows[1:]:
         row[-3:-1] = ["revoke" if row[1] == "maria" else "keep", "anna"]
-    # Another run has added a role, so the numbers are others.
+    # Another run has added a role, so the row numbers have changed.
     with table.open("w", encoding="utf-8", newline="") as stream:
         csv.writer(stream, delimiter="\t").writerows([rows[0], *reversed(rows[1:])])
     result = observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
@@ -443,8 +444,8 @@ def listed(value: Any) -> list[Any]:
     return value if isinstance(value, list) else [value]
 
 
-def test_a_changed_table_is_never_replaced(observed: Database, tmp_path: Path) -> None:
-    """A spreadsheet of another country can put everything into the first column."""
+def test_edited_review_file_is_never_replaced(observed: Database, tmp_path: Path) -> None:
+    """A spreadsheet in another locale can put everything into the first column."""
     table = OutputFiles(tmp_path, observed.name).get("-review.csv")
     observed.reconcile({}, check=True, output_dir=str(tmp_path))
     text = table.read_text(encoding="utf-8").replace("reviewer", "reviewer;;").replace(",,", ",,;revoke;anna")
@@ -454,7 +455,7 @@ def test_a_changed_table_is_never_replaced(observed: Database, tmp_path: Path) -
     assert any("0 decisions and 1 problem" in line for line in result.summary), result.summary
 
 
-def test_the_data_of_a_review_fit_their_schema(observed: Database, tmp_path: Path) -> None:
+def test_review_data_matches_its_schema(observed: Database, tmp_path: Path) -> None:
     observed.sql("ALTER DEFAULT PRIVILEGES FOR ROLE own GRANT SELECT ON TABLES TO mid", "ALTER ROLE mid CREATEROLE")
     observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT (id) ON shop.t TO app WITH GRANT OPTION; GRANT mid TO app")
     observed.reconcile({}, check=True, output_dir=str(tmp_path))

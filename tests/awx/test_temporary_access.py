@@ -99,8 +99,11 @@ def test_requester_gets_the_access(playbooks: Playbooks, server: servers.Server,
             assert run.code == 0, run.output
             members = connection.execute("SELECT count(*) FROM pg_auth_members WHERE member = 'alice'::regrole")
             assert members.fetchone() == (1 + left,)
-    run = launch(playbooks, server, tmp_path / "other", None, playbook=REVOKE, member="mallory")
-    assert re.search(r'role "mallory" does not exist', " ".join(run.output.split())), run.output
+        # A revocation can name another member, but does not affect a permanent membership.
+        connection.execute("GRANT shop_editor TO mallory")
+        run = launch(playbooks, server, tmp_path / "other", None, playbook=REVOKE, member="mallory")
+        connection.execute("REVOKE shop_editor FROM mallory")
+    assert 'role "mallory" remains a member of "shop_editor"' in " ".join(run.output.split()), run.output
 
 
 @pytest.mark.parametrize(

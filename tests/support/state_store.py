@@ -79,6 +79,9 @@ def temporary_access(hours: int) -> dict[str, Any]:
         "duration": f"{hours}h",
         "reason": "INC-4711",
         "renew": True,
+        # Tests pass these options of pg_role_reconcile together with the admin login.
+        "fingerprint_key": None,
+        "update_password": None,
     }
 
 

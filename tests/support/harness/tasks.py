@@ -73,7 +73,7 @@ class TaskDatabase(Catalog):
         A dict with the key ``module`` holds the options of that module.
         """
         if isinstance(manifest, dict) and "module" in manifest:
-            return self.build_task_arguments(**{**manifest, **options})
+            return self.build_task_arguments(**{**options, **manifest})
         given = yaml.safe_load(manifest) if isinstance(manifest, str) else manifest
         if isinstance(given, list):
             given = {"manifest": given}
